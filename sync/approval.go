@@ -21,7 +21,7 @@ func (s *Service) learn(ctx context.Context, head gitrepo.Commit, want desired.C
 	if r.Decision != nil && r.Decision.Override != "" && !r.Held() {
 		s.say(ctx, commitstatus.Status{Commit: head.Hash, Context: rulesContext, State: commitstatus.Success, Description: r.Decision.Reason.String()})
 	}
-	for _, name := range s.cfg.Promotion.Ended(r.End(want, head.Hash)) {
+	for _, name := range s.cfg.Promotion.Record(r.Outcome(want, head.Hash)) {
 		s.cfg.Schedule.At(name, time.Now())
 	}
 }
@@ -56,14 +56,14 @@ func (s *Service) takeRules(commit gitrepo.Commit, book promotion.Rulebook) []st
 	if s.cfg.Promotion == nil {
 		return nil
 	}
-	var entrants []promotion.Entrant
+	var clusters []promotion.Cluster
 	for name, m := range s.clusters {
-		entrants = append(entrants, promotion.Entrant{Name: name, Unit: m.unit, Path: m.want.File, Digest: m.want.Digest})
+		clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Digest: m.want.Digest})
 	}
 	for path, u := range s.units {
 		if problems := u.Errors(); len(problems) > 0 {
-			entrants = append(entrants, promotion.Entrant{Name: path, Unit: path, Path: problems[0].File, Trouble: "its manifests have problems"})
+			clusters = append(clusters, promotion.Cluster{Name: path, Unit: path, Path: problems[0].File, Trouble: "its manifests have problems"})
 		}
 	}
-	return s.cfg.Promotion.Take(commit, book, entrants)
+	return s.cfg.Promotion.SetHead(commit, book, clusters)
 }

@@ -382,7 +382,7 @@ func (k *talk) serve() {
 			return k.cluster(scope.Cluster).observe()
 		}},
 		NewApplier: func(c desired.Cluster, _ string) reconcile.Applier { return k.cluster(c.Name) },
-		Decision:   progress.Decision,
+		Decision:   progress.Decide,
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	k.stop, k.done = stop, make(chan struct{})

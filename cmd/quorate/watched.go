@@ -281,7 +281,7 @@ func (w *watched) reconcile(ctx context.Context, c desired.Cluster, commit strin
 	}
 	reconciler.Home.Trail = w.homeOf
 	reconciler.Progress, reconciler.OnPlan = w.service.progress, w.service.onPlan
-	reconciler.Decision, reconciler.Begin = w.promotion.Decision, sync.Begin(w.auditor(), w.repo.Author)
+	reconciler.Decision, reconciler.Begin = w.promotion.Decide, sync.Begin(w.auditor(), w.repo.Author)
 	return reconciler.Run(ctx, c, commit)
 }
 

@@ -37,12 +37,12 @@ func (r Result) whyHeld() condition.Condition {
 	return why
 }
 
-// End is what the rules go by from now on: how the reconcile of a cluster ended.
-func (r Result) End(c desired.Cluster, commit string) promotion.End {
-	why, passing := r.trouble()
-	return promotion.End{
-		Cluster: c.Name, Digest: c.Digest, Commit: commit, CarriedOut: r.carriedOut(), Converged: r.Converged(), Trouble: why, Passing: passing,
-		Halts: r.Err != nil || r.Report.State() == apply.Failed || r.NeedsPeople() || len(r.Planned.Plan.Forbidden()) > 0,
+// Outcome is what the rules go by from now on: how the reconcile of a cluster ended.
+func (r Result) Outcome(c desired.Cluster, commit string) promotion.Outcome {
+	why, transient := r.trouble()
+	return promotion.Outcome{
+		Cluster: c.Name, Digest: c.Digest, Commit: commit, Applied: r.carriedOut(), Converged: r.Converged(), Trouble: why, Transient: transient,
+		Halted: r.Err != nil || r.Report.State() == apply.Failed || r.NeedsPeople() || len(r.Planned.Plan.Forbidden()) > 0,
 	}
 }
 
@@ -52,7 +52,7 @@ func (r Result) carriedOut() bool {
 }
 
 // trouble says why a cluster cannot be taken for healthy after the reconcile, and whether that comes and goes by itself.
-func (r Result) trouble() (why string, passing bool) {
+func (r Result) trouble() (why string, transient bool) {
 	switch {
 	case r.Err != nil:
 		return "unknown: " + apply.Explain(r.Err), true

@@ -37,45 +37,46 @@ type Approval struct{ By, Author string }
 type origins struct {
 	cfg Config
 
-	parts memo[part]
-	roles memo[host.Role]
-	teams memo[bool] // by team and user
+	merges cache[merge]
+	roles  cache[host.Role]
+	teams  cache[bool] // by team and user
 }
 
 // indexLimit is how long a host may take to know which pull request brought a commit.
 const indexLimit = 2 * time.Minute
 
-// change is what somebody asks about: the files of a cluster as of the head, what they say, and the commit that it
-// was carried out at before.
+// A change is the commits after base, up to head, that touch certain files.
 type change struct {
-	head, base, unit, path, cluster, digest string
-	// about, if set, tells the files instead.
-	about func(path string) bool
-	// owned, if set, is the CODEOWNERS to go by.
-	owned *string
+	base, head string
+	touches    func(path string) bool
+	// cluster is zero for a change of the rules.
+	cluster Cluster
+	// codeowners, if set, is the text to go by instead of the repository's.
+	codeowners *string
 }
 
-// touches reports whether a file belongs to it.
-func (c change) touches(path string) bool {
-	if c.about != nil {
-		return c.about(path)
-	}
-	return c.unit == "" || c.unit == "." || path == c.path || path == c.unit || strings.HasPrefix(path, c.unit+"/")
+// has reports whether a file is among the cluster's manifests.
+func (c Cluster) has(path string) bool {
+	return c.Unit == "" || c.Unit == "." || path == c.Path || path == c.Unit || strings.HasPrefix(path, c.Unit+"/")
 }
 
-// origin is how a change came, and who agreed to it.
+// An origin is who wrote a change, and who approved it. A change may have come by several merges.
 type origin struct {
-	// author of the last part of it; by is who put the head on its branch, and vouched that a host says so.
-	author, by string
-	vouched    bool
-	// pullRequest is the last part's; empty if it had none.
-	pullRequest string
-	// approvals are of people who agreed to every part, or to what they come to, and wrote none; owners own all
-	// parts.
+	// author and pullRequest are those of the last merge.
+	author, pullRequest string
+	// mergedBy is who put the head on its branch; empty unless the host says so.
+	mergedBy string
+	// approvals are of reviewers who approved every merge, or their result, and wrote none. owners own the files of all.
 	approvals []rules.Person
 	owners    []string
-	// unknown says why there may be approvals that do not count; doubt, that it must be asked again.
-	unknown, doubt string
+	// uncounted says why there may be approvals that do not count.
+	uncounted string
+	// err says why Git or its host must be asked again.
+	err error
+}
+
+func unanswered(err error) error {
+	return fmt.Errorf("the Git host does not say who approved: %w", err)
 }
 
 func (o origin) approvers() string {
@@ -87,8 +88,8 @@ func (o origin) approvers() string {
 	return strings.Join(slices.Compact(names), ", ")
 }
 
-// part is what a host says of one landing.
-type part struct {
+// A merge is what the host says of one commit of the branch.
+type merge struct {
 	found       bool
 	pullRequest host.PullRequest
 	approved    []string
@@ -97,87 +98,85 @@ type part struct {
 	stale   int
 }
 
-// of asks for every part of a change. A change has as many parts as its branch has landings that touch the cluster and
-// were not carried out yet: what one pull request is approved of must not carry in another's.
+// of asks about every merge of a change: the approval of one pull request must not carry another.
 func (o *origins) of(ctx context.Context, c change) origin {
-	unknown := func(err error) origin { return origin{doubt: "the Git host does not say who approved: " + err.Error()} }
-	head, err := o.part(ctx, c.head)
+	unknown := func(err error) origin { return origin{err: unanswered(err)} }
+	head, err := o.merge(ctx, c.head)
 	if err != nil {
 		return unknown(err)
 	}
 	landings, err := o.cfg.History.Landings(c.base, c.head, c.touches)
 	if err != nil {
-		return origin{doubt: "which commits bring the change is unknown: " + err.Error()}
+		return origin{err: fmt.Errorf("which commits bring the change is unknown: %w", err)}
 	}
-	out := origin{by: head.pullRequest.MergedBy, vouched: head.pullRequest.MergedBy != ""}
+	out := origin{mergedBy: head.pullRequest.MergedBy}
 	if o.cfg.Reviews == nil {
-		out.unknown = "approvals are unknown without a Git host that has pull requests (--host)"
+		out.uncounted = "approvals are unknown without a Git host that has pull requests (--host)"
 	}
-	var parts []part
+	var merges []merge
 	for i, l := range landings {
-		p, err := o.part(ctx, l.Hash)
+		p, err := o.merge(ctx, l.Hash)
 		if err != nil {
 			return unknown(err)
 		}
-		parts = append(parts, p)
+		merges = append(merges, p)
 		if err := o.join(&out, l, p, c, i == 0); err != nil {
 			return unknown(err)
 		}
 	}
-	said, err := o.said(ctx, c, parts)
+	commenters, err := o.byComment(ctx, c, merges)
 	if err != nil {
 		return unknown(err)
 	}
-	out.approvals = slices.DeleteFunc(append(out.approvals, said...), func(p rules.Person) bool {
-		return slices.ContainsFunc(parts, func(part part) bool { return strings.EqualFold(part.pullRequest.Author, p.Name) })
+	out.approvals = slices.DeleteFunc(append(out.approvals, commenters...), func(p rules.Person) bool {
+		return slices.ContainsFunc(merges, func(m merge) bool { return strings.EqualFold(m.pullRequest.Author, p.Name) })
 	})
 	return out
 }
 
-// join takes in one part of a change, newest first.
-func (o *origins) join(out *origin, l gitrepo.Landing, p part, c change, first bool) error {
+// join takes in one merge of a change, newest first.
+func (o *origins) join(out *origin, l gitrepo.Landing, p merge, c change, first bool) error {
 	owners, err := o.owners(l, c)
 	if err != nil {
 		return err
 	}
-	var people []rules.Person
+	var reviewers []rules.Person
 	for _, name := range p.approved {
-		people = append(people, rules.Person{Name: name})
+		reviewers = append(reviewers, rules.Person{Name: name})
 	}
 	if first {
-		out.author, out.approvals, out.owners = l.Author, people, owners
+		out.author, out.approvals, out.owners = l.Author, reviewers, owners
 	} else {
-		out.approvals = both(out.approvals, people, func(p rules.Person) string { return p.Name })
+		out.approvals = both(out.approvals, reviewers, func(p rules.Person) string { return p.Name })
 		out.owners = both(out.owners, owners, func(name string) string { return name })
 	}
 	switch {
 	case o.cfg.Reviews == nil:
 	case !p.found && time.Since(l.When) < indexLimit:
-		out.doubt = fmt.Sprintf("the Git host does not know yet how commit %.10s came", l.Hash)
+		out.err = fmt.Errorf("the Git host does not know yet how commit %.10s came", l.Hash)
 	case !p.found:
-		out.unknown = fmt.Sprintf("commit %.10s came by no pull request", l.Hash)
+		out.uncounted = fmt.Sprintf("commit %.10s came by no pull request", l.Hash)
 	default:
 		if first {
 			out.author, out.pullRequest = p.pullRequest.Author, p.pullRequest.URL
 		}
 		if p.stale > 0 {
-			out.unknown = fmt.Sprintf("%d of pull request %d are for an earlier version of it", p.stale, p.pullRequest.Number)
+			out.uncounted = fmt.Sprintf("%d of pull request %d are for an earlier version of it", p.stale, p.pullRequest.Number)
 		}
 	}
 	return nil
 }
 
-// said are those who agreed by a comment to exactly what the manifests say now. That is all parts at once, so it does
-// not matter on which pull request they said so; but everybody who wrote one must be known, for their word does not
-// count, and neither does that of whoever had second thoughts.
-func (o *origins) said(ctx context.Context, c change, parts []part) ([]rules.Person, error) {
-	if o.cfg.Approvals == nil || len(parts) == 0 || slices.ContainsFunc(parts, func(p part) bool { return !p.found }) {
+// byComment are the reviewers who approved by a comment exactly what the manifests say now. That covers all merges, on
+// whichever pull request it stands. Authors do not count, so all must be known. Nor do reviewers who asked for changes.
+func (o *origins) byComment(ctx context.Context, c change, merges []merge) ([]rules.Person, error) {
+	if o.cfg.Approvals == nil || len(merges) == 0 || slices.ContainsFunc(merges, func(p merge) bool { return !p.found }) {
 		return nil, nil
 	}
-	var people []rules.Person
-	for _, a := range o.cfg.Approvals(c.cluster, c.digest) {
+	var reviewers []rules.Person
+	for _, a := range o.cfg.Approvals(c.cluster.Name, c.cluster.Digest) {
 		is := func(name string) bool { return strings.EqualFold(name, a.By) }
-		if is(a.Author) || slices.ContainsFunc(parts, func(p part) bool { return slices.ContainsFunc(p.against, is) }) {
+		if is(a.Author) || slices.ContainsFunc(merges, func(p merge) bool { return slices.ContainsFunc(p.against, is) }) {
 			continue
 		}
 		may, err := o.mayWrite(ctx, a.By)
@@ -185,10 +184,33 @@ func (o *origins) said(ctx context.Context, c change, parts []part) ([]rules.Per
 			return nil, err
 		}
 		if may {
-			people = append(people, rules.Person{Name: a.By})
+			reviewers = append(reviewers, rules.Person{Name: a.By})
 		}
 	}
-	return people, nil
+	return reviewers, nil
+}
+
+// addTeams notes for each approver which of the named teams they are in. A team that the host hides counts as empty.
+func (o *origins) addTeams(ctx context.Context, out *origin, names []string) {
+	if o.cfg.Reviews == nil {
+		return
+	}
+	for i, person := range out.approvals {
+		for _, name := range names {
+			if strings.EqualFold(name, person.Name) {
+				continue
+			}
+			in, err := o.teams.get(name+" "+person.Name, func() (bool, error) { return o.cfg.Reviews.InTeam(ctx, name, person.Name) })
+			switch {
+			case errors.Is(err, host.ErrRefused):
+				out.uncounted = "the Git host does not tell us who is in " + name
+			case err != nil:
+				out.err = unanswered(err)
+			case in:
+				out.approvals[i].Teams = append(out.approvals[i].Teams, name)
+			}
+		}
+	}
 }
 
 // both are those of the first list whose name is in the second, too.
@@ -198,23 +220,23 @@ func both[T any](one, other []T, name func(T) string) []T {
 	})
 }
 
-// part asks the host about one commit.
-func (o *origins) part(ctx context.Context, commit string) (part, error) {
+// merge asks the host about one commit.
+func (o *origins) merge(ctx context.Context, commit string) (merge, error) {
 	if o.cfg.Reviews == nil {
-		return part{}, nil
+		return merge{}, nil
 	}
-	return o.parts.get(commit, func() (part, error) { return o.ask(ctx, commit) })
+	return o.merges.get(commit, func() (merge, error) { return o.ask(ctx, commit) })
 }
 
-func (o *origins) ask(ctx context.Context, commit string) (part, error) {
+func (o *origins) ask(ctx context.Context, commit string) (merge, error) {
 	pr, err := o.cfg.Reviews.Merged(ctx, o.cfg.Branch, commit)
 	if errors.Is(err, host.ErrNotFound) {
-		return part{}, nil
+		return merge{}, nil
 	}
 	if err != nil {
-		return part{}, err
+		return merge{}, err
 	}
-	p := part{found: true, pullRequest: pr}
+	p := merge{found: true, pullRequest: pr}
 	given, err := o.cfg.Reviews.Reviews(ctx, pr.Number)
 	if err != nil {
 		return p, err
@@ -238,17 +260,17 @@ func (o *origins) ask(ctx context.Context, commit string) (part, error) {
 	return p, nil
 }
 
-// mayWrite tells whose word counts: anybody may approve of a public pull request.
+// mayWrite tells whose word counts: any user may approve a public pull request.
 func (o *origins) mayWrite(ctx context.Context, user string) (bool, error) {
 	role, err := o.roles.get(user, func() (host.Role, error) { return o.cfg.Reviews.Role(ctx, user) })
 	return role >= host.Write, err
 }
 
-// owners are those whom the repository named before the landing: nobody appoints the owners of their own change.
+// owners are those whom the repository named before the landing: no author appoints the owners of their own change.
 func (o *origins) owners(l gitrepo.Landing, c change) ([]string, error) {
 	touched := slices.DeleteFunc(slices.Clone(l.Paths), func(path string) bool { return !c.touches(path) })
-	if c.owned != nil {
-		return rules.Owners([]byte(*c.owned), touched)
+	if c.codeowners != nil {
+		return rules.Owners([]byte(*c.codeowners), touched)
 	}
 	if l.Parent == "" {
 		return nil, nil

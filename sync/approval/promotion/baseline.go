@@ -1,0 +1,202 @@
+package promotion
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+)
+
+// A baseline is the last version of the rules that was approved (ADR 21). Without it, a refused change would pass with
+// the commit that deletes quorate.yaml. So the baseline applies beside the rules of the head, until it allows the commits
+// that changed them. It keeps texts and not only a commit, because a branch can be rewritten.
+type baseline struct {
+	Commit string `json:"commit"`
+	// Rules and Owners are the texts of quorate.yaml and CODEOWNERS, empty for none.
+	Rules  string `json:"rules,omitempty"`
+	Owners string `json:"owners,omitempty"`
+	// Paths are the files of clusters by their names: rules go by path, so that a move changes them, too. A removed cluster
+	// stays, for it may return in another folder.
+	Paths map[string]string `json:"manifests"`
+}
+
+// parse is false for rules that only an earlier version of Quorate could read.
+func (b baseline) parse() (rules.Rules, bool) {
+	if b.Rules == "" {
+		return rules.Rules{}, true
+	}
+	parsed, problems := rules.Read([]byte(b.Rules))
+	return parsed, len(problems) == 0
+}
+
+// owners of a cluster's manifest.
+func (b baseline) owners(cluster string) []string {
+	owners, err := rules.Owners([]byte(b.Owners), []string{b.Paths[cluster]})
+	if err != nil {
+		return nil
+	}
+	return owners
+}
+
+// affected are the clusters that have other rules or other owners in next, sorted.
+func (b baseline) affected(next baseline) []string {
+	before, _ := b.parse()
+	after, _ := next.parse()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.Paths)), func(cluster string) bool {
+		from, to := b.Paths[cluster], cmp.Or(next.Paths[cluster], b.Paths[cluster])
+		return before.Alike(from, after, to) && (!before.AskOwners(from) || slices.Equal(b.owners(cluster), next.owners(cluster)))
+	})
+}
+
+// at is the baseline as it would be with a commit.
+func (b baseline) at(commit string, book Rulebook, paths map[string]string) baseline {
+	next := baseline{Commit: commit, Rules: book.Text, Owners: book.Owners, Paths: map[string]string{}}
+	maps.Copy(next.Paths, b.Paths)
+	maps.Copy(next.Paths, paths)
+	return next
+}
+
+// paths are the files of the head's clusters by their names. The caller holds p.mu.
+func (p *Promotion) paths() map[string]string {
+	paths := map[string]string{}
+	for _, c := range p.clusters {
+		if c.Digest != "" {
+			paths[c.Name] = c.Path
+		}
+	}
+	return paths
+}
+
+// followHead moves the baseline to the head where that needs no approval: there was none, or no cluster is affected. The
+// caller holds p.mu.
+func (p *Promotion) followHead() {
+	if p.book.Broken() != "" {
+		return
+	}
+	b := p.state.Baseline
+	next := b.at(p.head.Hash, p.book, p.paths())
+	if _, readable := b.parse(); b.Commit == "" || !readable || len(b.affected(next)) == 0 {
+		p.state.Baseline = next
+	}
+}
+
+// A judge applies one version of the rules.
+type judge func(rules.Question) rules.Verdict
+
+// earlierRules judges a change by the baseline. It is nil if the baseline has reached the head.
+func (p *Promotion) earlierRules(ctx context.Context, c change, risk diff.Risk) (judge, error) {
+	b, behind, err := p.advanceBaseline(ctx)
+	if err != nil || !behind {
+		return nil, err
+	}
+	earlier, _ := b.parse()
+	path := cmp.Or(b.Paths[c.cluster.Name], c.cluster.Path)
+	c.codeowners = &b.Owners
+	origin := p.origins.of(ctx, c)
+	p.origins.addTeams(ctx, &origin, earlier.Named(path, origin.owners, risk))
+	return func(q rules.Question) rules.Verdict {
+		q.Path, q.Approvals, q.Owners, q.Others = path, origin.approvals, origin.owners, slices.Clone(q.Others)
+		for i, o := range q.Others {
+			q.Others[i].Path = cmp.Or(b.Paths[o.Cluster], o.Path)
+		}
+		v := earlier.Decide(q)
+		if v.Answer != rules.Proceed {
+			v.Reason = v.Reason.Suffix(fmt.Sprintf("; so say the rules of commit %.10s, which count until they allow their change", b.Commit))
+		}
+		return v
+	}, nil
+}
+
+// advanceBaseline moves the baseline as far as it is approved, and reports whether it is still behind the head.
+func (p *Promotion) advanceBaseline(ctx context.Context) (b baseline, behind bool, err error) {
+	p.mu.Lock()
+	before, head, book, paths := p.state.Baseline, p.head, p.book, p.paths()
+	p.mu.Unlock()
+	if before.Commit == head.Hash {
+		return before, false, nil
+	}
+	if b, err = p.replay(ctx, before, head, paths); err != nil {
+		return before, true, err
+	}
+	if atHead := b.at(head.Hash, book, paths); len(b.affected(atHead)) == 0 {
+		b = atHead
+	} else {
+		behind = true
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.state.Baseline.Commit == before.Commit && b.Commit != before.Commit {
+		p.state.Baseline = b
+		p.save()
+	}
+	return b, behind, nil
+}
+
+// replay goes through the commits that changed the rules since the baseline, oldest first, and moves it to each that it
+// allows. An approved commit does not carry an earlier one that was not approved.
+func (p *Promotion) replay(ctx context.Context, b baseline, head gitrepo.Commit, paths map[string]string) (baseline, error) {
+	if holds, err := p.cfg.History.Holds(head.Hash, b.Commit); err != nil || !holds {
+		return b, err // no reviewer approved a rewrite of the branch
+	}
+	moved := map[string]string{}
+	files := append(slices.Clone(rules.OwnersFiles), rules.File)
+	for cluster, from := range b.Paths {
+		if to := paths[cluster]; to != "" && to != from {
+			moved[cluster] = to
+			files = append(files, from, to)
+		}
+	}
+	touches := func(path string) bool { return slices.Contains(files, path) }
+	landings, err := p.cfg.History.Landings(b.Commit, head.Hash, touches)
+	if err != nil {
+		return b, fmt.Errorf("how the rules were changed: %w", err)
+	}
+	for _, l := range slices.Backward(landings) {
+		book, err := p.Read(l.Hash)
+		if err != nil {
+			return b, err
+		}
+		if book.Broken() != "" {
+			continue // nothing was applied under them
+		}
+		next := b.at(l.Hash, book, nil)
+		for cluster, to := range moved {
+			if _, err := p.cfg.History.File(l.Hash, to); err == nil {
+				next.Paths[cluster] = to
+			}
+		}
+		if p.allows(ctx, b, next, head, touches) {
+			b = next
+		}
+	}
+	return b, nil
+}
+
+// allows asks the baseline whether it may become next. For each affected cluster that takes what its riskiest change would.
+func (p *Promotion) allows(ctx context.Context, b, next baseline, head gitrepo.Commit, touches func(string) bool) bool {
+	affected := b.affected(next)
+	if len(affected) == 0 {
+		return true
+	}
+	earlier, _ := b.parse()
+	origin := p.origins.of(ctx, change{base: b.Commit, head: next.Commit, touches: touches})
+	mergedBy := p.origins.of(ctx, change{base: b.Commit, head: head.Hash, touches: touches}).mergedBy
+	for _, cluster := range affected {
+		q := rules.Question{
+			Now: time.Now(), Cluster: cluster, Path: b.Paths[cluster], Author: origin.author, Owners: b.owners(cluster),
+			Override: head.Trailers.Get(rules.OverrideTrailer), OverriddenBy: cmp.Or(mergedBy, head.Author), Vouched: mergedBy != "",
+		}
+		p.origins.addTeams(ctx, &origin, earlier.Named(q.Path, q.Owners, diff.Risks()...))
+		q.Approvals = origin.approvals
+		if origin.err != nil || earlier.DecideOnChange(q).Answer != rules.Proceed {
+			return false
+		}
+	}
+	return true
+}
