@@ -161,6 +161,9 @@ func (r Report) first(s State) condition.Condition {
 
 // ReasonOf is the error of a step, or of a whole reconcile, as a condition.
 func ReasonOf(err error) condition.Condition {
+	if failure, is := errors.AsType[*condition.FailureError](err); is {
+		return failure.Reason
+	}
 	refused, is := errors.AsType[*controlplane.RefusedError](err)
 	switch {
 	case is:

@@ -34,7 +34,6 @@ var (
 	NetworkIsCut         = code("NetworkIsCut", Service, "pods on old instances and pods on new ones cannot reach each other until every instance is replaced", "The author has agreed to it.", "")
 	NetworkWouldBeCut    = code("NetworkWouldBeCut", Author, "pods on old instances and pods on new ones cannot reach each other until every instance is replaced; {do}", "Two network plugins do not talk to each other.", "to agree to that, write quorate.dev/switch-network: {network} among the annotations of the cluster, and else put {old} back")
 	NoLongerWanted       = code("NoLongerWanted", Service, "it is ours, and the manifest no longer asks for it", "What carries the cluster's ownership tag follows the manifest.", "")
-	NotWhereItLives      = code("NotWhereItLives", Operator, "{why}", "What AWS shows is not the cluster that was there before.", "")
 	PodRangeMoved        = code("PodRangeMoved", Author, "nodes keep their parts of the old range, and the controller manager does not run while one is outside of the new; {do}", "The range can only grow.", "write podCIDR: {old}, or a range that contains it")
 	PreflightRefused     = code("PreflightRefused", Author, "{why}", "AWS was asked before anything was changed, and would refuse this change.", "change the manifest, and commit; nothing of it is applied before")
 	ResourceLacking      = code("ResourceLacking", Operator, "{why}", "The cluster needs something that has to be there before it.", "")

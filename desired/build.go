@@ -57,6 +57,16 @@ type Cluster struct {
 	manifest manifest
 }
 
+// BackupStore is the URL of the folder in which etcd-manager keeps the backups and control files of an etcd cluster.
+func (c Cluster) BackupStore(etcd string) string {
+	for _, e := range c.manifest.Spec.EtcdClusters {
+		if e.Name == etcd && e.Backups.Store != "" {
+			return e.Backups.Store
+		}
+	}
+	return strings.TrimRight(c.ConfigBase, "/") + "/backups/etcd/" + etcd
+}
+
 // A Judge checks clusters by rules that are not in this package, as kops does. It returns the cluster with what it
 // adds, or problems. refused says that the cluster has an error already.
 type Judge func(c Cluster, refused bool) (Cluster, []Problem)

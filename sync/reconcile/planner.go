@@ -61,7 +61,7 @@ type Planned struct {
 	// Drift tells what appeared since the manifests were applied; nil without a keeper of drift.
 	Drift *drift.Report
 	// Home is where the cluster was seen.
-	Home home.Sight
+	Home home.Result
 	// Rollout is how the instances of the plan are replaced.
 	Rollout render.Rollout
 	// Cost is zero if the planner has no prices.
@@ -107,7 +107,7 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	}
 	planned.Home = seen
 	for ref, why := range seen.Refused {
-		planned.Plan.Refuse(ref, condition.Of(condition.NotWhereItLives, "why", why))
+		planned.Plan.Refuse(ref, why)
 	}
 	p.judge(ctx, c, &planned)
 	if err := p.preflight(ctx, &planned); err != nil {

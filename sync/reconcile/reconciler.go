@@ -26,7 +26,7 @@ type Reconciler struct {
 	// OnPlan, if set, hears the plan before anything of it happens.
 	OnPlan func(Planned)
 	// Decision, if set, decides whether a plan may be carried out now, as far as people have a say; one that may
-	// not comes to its next safe point. promotion.Promotion.Decision does.
+	// not comes to its next safe point. promotion.Promotion.Decide does.
 	Decision func(ctx context.Context, r promotion.Request) promotion.Decision
 	// Begin, if set, notes durably what is about to be done. Nothing happens if it cannot.
 	Begin func(r Result, commit string) error
@@ -47,7 +47,7 @@ func (p Reconciler) Run(ctx context.Context, c desired.Cluster, commit string) R
 	if p.NewApplier == nil {
 		return Result{Planned: planned, Decision: onlyPlanned(planned)}
 	}
-	if err := p.Home.Note(ctx, c, planned.Home); err != nil {
+	if err := p.Home.Save(ctx, c, planned.Home); err != nil {
 		return Result{Err: fmt.Errorf("nothing was changed, for it could not be noted where the cluster lives: %w", err)}
 	}
 	result := Result{Planned: planned, Decision: p.ask(ctx, c, commit, planned)}

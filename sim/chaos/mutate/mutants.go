@@ -70,10 +70,10 @@ func mutants() []mutant {
 		// Absence needs proof, and unknown is neither healthy nor unhealthy.
 		{"what is not shown is not believed to be gone", scene("AWS answers with nothing"), []edit{
 			{"internal/awsapi/incomplete.go", "err == nil && incomplete(", "err == nil && !MISSING && incomplete("},
-			{"sync/reconcile/home/keeper.go", "\tif k == nil || c.ConfigBase == \"\" {", "\tif k == nil || c.ConfigBase == \"\" || MISSING {"},
+			{"sync/reconcile/home/check.go", "\tif k == nil || c.ConfigBase == \"\" {", "\tif k == nil || c.ConfigBase == \"\" || MISSING {"},
 		}},
 		{"a volume that was there is not made again", scene("somebody deletes the volume"), []edit{
-			{"sync/reconcile/home/keeper.go", "\tif known.Ending {\n", "\tif known.Ending || MISSING {\n"},
+			{"sync/reconcile/home/check.go", "\tcase known.Deleting:", "\tcase known.Deleting, MISSING:"},
 		}},
 		{"nobody is ended on one word", scene("only the service cannot reach"), []edit{
 			{"apply/controlplane/repair/witness.go", "\t\tcase Healthy:\n\t\t\treturn false\n", "\t\tcase Healthy:\n\t\t\tif !MISSING {\n\t\t\t\treturn false\n\t\t\t}\n"},

@@ -1,9 +1,15 @@
 // Package home answers one question: does AWS still show the account, VPC and etcd volumes that this cluster had
 // before?
 //
-// A cluster that existed is never founded again, and none of its etcd volumes is made again, unless a person asks for
-// just that. So each reconcile writes down where the cluster is, its [Home], beside its state store, and the next one
-// compares. Start with [Keeper.Check]. AWS is asked for what is missing by its id, before that counts as gone.
+// To a planner, a cluster that AWS does not list is a cluster to create. With another account's credentials, or after one
+// empty answer, it would create an empty cluster beside the real one. This package prevents that. Each reconcile records
+// where the cluster is, its [Home], beside the state store (record.go). The next one compares (check.go):
+//
+//   - Another account or region: an error, and nothing is planned.
+//   - The VPC or a volume is not listed, but AWS finds it by its id: an error, and the next reconcile asks again.
+//   - It is really gone: the plan refuses to create it, until the author names it in quorate.dev/lost.
+//
+// Start with [Keeper.Check].
 package home
 
 import (
@@ -16,20 +22,20 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Home is where a cluster was seen. It is zero for a cluster that was never seen, or that was deleted.
+// A Home is where a cluster was observed. It is zero for a cluster that never existed, or that was deleted.
 type Home struct {
 	Account string `json:"account,omitempty"`
 	Region  string `json:"region,omitempty"`
 	VPC     string `json:"vpc,omitempty"`
 	// Volumes are the ids of its etcd volumes by their names.
 	Volumes map[string]string `json:"volumes,omitempty"`
-	// Ending says that the cluster is being deleted: what goes is no loss, and is made again if the deletion is taken
-	// back.
-	Ending bool `json:"ending,omitempty"`
+	// Deleting says that the cluster is being deleted. What is gone then is no loss: it is created again if the author
+	// takes the deletion back.
+	Deleting bool `json:"ending,omitempty"`
 }
 
-// seen is the home that AWS shows.
-func seen(account string, c desired.Cluster, state actual.State) Home {
+// observe is the home that AWS lists now.
+func observe(account string, c desired.Cluster, state actual.State) Home {
 	h := Home{Account: account, Region: c.Region, Volumes: map[string]string{}}
 	for _, v := range topology.Of[topology.VPC](state.Topology) {
 		h.VPC = state.Bindings[v.Ref()]
@@ -40,22 +46,27 @@ func seen(account string, c desired.Cluster, state actual.State) Home {
 	return h
 }
 
-// with is what is known after another look: what was seen now, and what was there before.
-func (h Home) with(now Home) Home {
+// merge adds what was observed. What AWS no longer lists stays, so that the next reconcile misses it, too.
+func (h Home) merge(observed Home) Home {
 	volumes := map[string]string{}
 	maps.Copy(volumes, h.Volumes)
-	maps.Copy(volumes, now.Volumes)
-	return Home{Account: now.Account, Region: now.Region, VPC: cmp.Or(now.VPC, h.VPC), Volumes: volumes}
+	maps.Copy(volumes, observed.Volumes)
+	return Home{Account: observed.Account, Region: observed.Region, VPC: cmp.Or(observed.VPC, h.VPC), Volumes: volumes}
 }
 
 func (h Home) equal(other Home) bool {
-	return h.Account == other.Account && h.Region == other.Region && h.VPC == other.VPC && h.Ending == other.Ending && maps.Equal(h.Volumes, other.Volumes)
+	return h.Account == other.Account && h.Region == other.Region && h.VPC == other.VPC && h.Deleting == other.Deleting && maps.Equal(h.Volumes, other.Volumes)
 }
 
-// ids are those of all that can be asked for by its id.
-func (h Home) ids() []string {
-	ids := slices.Sorted(maps.Values(h.Volumes))
-	if h.VPC != "" {
+// unlisted are the ids of the volumes and the VPC that were not observed.
+func (h Home) unlisted(observed Home) []string {
+	var ids []string
+	for _, name := range slices.Sorted(maps.Keys(h.Volumes)) {
+		if observed.Volumes[name] == "" {
+			ids = append(ids, h.Volumes[name])
+		}
+	}
+	if h.VPC != "" && h.VPC != observed.VPC {
 		ids = append(ids, h.VPC)
 	}
 	return ids

@@ -64,7 +64,7 @@ func (w *world) loses(refs ...topology.Ref) {
 }
 
 func (w *world) file(path string) string {
-	return filepath.Join(strings.TrimPrefix(beside(w.cluster), "file://"), path)
+	return filepath.Join(strings.TrimPrefix(recordFolder(w.cluster), "file://"), path)
 }
 
 func (w *world) write(path, text string) {
@@ -74,13 +74,21 @@ func (w *world) write(path, text string) {
 	}
 }
 
-// look is one reconcile: it looks, and notes what it saw.
-func (w *world) look() (refused []string, err error) {
+// Open has a folder for each bucket.
+func (w *world) Open(ctx context.Context, url string) (kopsstore.Store, error) {
+	if bucket, is := strings.CutPrefix(url, "s3://"); is {
+		url = w.file(bucket)
+	}
+	return kopsstore.Open(ctx, url, "", nil)
+}
+
+// reconcile checks, and saves the result.
+func (w *world) reconcile() (refused []string, err error) {
 	w.t.Helper()
 	k := &Keeper{
 		Account: func(context.Context) (string, error) { return w.account, nil },
 		Gone:    func(_ context.Context, id string) (bool, error) { return !w.has[id], nil },
-		Stores:  kopsstore.NewBuckets("", nil),
+		Stores:  w,
 		Trail:   func(context.Context, string) (Home, error) { return w.trail, nil },
 		Write: func(_ context.Context, url, text string) error {
 			w.write(strings.TrimPrefix(url, "file://"), text)
@@ -102,10 +110,10 @@ func (w *world) look() (refused []string, err error) {
 	}
 	s, err := k.Check(w.t.Context(), w.cluster, actual.State{Topology: found, Bindings: maps.Clone(w.shows)})
 	if err == nil {
-		err = k.Note(w.t.Context(), w.cluster, s)
+		err = k.Save(w.t.Context(), w.cluster, s)
 	}
 	for ref, why := range s.Refused {
-		refused = append(refused, ref.String()+": "+why)
+		refused = append(refused, ref.String()+": "+why.String())
 	}
 	slices.Sort(refused)
 	return refused, err
@@ -113,7 +121,7 @@ func (w *world) look() (refused []string, err error) {
 
 func (w *world) want(what string) {
 	w.t.Helper()
-	refused, err := w.look()
+	refused, err := w.reconcile()
 	got := strings.Join(refused, "\n")
 	if err != nil {
 		got = err.Error()
@@ -129,13 +137,13 @@ func TestAClusterIsKnownAgain(t *testing.T) {
 		want    string // part of what is said; empty if everything may go on
 	}{
 		"nothing happened":                 {func(*world) {}, ""},
-		"credentials of another account":   {func(w *world) { w.account, w.shows, w.has = "222222222222", nil, nil }, "lives in AWS account 111111111111, and these are credentials of account 222222222222: nothing is done; use those of 111111111111"},
+		"credentials of another account":   {func(w *world) { w.account, w.shows, w.has = "222222222222", nil, nil }, "lives in AWS account 111111111111, and these are credentials of account 222222222222: nothing is done; use credentials of 111111111111"},
 		"a deletion with such credentials": {func(w *world) { w.account, w.shows, w.cluster.Policy.Deletion = "222222222222", nil, true }, "lives in AWS account 111111111111"},
 		"other zones in the manifest":      {func(w *world) { w.cluster.Region, w.shows = "eu-west-1", nil }, "lives in us-east-1, and its manifest says eu-west-1"},
 		"an answer without volumes": {func(w *world) {
 			maps.DeleteFunc(w.shows, func(ref topology.Ref, _ string) bool { return ref.Kind == topology.KindVolume })
 		}, "AWS has vol-"},
-		"an answer without a VPC": {func(w *world) { delete(w.shows, vpc()) }, "AWS has vpc-1, and does not show it"},
+		"an answer without a VPC": {func(w *world) { delete(w.shows, vpc()) }, "AWS has vpc-1, and does not list it"},
 		"an answer without the volumes of events": {func(w *world) {
 			maps.DeleteFunc(w.shows, func(ref topology.Ref, _ string) bool { return strings.Contains(ref.Name, ".etcd-events.") })
 		}, "AWS has vol-a-events"},
@@ -145,13 +153,13 @@ func TestAClusterIsKnownAgain(t *testing.T) {
 		"a volume was deleted":                   {func(w *world) { w.loses(volume("b", "main")) }, `volume/b.etcd-main.ha.example.com: vol-b-main, which had`},
 		"a volume was deleted, and that is said": {func(w *world) { w.loses(volume("b", "main")); w.cluster.Policy.Lost = []string{"vol-b-main"} }, ""},
 		"another one is said to be lost":         {func(w *world) { w.loses(volume("b", "main")); w.cluster.Policy.Lost = []string{"vol-a-main"} }, `write quorate.dev/lost: "vol-b-main"`},
-		"everything was deleted":                 {func(w *world) { w.shows, w.has = nil, nil }, `lived in vpc-1, which is gone, and is not founded again unasked; to have it founded again, write quorate.dev/lost: "vpc-1"`},
+		"everything was deleted":                 {func(w *world) { w.shows, w.has = nil, nil }, `lived in vpc-1, which is gone; to create it again, write quorate.dev/lost: "vpc-1"`},
 		"it is to be founded again":              {func(w *world) { w.shows, w.has, w.cluster.Policy.Lost = nil, nil, []string{"vpc-1"} }, ""},
 		"it is to be founded again elsewhere": {func(w *world) {
 			w.account, w.shows, w.has, w.cluster.Policy.Lost = "222222222222", nil, nil, []string{"vpc-1"}
 		}, ""},
 		"the store of another cluster of this name": {func(w *world) { w.gets(vpc(), "vpc-2") }, "the cluster lives in vpc-1, and this is vpc-2"},
-		"what is known was damaged":                 {func(w *world) { w.write(w.file(object(w.cluster)), "{") }, "is damaged; remove it"},
+		"what is known was damaged":                 {func(w *world) { w.write(w.file(recordPath(w.cluster)), "{") }, "is damaged; remove it"},
 	} {
 		t.Run(story, func(t *testing.T) {
 			w := newWorld(t)
@@ -227,10 +235,33 @@ func TestAnEndThatWasOrderedIsNoLoss(t *testing.T) {
 		w.loses(ref)
 	}
 	w.want("")
-	data, err := os.ReadFile(w.file(object(w.cluster)))
+	data, err := os.ReadFile(w.file(recordPath(w.cluster)))
 	if d := cmp.Diff("{}\n", string(data)); d != "" || err != nil {
 		t.Errorf("%v, and what is known of a cluster that is gone (-want +got):\n%s", err, d)
 	}
 	w.account, w.cluster.Policy.Deletion = "222222222222", false // the name is free
 	w.want("")
+}
+
+func TestADeletionThatIsTakenBackDoesNotTrustAnEmptyAnswer(t *testing.T) {
+	w := newWorld(t).found()
+	w.cluster.Policy.Deletion = true
+	w.want("")
+	w.cluster.Policy.Deletion = false
+	delete(w.shows, volume("b", "main"))
+	w.want("AWS has vol-b-main")
+}
+
+func TestAVolumeIsMissedWhereverEtcdKeepsItsBackups(t *testing.T) {
+	w := newWorld(t).found()
+	manifest := strings.Replace(string(examples.HA), "name: main\n", "name: main\n    backups: {backupStore: s3://backups/main}\n", 1)
+	moved, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(manifest)}})
+	if len(moved) != 1 {
+		t.Fatal(problems)
+	}
+	moved[0].ConfigBase, moved[0].Topology = w.cluster.ConfigBase, w.cluster.Topology
+	w.cluster = moved[0]
+	w.write(w.file("backups/main/control/etcd-cluster-created"), "")
+	w.loses(volume("b", "main"))
+	w.want(`write quorate.dev/lost: "b.etcd-main.ha.example.com"`)
 }

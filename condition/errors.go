@@ -13,3 +13,11 @@ type WaitError struct {
 func Wait(reason Condition) error { return &WaitError{Reason: reason} }
 
 func (e *WaitError) Error() string { return "waiting: " + e.Reason.String() }
+
+// A FailureError says that time alone does not end a condition.
+type FailureError struct{ Reason Condition }
+
+// Fail is the error of a reconcile or a step that fails for the reason.
+func Fail(reason Condition) error { return &FailureError{reason} }
+
+func (e *FailureError) Error() string { return e.Reason.String() }

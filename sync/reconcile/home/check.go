@@ -1,0 +1,166 @@
+package home
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Keeper records and checks the homes of clusters. A nil one checks nothing.
+type Keeper struct {
+	// Account asks AWS whose credentials these are.
+	Account func(ctx context.Context) (string, error)
+	// Gone asks AWS for a VPC or a volume by its id; [actual.Gone] does.
+	Gone   func(ctx context.Context, id string) (bool, error)
+	Stores actual.Stores
+	// Trail, if set, is the home that the audit trail has.
+	Trail func(ctx context.Context, cluster string) (Home, error)
+	// Write, if set, writes an object by its URL. A planner that may change nothing has none.
+	Write func(ctx context.Context, url, text string) error
+}
+
+// A Result is what one check found.
+type Result struct {
+	// Home is what is known now.
+	Home Home
+	// Refused are the resources that the plan must not create, each with its reason.
+	Refused map[topology.Ref]condition.Condition
+
+	changed bool // Home differs from the record
+}
+
+// Check compares what AWS lists with the record. After an error nothing may be changed: the cluster is in another account
+// or region, AWS has a resource that it did not list, or a request failed.
+func (k *Keeper) Check(ctx context.Context, c desired.Cluster, state actual.State) (Result, error) {
+	if k == nil || c.ConfigBase == "" { // the planner reports a missing state store
+		return Result{}, nil
+	}
+	account, err := k.Account(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	observed := observe(account, c, state)
+	known, err := k.load(ctx, c, observed)
+	if err != nil {
+		return Result{}, fmt.Errorf("find out where %s lives: %w", c.Name, err)
+	}
+	if slices.Contains(c.Policy.Lost, known.VPC) {
+		known.Home = Home{} // the author has given up the VPC, and all that was in it
+	}
+	if err := samePlace(c.Name, known.Home, observed); err != nil {
+		return Result{}, err
+	}
+	r := Result{Home: known.merge(observed), Refused: map[topology.Ref]condition.Condition{}}
+	switch {
+	case c.Policy.Deletion && remains(state):
+		r.Home.Deleting = true
+	case c.Policy.Deletion:
+		r.Home, err = Home{}, k.proveGone(ctx, known.unlisted(observed)...)
+	case known.Deleting: // and the author took that back
+		r.Home, err = observed, k.proveGone(ctx, known.unlisted(observed)...)
+	default:
+		if err = k.checkVPC(ctx, c, known.VPC, observed.VPC, r.Refused); err == nil {
+			err = k.checkVolumes(ctx, c, state, known, r.Refused)
+		}
+	}
+	r.changed = !known.stored || !r.Home.equal(known.Home)
+	return r, err
+}
+
+// samePlace is an error if the account or the region is not the known one.
+func samePlace(cluster string, known, observed Home) error {
+	switch {
+	case known.Account != "" && known.Account != observed.Account:
+		return condition.Fail(condition.Of(condition.AnotherAccount, "cluster", cluster, "known", known.Account, "observed", observed.Account))
+	case known.Region != "" && known.Region != observed.Region:
+		return condition.Fail(condition.Of(condition.AnotherRegion, "cluster", cluster, "known", known.Region, "observed", observed.Region))
+	}
+	return nil
+}
+
+// remains reports that AWS still lists a volume of the cluster, or a VPC that it owns.
+func remains(state actual.State) bool {
+	return len(topology.Of[topology.Volume](state.Topology)) > 0 ||
+		slices.ContainsFunc(topology.Of[topology.VPC](state.Topology), func(v topology.VPC) bool { return v.Ownership == topology.Owned })
+}
+
+// checkVPC refuses every VPC but the known one.
+func (k *Keeper) checkVPC(ctx context.Context, c desired.Cluster, known, observed string, refused map[topology.Ref]condition.Condition) error {
+	var ref topology.Ref
+	for _, v := range topology.Of[topology.VPC](c.Topology) {
+		ref = v.Ref()
+	}
+	switch {
+	case known == "" || known == observed:
+		return nil
+	case observed != "":
+		refused[ref] = condition.Of(condition.VPCExchanged, "known", known, "observed", observed)
+		return nil
+	}
+	refused[ref] = condition.Of(condition.VPCLost, "vpc", known)
+	return k.proveGone(ctx, known)
+}
+
+// checkVolumes refuses to create an etcd volume that existed before: it may have had the only copy of the data.
+func (k *Keeper) checkVolumes(ctx context.Context, c desired.Cluster, state actual.State, known record, refused map[topology.Ref]condition.Condition) error {
+	for _, v := range topology.EtcdVolumes(c.Topology) {
+		if _, listed := state.Topology.Get(v.Ref()); listed {
+			continue
+		}
+		var err error
+		id, existed := known.Volumes[v.Name]
+		if existed {
+			err = k.proveGone(ctx, id)
+		} else if !known.stored {
+			id = v.Name // its id was never recorded
+			existed, err = k.wasMember(ctx, c, state, v)
+		}
+		if err != nil {
+			return err
+		}
+		if existed && !slices.Contains(c.Policy.Lost, id) {
+			refused[v.Ref()] = condition.Of(condition.EtcdVolumeLost, "volume", id)
+		}
+	}
+	return nil
+}
+
+// proveGone asks for each resource by its id. It is an error if AWS has one: its list was wrong, or the tags were removed.
+func (k *Keeper) proveGone(ctx context.Context, ids ...string) error {
+	for _, id := range ids {
+		gone, err := k.Gone(ctx, id)
+		if err != nil {
+			return err
+		}
+		if !gone {
+			return condition.Fail(condition.Of(condition.ResourceUnlisted, "id", id))
+		}
+	}
+	return nil
+}
+
+// wasMember tells without a record whether a volume existed: the tags of the other volumes name its member, and
+// etcd-manager has created the etcd cluster.
+func (k *Keeper) wasMember(ctx context.Context, c desired.Cluster, state actual.State, v topology.Volume) (bool, error) {
+	for _, other := range topology.Of[topology.Volume](state.Topology) {
+		if other.EtcdCluster == v.EtcdCluster && !slices.Contains(other.Members, v.Member) {
+			return false, nil
+		}
+	}
+	backups, err := k.Stores.Open(ctx, c.BackupStore(v.EtcdCluster))
+	if err != nil {
+		return false, err
+	}
+	_, err = backups.Stat(ctx, "control/etcd-cluster-created")
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
+}

@@ -1,0 +1,66 @@
+package home
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"strings"
+
+	"github.com/quorate/quorate/desired"
+)
+
+// A record is what earlier reconciles knew of a cluster.
+type record struct {
+	Home
+	// stored says that it was read from the bucket. Otherwise it knows no volumes: it is the audit trail's, or empty.
+	stored bool
+}
+
+// Save records the home that a check found. It writes nothing if that is recorded already, or if the check refused
+// something.
+func (k *Keeper) Save(ctx context.Context, c desired.Cluster, r Result) error {
+	if !r.changed || len(r.Refused) > 0 || k.Write == nil {
+		return nil
+	}
+	text, err := json.MarshalIndent(r.Home, "", "  ")
+	if err != nil {
+		return err
+	}
+	return k.Write(ctx, recordFolder(c)+"/"+recordPath(c), string(text)+"\n")
+}
+
+// load reads the record. If there is none and AWS lists no VPC either, the bucket may be another account's, too: then the
+// audit trail is the only witness.
+func (k *Keeper) load(ctx context.Context, c desired.Cluster, observed Home) (r record, err error) {
+	store, err := k.Stores.Open(ctx, recordFolder(c))
+	if err != nil {
+		return r, err
+	}
+	data, err := store.Read(ctx, recordPath(c))
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && k.Trail != nil && observed.VPC == "":
+		r.Home, err = k.Trail(ctx, c.Name)
+		return r, err
+	case errors.Is(err, fs.ErrNotExist):
+		return r, nil
+	case err != nil:
+		return r, err
+	}
+	if err := json.Unmarshal(data, &r.Home); err != nil {
+		return r, fmt.Errorf("%s/%s is damaged; remove it, and it is written anew: %w", recordFolder(c), recordPath(c), err)
+	}
+	r.stored = true
+	return r, nil
+}
+
+// recordFolder is the parent of the cluster's folder: kops refuses to delete a cluster whose folder has a file that it
+// does not know.
+func recordFolder(c desired.Cluster) string {
+	folder := strings.TrimRight(c.ConfigBase, "/")
+	return strings.TrimSuffix(folder, "/"+path.Base(folder))
+}
+
+func recordPath(c desired.Cluster) string { return path.Join(".quorate", c.Name, "home.json") }
