@@ -15,6 +15,7 @@ AXE := bin/axe/axe.min.js
 KOPS := bin/kops/kops
 RENDERER := bin/quorate-kops
 OLDER := $(RENDERER)-1.35.1
+OLDER_FLAGS := -modfile=kops-1.35.1.mod -tags kops_1_35
 IMAGE := dist/image
 
 # Half of what there is to compile are generated clients, most of them of clouds that kops knows and we never call. Without
@@ -153,7 +154,7 @@ kops-upgrade: $(KOPS) $(RENDERER) $(OLDER) ## Have a cluster of kops 1.35.1 come
 	CI=true go test -count=1 -timeout 10m -run '^TestKopsOlderScript$$' ./cmd/quorate
 
 $(OLDER): $(wildcard desired/kops/* desired/rendering/*.go)
-	$(ALONE) build -C desired/kops -modfile=kops-1.35.1.mod -tags kops_1_35 -o $(CURDIR)/$@ .
+	$(ALONE) build -C desired/kops $(OLDER_FLAGS) -o $(CURDIR)/$@ .
 	touch $@
 
 # The tests called TestHelm… run the real one on the chart.
@@ -173,15 +174,28 @@ $(PROMETHEUS): sim/alerttest/firing/main.go sim/alerttest/firing/go.mod sim/aler
 alerts: $(PROMETHEUS) $(RENDERER) ## Live through bad days, and see which of the chart's alerts Prometheus raises
 	CI=true go test -count=1 -timeout 15m -run '^TestADay.*Alerts' ./sync/reconcile
 
+# Each program is built once for each platform. The image, the archives, the packages and the SBOMs all take these files.
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+LINUX := $(filter linux/%,$(PLATFORMS))
+PROGRAMS := $(PLATFORMS:%=dist/programs/%)
+
+.PHONY: $(PROGRAMS)
+$(PROGRAMS): dist/programs/%:
+	rm -rf $@
+	export GOOS=$(*D) GOARCH=$(*F) GOAMD64=v1 GOARM64=v8.0; \
+	go build -buildvcs=false -ldflags '-s -w -buildid= -X main.version=$(VERSION)' -o $@/quorate ./cmd/quorate; \
+	$(ALONE) build -C desired/kops -buildvcs=false -ldflags '-s -w -buildid=' -o $(CURDIR)/$@/$(notdir $(RENDERER)) .; \
+	$(ALONE) build -C desired/kops $(OLDER_FLAGS) -buildvcs=false -ldflags '-s -w -buildid=' -o $(CURDIR)/$@/$(notdir $(OLDER)) .
+
 # The image is of the commit: its time is on every file, so that the same commit makes the same digest.
 .PHONY: image
-image: ## Make the container image in dist/image, for amd64 and arm64; PUSH=registry/name:tag sends it there
-	$(ALONE) run -C internal/image ./build -module $(CURDIR) -out $(CURDIR)/$(IMAGE) -version '$(VERSION)' \
+image: $(LINUX:%=dist/programs/%) ## Make the container image in dist/image, for the Linux ones of PLATFORMS; PUSH=registry/name:tag sends it there
+	$(ALONE) run -C internal/image ./build -programs $(CURDIR)/dist/programs -platforms '$(LINUX)' -out $(CURDIR)/$(IMAGE) -version '$(VERSION)' \
 		-revision "$$(git rev-parse HEAD 2>/dev/null)" -created "$${SOURCE_DATE_EPOCH:-$$(git log -1 --format=%ct 2>/dev/null || echo 0)}" \
 		$(if $(PUSH),-push '$(PUSH)')
 
 .PHONY: image-test
-image-test: $(HELM) ## Make the image, and run the program in it, without Docker
+image-test: build $(HELM) ## Make an image of the programs in bin, and run them in it, without Docker
 	CI=true $(ALONE) test -C internal/image -count=1 ./...
 
 # What packs a release, in a module of its own.
@@ -190,8 +204,12 @@ bin/release/nfpm: internal/release/go.mod internal/release/go.sum
 	touch $@
 
 .PHONY: release
-release: build image $(HELM) bin/release/nfpm ## Make all files of a release of VERSION in dist/release; PLATFORMS='linux/amd64' makes fewer
-	deploy/release.sh '$(VERSION)'
+release: build $(PROGRAMS) $(if $(LINUX),image) $(HELM) bin/release/nfpm ## Make all files of a release of VERSION in dist/release; PLATFORMS='linux/amd64' makes fewer
+	deploy/release.sh '$(VERSION)' $(PLATFORMS)
+
+.PHONY: release-test
+release-test: ## As root, after make release: verify its files, and install and run the package on a bare Debian
+	deploy/release-test.sh
 
 .PHONY: vet
 vet: ## Run go vet

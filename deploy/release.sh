@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Makes the files of a release in dist/release; `make release` runs it. The same commit and version make the same files,
-# wherever the checkout is, with one version of Go.
+# release.sh VERSION PLATFORM… packs dist/programs and dist/image into dist/release; `make release` runs it.
+# The same commit and version make the same files, wherever the checkout is, with one version of Go.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=$1
-platforms=${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64}
+platforms=${*:2}
 number=${version#v} # as packages count
 [[ $number =~ ^[0-9]+\.[0-9]+\.[0-9]+ ]] || number=0.0.0-g$number
 export SOURCE_DATE_EPOCH="${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}" LC_ALL=C TZ=UTC
@@ -22,6 +22,7 @@ pack() { tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --num
 
 say "manual pages and completions"
 mkdir -p "$work"/docs/{man,completions}
+install -D -m 644 -t "$work/docs/examples/ha.example.com" examples/ha.example.com/cluster.yaml
 bin/quorate man "$work/docs/man"
 for shell in bash zsh fish; do bin/quorate completion $shell >"$work/docs/completions/quorate.$shell"; done
 
@@ -29,13 +30,15 @@ for shell in bash zsh fish; do bin/quorate completion $shell >"$work/docs/comple
 debian() {
 	local files=$work/debian
 	rm -rf "$files"
-	install -D -t "$files/usr/bin" "$2/quorate" "$2/quorate-kops"
+	install -D -t "$files/usr/bin" "$2"/quorate*
 	install -D -m 644 -t "$files/usr/share/man/man1" "$2"/man/*
 	gzip -n9 "$files"/usr/share/man/man1/*
 	install -D -m 644 "$2/completions/quorate.bash" "$files/usr/share/bash-completion/completions/quorate"
 	install -D -m 644 "$2/completions/quorate.zsh" "$files/usr/share/zsh/vendor-completions/_quorate"
 	install -D -m 644 "$2/completions/quorate.fish" "$files/usr/share/fish/vendor_completions.d/quorate.fish"
 	install -D -m 644 LICENSE "$files/usr/share/doc/quorate/copyright"
+	install -D -m 644 -t "$files/usr/share/doc/quorate/examples" examples/ha.example.com/cluster.yaml
+	install -m 600 /dev/null "$files/empty"
 	install -d "$files/usr/lib/systemd/system"
 	sed 's|/usr/local/bin/|/usr/bin/|' deploy/systemd/quorate.service >"$files/usr/lib/systemd/system/quorate.service"
 	find "$files" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
@@ -44,14 +47,11 @@ debian() {
 
 for platform in $platforms; do
 	say "$platform"
-	export GOOS=${platform%/*} GOARCH=${platform#*/}
-	name=quorate_${number}_${GOOS}_$GOARCH files=$work/$GOOS-$GOARCH
-	mkdir "$files"
-	go build -ldflags "-s -w -buildid= -X main.version=$version" -o "$files/quorate" ./cmd/quorate
-	GOWORK=off go build -C desired/kops -ldflags '-s -w -buildid=' -o "$files/quorate-kops" .
-	unset GOOS GOARCH
-	for program in quorate quorate-kops; do
-		bin/release/cyclonedx-gomod bin -json -std -noserial -notimestamp -version "$version" -output "$out/${name/quorate/$program}.cdx.json" "$files/$program"
+	name=quorate_${number}_${platform/\//_} files=$work/${platform/\//-}
+	cp -r "dist/programs/$platform" "$files"
+	for path in "$files"/*; do
+		program=${path##*/}
+		bin/release/cyclonedx-gomod bin -json -std -noserial -notimestamp -version "$version" -output "$out/${name/quorate/$program}.cdx.json" "$path"
 	done
 	cp -r "$work"/docs/* LICENSE CHANGELOG.md "$files"
 	pack "$files" | gzip -n9 >"$out/$name.tar.gz"
@@ -65,7 +65,7 @@ tar -C "$work/chart" -xf "$work/quorate-$number.tgz" # helm says when it was pac
 pack "$work/chart" | gzip -n9 >"$out/quorate-$number.tgz"
 bin/helm/helm show chart "$out/quorate-$number.tgz" >/dev/null
 
-if [ -d dist/image ]; then # for both platforms, by make image
+if [[ $platforms == *linux/* ]]; then
 	say "the image"
 	pack dist/image | gzip -n1 >"$out/quorate_${number}_image.tar.gz"
 fi

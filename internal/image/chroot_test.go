@@ -28,10 +28,15 @@ type container struct {
 	env  []string
 }
 
+// built are the programs of make build. They run on an empty root only if they are static.
+var built = Binaries{Program: "../../bin/quorate", Kops: "../../bin/quorate-kops"}
+
 func unpacked(t *testing.T) container {
 	t.Helper()
-	programs := sources{Program: {Dir: "../..", Package: "./cmd/quorate", Version: release.Version}, Kops: {Dir: "../../desired/kops", Package: "."}}
-	one := only(t, made(t, programs, release, "linux/"+runtime.GOARCH))
+	if _, err := os.Stat(built[Program]); err != nil && os.Getenv("CI") != "true" {
+		t.Skip("quorate is not built: make image-test")
+	}
+	one := only(t, made(t, built, release, "linux/"+runtime.GOARCH))
 	config, err := one.ConfigFile()
 	if err != nil {
 		t.Fatal(err)
@@ -129,7 +134,11 @@ func TestTheProgramRunsInItsImage(t *testing.T) {
 	c.file(t, "/broken/small.yaml", strings.Replace(text, "Europe/Berlin", "Europe/Atlantis", 1))
 
 	t.Run("it knows its version", func(t *testing.T) {
-		if out, err := c.command(t, Program, "version").CombinedOutput(); err != nil || string(out) != "quorate 1.2.3\n" {
+		want, err := exec.CommandContext(t.Context(), built[Program], "version").Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if out, err := c.command(t, Program, "version").CombinedOutput(); err != nil || !bytes.Equal(out, want) {
 			t.Errorf("%v\n%s", err, out)
 		}
 	})

@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bytes"
 	"crypto/x509"
-	"debug/elf"
 	"encoding/pem"
 	"errors"
 	"io"
@@ -28,38 +27,22 @@ import (
 
 var release = Release{Version: "1.2.3", Revision: "89e6c98d92887913cadf06b2adb97f26cde4849b", Created: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
 
-// small is a program that compiles in no time, in a module that lies somewhere else each time. With cgo it
-// would be a dynamic one, as every program that asks who it is.
-func small(t *testing.T) sources {
+// program is a file in place of a program, in another folder each time.
+func program(t *testing.T, content string) Binaries {
 	t.Helper()
-	dir := t.TempDir()
-	for name, text := range map[string]string{
-		"go.mod":           "module example.com/small\n\ngo 1.26.0\n",
-		"cmd/small/run.go": "package main\n\nimport \"os/user\"\n\nvar version string\n\nfunc main() { println(user.Current()); println(version) }\n",
-	} {
-		file := filepath.Join(dir, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
-			t.Fatal(err)
-		}
+	file := filepath.Join(t.TempDir(), "program")
+	if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
 	}
-	return sources{Program: {Dir: dir, Package: "./cmd/small", Version: release.Version}}
+	return Binaries{Program: file}
 }
 
-// sources are those of an image, by what they are there.
-type sources map[string]Source
-
 // made is the image of some programs for some platforms.
-func made(t *testing.T, s sources, r Release, platforms ...string) v1.ImageIndex {
+func made(t *testing.T, programs Binaries, r Release, platforms ...string) v1.ImageIndex {
 	t.Helper()
 	binaries := map[string]Binaries{}
 	for _, p := range platforms {
-		binaries[p] = Binaries{}
-		for name, source := range s {
-			binaries[p][name] = filepath.Join(t.TempDir(), "program")
-			if err := Compile(t.Context(), source, p, binaries[p][name]); err != nil {
-				t.Fatal(err)
-			}
-		}
+		binaries[p] = programs
 	}
 	index, err := Build(r, binaries)
 	if err != nil {
@@ -95,16 +78,14 @@ func only(t *testing.T, index v1.ImageIndex) v1.Image {
 }
 
 func TestTheSameInputMakesTheSameImage(t *testing.T) {
-	s := small(t)
+	s := program(t, "one")
 	first := digest(t, made(t, s, release, both...))
-	if again := digest(t, made(t, small(t), release, both...)); again != first {
+	if again := digest(t, made(t, program(t, "one"), release, both...)); again != first {
 		t.Errorf("made from another folder it is %s, not %s", again, first)
 	}
 	later := release
 	later.Created = later.Created.Add(time.Hour)
-	newer := s[Program]
-	newer.Version = "1.2.4"
-	for what, other := range map[string]v1.ImageIndex{"another time": made(t, s, later, both...), "another program": made(t, sources{Program: newer}, release, both...)} {
+	for what, other := range map[string]v1.ImageIndex{"another time": made(t, s, later, both...), "another program": made(t, program(t, "two"), release, both...)} {
 		if digest(t, other) == first {
 			t.Errorf("%s makes the same image", what)
 		}
@@ -113,7 +94,7 @@ func TestTheSameInputMakesTheSameImage(t *testing.T) {
 
 func TestTheImageIsOneOfOCIForEachPlatform(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "image")
-	if err := Write(folder, "1.2.3", made(t, small(t), release, both...)); err != nil {
+	if err := Write(folder, "1.2.3", made(t, program(t, "one"), release, both...)); err != nil {
 		t.Fatal(err)
 	}
 	top, err := layout.ImageIndexFromPath(folder)
@@ -180,28 +161,8 @@ func saysWhatItIs(t *testing.T, one v1.Image, platform v1.Platform) {
 	}
 }
 
-func TestEachBinaryIsStaticAndOfItsPlatform(t *testing.T) {
-	for platform, want := range map[string]elf.Machine{"linux/amd64": elf.EM_X86_64, "linux/arm64": elf.EM_AARCH64} {
-		file := filepath.Join(t.TempDir(), "program")
-		if err := Compile(t.Context(), small(t)[Program], platform, file); err != nil {
-			t.Fatal(err)
-		}
-		binary, err := elf.Open(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer binary.Close()
-		if binary.Machine != want {
-			t.Errorf("%s: the instance is %s", platform, binary.Machine)
-		}
-		if slices.ContainsFunc(binary.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
-			t.Errorf("%s: it asks for a dynamic linker, which the image does not have", platform)
-		}
-	}
-}
-
 func TestOnlyAnImageIsOverwritten(t *testing.T) {
-	folder, image := t.TempDir(), made(t, small(t), release, both[0])
+	folder, image := t.TempDir(), made(t, program(t, "one"), release, both[0])
 	for range 2 {
 		if err := Write(folder, "1.2.3", image); err != nil {
 			t.Fatal(err)
@@ -227,7 +188,7 @@ func TestTheImageGoesToARegistryAndComesBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sent := made(t, small(t), release, both...)
+	sent := made(t, program(t, "one"), release, both...)
 	if err := Push(t.Context(), ref.String(), sent); err != nil {
 		t.Fatal(err)
 	}
@@ -273,7 +234,7 @@ func TestNothingThatIsNotNeededIsInTheImage(t *testing.T) {
 		"/quorate", "/tmp", "/var", "/var/lib", "/var/lib/quorate",
 	}
 	var got []string
-	for name, h := range contents(t, only(t, made(t, small(t), release, both[0]))) {
+	for name, h := range contents(t, only(t, made(t, program(t, "one"), release, both[0]))) {
 		got = append(got, name)
 		if h.Uid != 0 && name != State || h.FileInfo().Mode().Perm()&0o022 != 0 && name != "/tmp" {
 			t.Errorf("%s: owner %d, mode %s", name, h.Uid, h.FileInfo().Mode())
@@ -289,7 +250,7 @@ func TestNothingThatIsNotNeededIsInTheImage(t *testing.T) {
 
 func TestPublicAuthoritiesAreTrusted(t *testing.T) {
 	var text []byte
-	each(t, only(t, made(t, small(t), release, both[0])), func(h *tar.Header, r io.Reader) {
+	each(t, only(t, made(t, program(t, "one"), release, both[0])), func(h *tar.Header, r io.Reader) {
 		if "/"+h.Name == certificates {
 			text, _ = io.ReadAll(r)
 		}

@@ -1,9 +1,10 @@
-// Command build makes the container image of quorate: it compiles the program for each platform, and leaves
+// Command build makes the container image of quorate: it packs the programs of each platform, and leaves
 // the image in a folder in the layout of OCI; with -push it sends it to a registry, too. `make image` runs it.
 package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -19,15 +20,15 @@ import (
 
 // order is what the command line asks for.
 type order struct {
-	module, platforms, out, push string
-	release                      image.Release
+	programs, platforms, out, push string
+	release                        image.Release
 }
 
 func main() {
 	var o order
 	var created int64
-	flag.StringVar(&o.module, "module", ".", "folder of the module to compile")
-	flag.StringVar(&o.platforms, "platforms", "linux/amd64,linux/arm64", "platforms, separated by commas")
+	flag.StringVar(&o.programs, "programs", "programs", "folder with the programs of each platform in OS/ARCH")
+	flag.StringVar(&o.platforms, "platforms", "linux/amd64 linux/arm64", "platforms, separated by spaces")
 	flag.StringVar(&o.out, "out", "image", "folder to leave the image in")
 	flag.StringVar(&o.push, "push", "", "where to send it, such as ghcr.io/acme/quorate:1.2.3")
 	flag.StringVar(&o.release.Version, "version", "", "version of the program")
@@ -45,25 +46,20 @@ func main() {
 }
 
 func (o order) run(ctx context.Context) error {
-	work, err := os.MkdirTemp("", "quorate-image-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(work) //nolint:errcheck // what is left lies in the folder for such things
 	binaries := map[string]image.Binaries{}
-	for platform := range strings.SplitSeq(o.platforms, ",") {
-		fmt.Fprintln(os.Stderr, "compiling for", platform)
-		binaries[platform] = image.Binaries{}
-		for name, source := range map[string]image.Source{
-			image.Program: {Dir: o.module, Package: "./cmd/quorate", Version: o.release.Version},
-			image.Kops:    {Dir: filepath.Join(o.module, "desired", "kops"), Package: "."},
-		} {
-			binary := filepath.Join(work, strings.ReplaceAll(platform, "/", "-")+filepath.Base(name))
-			if err := image.Compile(ctx, source, platform, binary); err != nil {
-				return err
-			}
-			binaries[platform][name] = binary
+	for platform := range strings.FieldsSeq(o.platforms) {
+		folder := filepath.Join(o.programs, platform)
+		programs, err := os.ReadDir(folder)
+		if err != nil {
+			return err
 		}
+		binaries[platform] = image.Binaries{}
+		for _, program := range programs {
+			binaries[platform]["/"+program.Name()] = filepath.Join(folder, program.Name())
+		}
+	}
+	if len(binaries) == 0 {
+		return errors.New("an image needs a Linux platform: make image PLATFORMS=linux/amd64")
 	}
 	made, err := image.Build(o.release, binaries)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/registry"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
@@ -19,13 +20,12 @@ import (
 
 func TestWhatIsLeftInTheFolderIsWhatIsPushed(t *testing.T) {
 	t.Setenv("DOCKER_CONFIG", t.TempDir()) // nobody's logins
-	module := t.TempDir()
-	for name, program := range map[string]string{"small": "cmd/quorate", "small/kops": "desired/kops"} {
-		folder := filepath.Join(module, program)
+	programs := t.TempDir()
+	for _, name := range []string{"linux/amd64/quorate", "linux/amd64/quorate-kops", "linux/amd64/quorate-kops-1.35.1", "linux/arm64/quorate"} {
+		file := filepath.Join(programs, name)
 		if err := errors.Join(
-			os.MkdirAll(folder, 0o700),
-			os.WriteFile(filepath.Join(folder, "main.go"), []byte("package main\n\nfunc main() {}\n"), 0o600),
-			os.WriteFile(filepath.Join(module, strings.TrimPrefix(program, "cmd/quorate"), "go.mod"), []byte("module example.com/"+name+"\n\ngo 1.26.0\n"), 0o600),
+			os.MkdirAll(filepath.Dir(file), 0o700),
+			os.WriteFile(file, []byte(name), 0o600),
 		); err != nil {
 			t.Fatal(err)
 		}
@@ -33,7 +33,7 @@ func TestWhatIsLeftInTheFolderIsWhatIsPushed(t *testing.T) {
 	server := httptest.NewServer(registry.New())
 	defer server.Close()
 	o := order{
-		module: module, platforms: "linux/amd64,linux/arm64", out: filepath.Join(t.TempDir(), "image"),
+		programs: programs, platforms: "linux/amd64", out: filepath.Join(t.TempDir(), "image"),
 		push:    strings.TrimPrefix(server.URL, "http://") + "/acme/quorate:1.2.3",
 		release: image.Release{Version: "1.2.3", Created: time.Unix(1, 0)},
 	}
@@ -59,11 +59,21 @@ func TestWhatIsLeftInTheFolderIsWhatIsPushed(t *testing.T) {
 	if left.Manifests[0].Digest != pushed.Digest {
 		t.Errorf("%s is in the folder, and %s in the registry", left.Manifests[0].Digest, pushed.Digest)
 	}
+	amd64, err := remote.Image(ref)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if layers, err := amd64.Layers(); len(layers) != 4 {
+		t.Errorf("%d layers, want the root and three programs: %v", len(layers), err)
+	}
+	if _, err := remote.Image(ref, remote.WithPlatform(v1.Platform{OS: "linux", Architecture: "arm64"})); err == nil {
+		t.Error("the image has a platform that was not asked for")
+	}
 }
 
-func TestAPlatformThatGoDoesNotKnowIsSaidSo(t *testing.T) {
-	o := order{module: t.TempDir(), platforms: "linux/abacus", out: filepath.Join(t.TempDir(), "image")}
-	if err := o.run(t.Context()); err == nil || !strings.Contains(err.Error(), "compile for linux/abacus") {
+func TestAPlatformWithoutProgramsIsAnError(t *testing.T) {
+	o := order{programs: t.TempDir(), platforms: "linux/abacus", out: filepath.Join(t.TempDir(), "image")}
+	if err := o.run(t.Context()); err == nil || !strings.Contains(err.Error(), "linux/abacus") {
 		t.Error(err)
 	}
 	if _, err := os.Stat(o.out); err == nil {
