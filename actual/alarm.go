@@ -55,7 +55,7 @@ func convertAlarms(o *observation) error {
 	for i, a := range o.alarms.found {
 		tags, name := o.alarms.tags[i], aws.ToString(a.AlarmName)
 		if !o.owns(tags) {
-			o.leave(candidate{kind: topology.KindAlarm, id: aws.ToString(a.AlarmArn), tags: tags}, foreignName)
+			o.addLeftover(candidate{kind: topology.KindAlarm, id: aws.ToString(a.AlarmArn), tags: tags}, foreignName)
 			continue
 		}
 		periods := int(aws.ToInt32(a.EvaluationPeriods))

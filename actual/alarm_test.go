@@ -37,7 +37,7 @@ func TestAlarmsOfMarkedClustersAreFoundByOurNames(t *testing.T) {
 		group, prefix := "nodes."+cluster, topology.AlarmPrefix(cluster)
 		w.oneGroup(group)
 		watching := topology.Tags{"AutoScalingGroupName": group}
-		ours, theirs := prefix+"machines-lost/a", topology.AlarmPrefix(cluster+".au")+"machines-lost/a"
+		ours, theirs := prefix+"instances-lost/a", topology.AlarmPrefix(cluster+".au")+"instances-lost/a"
 		w.alarm(ours, topology.NamespaceAutoScaling, "GroupInServiceInstances", watching, base(ours))
 		w.alarm(theirs, topology.NamespaceAutoScaling, "GroupInServiceInstances", watching, topology.BaseTags(cluster+".au", theirs))
 		w.alarm("by-hand", topology.NamespaceAutoScaling, "GroupInServiceInstances", watching, nil)

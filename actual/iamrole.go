@@ -112,7 +112,7 @@ func convertIAMRoles(o *observation) error {
 	for _, r := range o.roles.found {
 		name, tags := aws.ToString(r.RoleName), iamTags(r.Tags)
 		if !o.owns(tags) {
-			o.leave(candidate{topology.KindIAMRole, name, tags, aws.ToTime(r.CreateDate)}, foreignName)
+			o.addLeftover(candidate{topology.KindIAMRole, name, tags, aws.ToTime(r.CreateDate)}, foreignName)
 			continue
 		}
 		if err := o.addRole(r); err != nil {

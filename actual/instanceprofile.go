@@ -52,7 +52,7 @@ func convertInstanceProfiles(o *observation) error {
 			role := o.named(topology.KindIAMRole, aws.ToString(first(p.Roles).RoleName))
 			o.add(name, topology.InstanceProfile{Name: name, Role: role, Tags: tags, Ownership: topology.Owned})
 		default:
-			o.leave(candidate{topology.KindInstanceProfile, name, tags, aws.ToTime(p.CreateDate)}, foreignName)
+			o.addLeftover(candidate{topology.KindInstanceProfile, name, tags, aws.ToTime(p.CreateDate)}, foreignName)
 		}
 	}
 	return nil

@@ -80,16 +80,16 @@ func convertRemains(o *observation) error {
 	if !o.scope.Ends {
 		return nil
 	}
-	o.leaveClaims()
-	o.leaveServiceBalancers()
-	o.leaveGroups()
-	o.leaveInterfaces()
+	o.leftoverClaims()
+	o.leftoverServiceBalancers()
+	o.leftoverGroups()
+	o.leftoverInterfaces()
 	for _, s := range o.remains.snapshots {
 		tags, reason := ec2Tags(s.Tags), "it carries the cluster's tag; remove it if it is not needed"
 		if tags[topology.TagRetired] != "" {
 			reason = "kept of an etcd volume when the cluster was deleted: " + aws.ToString(s.Description)
 		}
-		o.leave(candidate{KindSnapshot, aws.ToString(s.SnapshotId), tags, aws.ToTime(s.StartTime)}, reason)
+		o.addLeftover(candidate{KindSnapshot, aws.ToString(s.SnapshotId), tags, aws.ToTime(s.StartTime)}, reason)
 	}
 	return nil
 }
@@ -98,13 +98,13 @@ func convertRemains(o *observation) error {
 func (o *observation) block(c candidate, reason string) {
 	told := func(l Leftover) bool { return l.Kind == c.kind && l.ID == c.id }
 	o.leftovers = slices.DeleteFunc(o.leftovers, told)
-	o.leave(c, reason)
+	o.addLeftover(c, reason)
 	o.leftovers[len(o.leftovers)-1].InTheWay = true
 }
 
-// leaveClaims tells the volumes of Kubernetes' claims, and those that outlived their
+// leftoverClaims tells the volumes of Kubernetes' claims, and those that outlived their
 // instance: data of people, which nobody else may judge.
-func (o *observation) leaveClaims() {
+func (o *observation) leftoverClaims() {
 	for _, v := range o.volumes {
 		tags := ec2Tags(v.Tags)
 		_, _, _, ofEtcd := etcdSeat(tags)
@@ -117,12 +117,12 @@ func (o *observation) leaveClaims() {
 		default:
 			continue
 		}
-		o.leave(candidate{topology.KindVolume, aws.ToString(v.VolumeId), tags, aws.ToTime(v.CreateTime)}, reason+"; it is never removed: delete it when its data is not needed")
+		o.addLeftover(candidate{topology.KindVolume, aws.ToString(v.VolumeId), tags, aws.ToTime(v.CreateTime)}, reason+"; it is never removed: delete it when its data is not needed")
 	}
 }
 
-// leaveServiceBalancers tells the load balancers that Kubernetes made for Services.
-func (o *observation) leaveServiceBalancers() {
+// leftoverServiceBalancers tells the load balancers that Kubernetes made for Services.
+func (o *observation) leftoverServiceBalancers() {
 	for _, l := range o.loadBalancers.found {
 		arn := aws.ToString(l.LoadBalancerArn)
 		tags := o.loadBalancers.tags[arn]
@@ -136,9 +136,9 @@ func (o *observation) leaveServiceBalancers() {
 	}
 }
 
-// leaveGroups tells security groups that are not the cluster's: in its own VPC all of
+// leftoverGroups tells security groups that are not the cluster's: in its own VPC all of
 // them, for none may be left in a VPC that goes, and elsewhere those with its tag.
-func (o *observation) leaveGroups() {
+func (o *observation) leftoverGroups() {
 	for _, g := range o.remains.groups {
 		id, tags := aws.ToString(g.GroupId), ec2Tags(g.Tags)
 		if _, known := o.refs[id]; known || aws.ToString(g.GroupName) == "default" {
@@ -156,9 +156,9 @@ func (o *observation) leaveGroups() {
 	}
 }
 
-// leaveInterfaces tells addresses in what is ours that no instance, gateway or load
+// leftoverInterfaces tells addresses in what is ours that no instance, gateway or load
 // balancer holds that is told already.
-func (o *observation) leaveInterfaces() {
+func (o *observation) leftoverInterfaces() {
 	for _, n := range o.remains.interfaces {
 		if !o.holdsOurs(n) || n.Attachment != nil && n.Attachment.InstanceId != nil || ofNATGateway(n) {
 			continue

@@ -127,7 +127,7 @@ func convertLoadBalancers(o *observation) error {
 		tags := maps.Clone(o.loadBalancers.tags[arn])
 		name, revision := tags[topology.TagName], o.revision(l)
 		if latest, ok := newest[name]; ok && revision < latest {
-			o.leave(candidate{topology.KindLoadBalancer, arn, tags, aws.ToTime(l.CreatedTime)}, fmt.Sprintf("revision %d took its place", latest))
+			o.addLeftover(candidate{topology.KindLoadBalancer, arn, tags, aws.ToTime(l.CreatedTime)}, fmt.Sprintf("revision %d took its place", latest))
 			continue
 		}
 		newest[name] = revision

@@ -77,7 +77,7 @@ func convertOIDCProviders(o *observation) error {
 				Tags: tags, Ownership: topology.Owned,
 			})
 		case slices.Contains(o.wanted(topology.KindOIDCProvider), ref.Name):
-			o.leave(candidate{topology.KindOIDCProvider, p.arn, tags, aws.ToTime(p.CreateDate)}, foreignName)
+			o.addLeftover(candidate{topology.KindOIDCProvider, p.arn, tags, aws.ToTime(p.CreateDate)}, foreignName)
 		}
 	}
 	return nil

@@ -61,14 +61,14 @@ func (o *observation) identify(c candidate) (who identity, ok bool) {
 	case !o.owns(c.tags):
 		return identity{}, false
 	case c.tags[topology.TagName] == "":
-		o.leave(c, "it has no Name tag")
+		o.addLeftover(c, "it has no Name tag")
 		return identity{}, false
 	}
 	return identity{c.tags[topology.TagName], topology.Owned}, true
 }
 
-// leave notes something of ours that is no resource of the topology.
-func (o *observation) leave(c candidate, reason string) {
+// addLeftover notes something of ours that is no resource of the topology.
+func (o *observation) addLeftover(c candidate, reason string) {
 	o.leftovers = append(o.leftovers, Leftover{
 		Kind: c.kind, ID: c.id, Name: c.tags[topology.TagName], Tags: c.tags, Created: c.created, Reason: reason,
 	})

@@ -71,7 +71,7 @@ func convertQueues(o *observation) error {
 	}
 	name, tags := topology.TerminationQueueName(o.scope.Cluster), sqsTags(o.queues.tags)
 	if !o.owns(tags) {
-		o.leave(candidate{kind: topology.KindQueue, id: arn, tags: tags}, foreignName)
+		o.addLeftover(candidate{kind: topology.KindQueue, id: arn, tags: tags}, foreignName)
 		return nil
 	}
 	retention, err := strconv.Atoi(o.queues.attributes[string(sqstypes.QueueAttributeNameMessageRetentionPeriod)])

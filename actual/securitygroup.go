@@ -31,7 +31,7 @@ func convertSecurityGroups(o *observation) error {
 		// Controllers inside Kubernetes make groups with the cluster's tags too, but
 		// only kops writes the group's name into its Name tag.
 		if name := aws.ToString(g.GroupName); who.owner == topology.Owned && name != who.name {
-			o.leave(found, fmt.Sprintf("the group is named %q, unlike its Name tag", name))
+			o.addLeftover(found, fmt.Sprintf("the group is named %q, unlike its Name tag", name))
 			continue
 		}
 		description := aws.ToString(g.Description)

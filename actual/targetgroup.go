@@ -65,7 +65,7 @@ func convertTargetGroups(o *observation) error {
 		tags := o.loadBalancers.tags[arn]
 		who, reason := o.identifyTargetGroup(g)
 		if reason != "" {
-			o.leave(candidate{kind: topology.KindTargetGroup, id: arn, tags: tags}, reason)
+			o.addLeftover(candidate{kind: topology.KindTargetGroup, id: arn, tags: tags}, reason)
 		}
 		if who.name == "" {
 			continue

@@ -32,7 +32,7 @@ func convertVolumes(o *observation) error {
 		}
 		found := candidate{topology.KindVolume, id, tags, aws.ToTime(v.CreateTime)}
 		if v.State == ec2types.VolumeStateError {
-			o.leave(found, "AWS says that the volume failed, and what was on it is lost")
+			o.addLeftover(found, "AWS says that the volume failed, and what was on it is lost")
 			continue
 		}
 		who, ok := o.identify(found)

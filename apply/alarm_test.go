@@ -14,7 +14,7 @@ import (
 const testTopic = "arn:aws:sns:us-east-1:123456789012:alarms"
 
 func anAlarm(group topology.AutoScalingGroup) topology.Alarm {
-	name := topology.AlarmPrefix(testCluster) + "machines-lost/master"
+	name := topology.AlarmPrefix(testCluster) + "instances-lost/master"
 	return topology.Alarm{
 		Name: name, Description: "Instances are lost.", Watches: group.Ref(), Namespace: topology.NamespaceAutoScaling, Metric: "GroupInServiceInstances",
 		Statistic: "Minimum", Comparison: topology.LessThan, Threshold: 1, Period: 60, Periods: 10, Datapoints: 10, MissingData: topology.Breaching,

@@ -246,18 +246,18 @@ func counting(group asgtypes.AutoScalingGroup) []asgtypes.Instance {
 }
 
 // tag sets tags of a group and takes them away. Those that are passed on reach the instances.
-func (g autoScalingGroups) tag(ctx context.Context, group string, tags tagChange, passOn bool) error {
+func (g autoScalingGroups) tag(ctx context.Context, group string, tags tagChange, propagate bool) error {
 	gone := topology.Tags{}
 	for _, key := range tags.drop {
 		gone[key] = ""
 	}
-	return settling(retag(ctx, tags, g.api.CreateOrUpdateTags, &autoscaling.CreateOrUpdateTagsInput{Tags: groupTags(group, tags.set, passOn)},
-		g.api.DeleteTags, &autoscaling.DeleteTagsInput{Tags: groupTags(group, gone, passOn)}), groupBusy)
+	return settling(retag(ctx, tags, g.api.CreateOrUpdateTags, &autoscaling.CreateOrUpdateTagsInput{Tags: groupTags(group, tags.set, propagate)},
+		g.api.DeleteTags, &autoscaling.DeleteTagsInput{Tags: groupTags(group, gone, propagate)}), groupBusy)
 }
 
-func groupTags(group string, tags topology.Tags, passOn bool) []asgtypes.Tag {
+func groupTags(group string, tags topology.Tags, propagate bool) []asgtypes.Tag {
 	return awsapi.TagList(tags, func(key, value *string) asgtypes.Tag {
-		return asgtypes.Tag{Key: key, Value: value, PropagateAtLaunch: &passOn, ResourceId: &group, ResourceType: aws.String("auto-scaling-group")}
+		return asgtypes.Tag{Key: key, Value: value, PropagateAtLaunch: &propagate, ResourceId: &group, ResourceType: aws.String("auto-scaling-group")}
 	})
 }
 

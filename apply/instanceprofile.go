@@ -67,7 +67,7 @@ func (p instanceProfiles) changeRole(ctx context.Context, t task[topology.Instan
 
 // setRole leaves the profile with the wanted role alone; AWS lets it hold one.
 func (p instanceProfiles) setRole(ctx context.Context, want topology.InstanceProfile, holds []iamtypes.Role, role string) error {
-	if slices.ContainsFunc(holds, func(held iamtypes.Role) bool { return aws.ToString(held.RoleName) == role }) {
+	if slices.ContainsFunc(holds, func(attached iamtypes.Role) bool { return aws.ToString(attached.RoleName) == role }) {
 		return nil
 	}
 	if err := p.takeOut(ctx, want, holds); err != nil {

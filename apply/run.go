@@ -103,7 +103,7 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	if forbidden := in.Plan.Forbidden(); len(forbidden) > 0 {
 		return refused(forbidden)
 	}
-	ctx = lookedAt(ctx, in.Observed)
+	ctx = withObservedAt(ctx, in.Observed)
 	r := a.begin(in)
 	r.control.Leadership = a.etcd
 	r.control.Writer = writer{r, a.groups, a.balancersBy(r.known), backups{a.clients.EC2, a.cluster, a.now}, repairer{a.clients.EC2, r.known}}

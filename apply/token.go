@@ -55,8 +55,8 @@ type tokens struct {
 
 type observedKey struct{}
 
-// lookedAt tells the calls of a run when AWS was checked for its plan.
-func lookedAt(ctx context.Context, at time.Time) context.Context {
+// withObservedAt tells the calls of a run when AWS was checked for its plan.
+func withObservedAt(ctx context.Context, at time.Time) context.Context {
 	return context.WithValue(ctx, observedKey{}, at)
 }
 

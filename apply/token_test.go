@@ -109,7 +109,7 @@ func TestNoTwoPassesMakeOneThingUnderTwoTokens(t *testing.T) {
 	at := func(observed, makes int) (string, error) {
 		now := began.Add(time.Duration(makes) * time.Second)
 		tokens := tokens{testCluster, "c0ffee", func() time.Time { return now }}
-		return tokens.token(lookedAt(t.Context(), began.Add(time.Duration(observed)*time.Second)), aVPC().Ref(), "vpc-1")
+		return tokens.token(withObservedAt(t.Context(), began.Add(time.Duration(observed)*time.Second)), aVPC().Ref(), "vpc-1")
 	}
 	const reconcile, step = 240, 5
 	all := 2 * int(tokenWindow.Seconds()) / step

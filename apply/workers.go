@@ -68,7 +68,7 @@ func (r *run) shrink(ctx context.Context, group topology.AutoScalingGroup, surpl
 	if err != nil {
 		return err
 	}
-	return r.carry(ctx, group, workers, pace.Leave(all), nil, out)
+	return r.carry(ctx, group, workers, pace.Retire(all), nil, out)
 }
 
 // disband drains the instances of a group of workers that is to be deleted, and waits until none is left.
@@ -167,7 +167,7 @@ func (r *run) act(ctx context.Context, group topology.AutoScalingGroup, w worker
 	case pace.Replace, pace.End:
 	}
 	if w.known && !w.Draining {
-		progress, err := nodes.Empty(ctx, w.node, r.in.Rolling[group.Ref()])
+		progress, err := nodes.Drain(ctx, w.node, r.in.Rolling[group.Ref()])
 		if err != nil {
 			return reason, err
 		}
@@ -218,7 +218,7 @@ func (r *run) workers(ctx context.Context, group topology.AutoScalingGroup, why 
 			w.Draining, w.Blocked = !w.node.Draining.IsZero(), w.node.SetAside
 		}
 		if w.Draining && w.Old != "" && !w.Leaving {
-			if w.progress, err = r.applier.nodes.Empty(ctx, w.node, all.Settings); err != nil {
+			if w.progress, err = r.applier.nodes.Drain(ctx, w.node, all.Settings); err != nil {
 				return all, nil, err
 			}
 			w.Blocked = len(w.progress.Blocked) > 0

@@ -5,7 +5,7 @@ var (
 	BehindStep        = code("BehindStep", Service, "it comes after {step}", "Steps have an order: quorate plan tells it.", "")
 	ChangesAtWork     = code("ChangesAtWork", Service, "{changes}; {holder}", "One process at a time changes a cluster.", "")
 	ChangesToCome     = code("ChangesToCome", Service, "{changes}; no service works on it", "The plan has changes.", "the service makes them in its next reconcile; without a service: quorate apply")
-	DriftHeld         = code("DriftHeld", Author, "{why}", "AWS was changed after the manifests were applied, and quorate.dev/drift says to ask first.", "correct it in AWS, commit what is meant, or answer: docs/drift.md")
+	DriftBlocked      = code("DriftBlocked", Author, "{why}", "AWS was changed after the manifests were applied, and quorate.dev/drift says to ask first.", "correct it in AWS, commit what is meant, or answer: docs/drift.md")
 	InstancesStrange  = code("InstancesStrange", Operator, "instance {instances} carries the cluster's tags, but none of its groups launched it: {do}", "Quorate ends only what a group of the cluster launched.", "end it, or take the tag {tag} from it")
 	LeaseHeld         = code("LeaseHeld", Service, "{why}", "Another process changes the cluster now.", "")
 	LeaseUnseen       = code("LeaseUnseen", Operator, "who may change the cluster cannot be seen, and without that nothing is changed: {why}", "The lease of the cluster is in its state store.", "make its lease in the state store readable: docs/permissions.md")

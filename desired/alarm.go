@@ -61,7 +61,7 @@ func (m manifest) markWatched(g kopsspec.InstanceGroup, tags topology.Tags) topo
 // lostInstances fires also when the metric stops, as it does when the group is gone.
 func (m manifest) lostInstances(g topology.AutoScalingGroup) topology.Alarm {
 	name := g.Tags[topology.TagGroup]
-	a := m.alarm("machines-lost/"+name, fmt.Sprintf("Control-plane instances of %s are gone and were not replaced: its etcd members are missing.", name), lostAfter)
+	a := m.alarm("instances-lost/"+name, fmt.Sprintf("Control-plane instances of %s are gone and were not replaced: its etcd members are missing.", name), lostAfter)
 	a.Watches, a.Namespace, a.Metric = g.Ref(), topology.NamespaceAutoScaling, "GroupInServiceInstances"
 	a.Statistic, a.Comparison, a.Threshold, a.MissingData = "Minimum", topology.LessThan, float64(max(1, g.Min)), topology.Breaching
 	return a

@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -36,8 +37,8 @@ var (
 
 		rollAt:              isMoment,
 		maxInstanceAge:      isAge,
-		backWithin:          isBackTime,
-		upgradeStepVersions: isHopVersions,
+		backWithin:          isRecoveryTime,
+		upgradeStepVersions: isUpgradeSteps,
 		lost:                isLost,
 
 		allowDowntime:  isBool,
@@ -52,10 +53,24 @@ var (
 		scalingSchedule: isScalingSchedule,
 		rollAt:          isMoment,
 		maxInstanceAge:  isAge,
-		backWithin:      isBackTime,
+		backWithin:      isRecoveryTime,
 		allowDowntime:   isBool,
 	}
 )
+
+// renamed maps the former names of annotations, which manifests may still use, to the current ones.
+var renamed = map[string]string{"max-machine-age": maxInstanceAge, "hop-versions": upgradeStepVersions}
+
+// annotated returns the value of an annotation. Its current name wins over its former one.
+func annotated(annotations map[string]string, name string) string {
+	value := annotations[annotationPrefix+name]
+	for former, current := range renamed {
+		if current == name && value == "" {
+			value = annotations[annotationPrefix+former]
+		}
+	}
+	return value
+}
 
 // Policy is how a cluster is to be looked after, as the annotations of its Cluster document say.
 type Policy struct {
@@ -188,7 +203,7 @@ func checkAnnotations(m manifest, s kopsspec.Source, written map[string]string, 
 			continue
 		}
 		path := annotationPath(ours)
-		check, found := known[ours]
+		check, found := known[cmp.Or(renamed[ours], ours)]
 		if !found {
 			r.errorf(s, path, "%s", unknownAnnotation(ours, known))
 		} else if complaint := check(m, written[name]); complaint != "" {

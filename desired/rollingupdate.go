@@ -54,7 +54,7 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 
 // duration reads an annotation that the rules have found to be well-formed; zero if there is none.
 func duration(annotations map[string]string, name string) time.Duration {
-	d, _ := time.ParseDuration(annotations[annotationPrefix+name])
+	d, _ := time.ParseDuration(annotated(annotations, name))
 	return d
 }
 
@@ -74,7 +74,7 @@ func (m manifest) rollTimes(g kopsspec.InstanceGroup) []time.Time {
 // Annotations of Cluster and InstanceGroup about which instances are replaced, and how long that may take.
 const (
 	rollAt         = "roll-at"
-	maxInstanceAge = "max-machine-age"
+	maxInstanceAge = "max-instance-age"
 	backWithin     = "back-within"
 )
 
@@ -95,7 +95,7 @@ func isAge(_ manifest, value string) string {
 	return ""
 }
 
-func isBackTime(_ manifest, value string) string {
+func isRecoveryTime(_ manifest, value string) string {
 	if d, err := time.ParseDuration(value); err != nil || d < leastBack {
 		return strconv.Quote(value) + ` is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`
 	}

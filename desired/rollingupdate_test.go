@@ -11,8 +11,8 @@ import (
 
 func TestHowTheInstancesOfEachGroupAreReplaced(t *testing.T) {
 	c := buildOne(t,
-		edit{"  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/roll-at: \"2026-11-21T22:00:00Z\", quorate.dev/max-machine-age: 720h, quorate.dev/back-within: 20m}\n"},
-		edit{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/roll-at: \"2026-11-01T02:00:00+01:00\", quorate.dev/max-machine-age: 48h, quorate.dev/drain-force-after: 2h}\n"},
+		edit{"  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/roll-at: \"2026-11-21T22:00:00Z\", quorate.dev/max-instance-age: 720h, quorate.dev/back-within: 20m}\n"},
+		edit{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/roll-at: \"2026-11-01T02:00:00+01:00\", quorate.dev/max-instance-age: 48h, quorate.dev/drain-force-after: 2h}\n"},
 	)
 	night, earlier := time.Date(2026, 11, 21, 22, 0, 0, 0, time.UTC), time.Date(2026, 11, 1, 1, 0, 0, 0, time.UTC)
 	one := topology.Count{N: 1}

@@ -45,14 +45,14 @@ var cases = map[string][]ruleCase{
 		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/deletion: \"true\"}\n", `metadata.annotations["quorate.dev/deletion"]: "true" is not the name of this cluster; to delete the cluster and all that it owns write "k.example.com", to keep it remove the annotation`),
 		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/roll-at: tomorrow}\n", `metadata.annotations["quorate.dev/roll-at"]: "tomorrow" is no moment`),
 		onGroup("master-a", `quorate.dev/roll-at: "2026-11-21T22:00:00"`, `metadata.annotations["quorate.dev/roll-at"]: "2026-11-21T22:00:00" is no moment; write one with its zone`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/max-machine-age: 30d}\n", `metadata.annotations["quorate.dev/max-machine-age"]: "30d" is no time of at least 24 hours`),
+		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/max-instance-age: 30d}\n", `metadata.annotations["quorate.dev/max-instance-age"]: "30d" is no time of at least 24 hours`),
 		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/lost: \"vol-0a, b\"}\n", `metadata.annotations["quorate.dev/lost"]: "b" is neither the id of a VPC or a volume`),
 		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/lost: \" \"}\n", `metadata.annotations["quorate.dev/lost"]: it names nothing`),
 		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/kops-version: latest}\n", `metadata.annotations["quorate.dev/kops-version"]: "latest" is no version of kops`),
 		upgradeSteps("1.33", `"1.33" is not a Kubernetes version; write such as "1.32.9,1.33.5"`),
 		upgradeSteps("1.33.1, v1.33.2", `1.33.1 and v1.33.2 are of one minor version, and an upgrade step has one; remove one of them`),
 		upgradeSteps("1.32.9,1.34.1", `1.34.1 is not on the way to v1.34.2; write versions of older minor versions only`),
-		onGroup("nodes", `quorate.dev/max-machine-age: "23h"`, `metadata.annotations["quorate.dev/max-machine-age"]: "23h" is no time of at least 24 hours`),
+		onGroup("nodes", `quorate.dev/max-instance-age: "23h"`, `metadata.annotations["quorate.dev/max-instance-age"]: "23h" is no time of at least 24 hours`),
 		onGroup("nodes", `quorate.dev/back-within: "4m"`, `metadata.annotations["quorate.dev/back-within"]: "4m" is no time of at least 5 minutes`),
 		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/prune: \"no\"}\n", `metadata.annotations["quorate.dev/prune"]: "no" is neither "true" nor "false"`),
 		alarmsTo("alarms", `"alarms" is not the ARN of an SNS topic; write arn:aws:sns:REGION:ACCOUNT:NAME`),
@@ -280,7 +280,7 @@ const subnetLines = `  subnets:
 
 // upgradeSteps names versions on the way.
 func upgradeSteps(versions, want string) ruleCase {
-	return one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/hop-versions: \""+versions+"\"}\n", `metadata.annotations["quorate.dev/hop-versions"]: `+want)
+	return one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/upgrade-steps: \""+versions+"\"}\n", `metadata.annotations["quorate.dev/upgrade-steps"]: `+want)
 }
 
 // onGroup adds an annotation to a group.

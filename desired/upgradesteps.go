@@ -12,7 +12,7 @@ import (
 
 // newestPatches are the newest patch versions of Kubernetes by minor version: what the Go module proxy listed
 // for k8s.io/kubernetes on 2026-11-21. A control plane that goes up several minor versions stays on one of
-// these only until all its instances have it; quorate.dev/hop-versions names others.
+// these only until all its instances have it; quorate.dev/upgrade-steps names others.
 var newestPatches = map[int]string{
 	32: "1.32.13",
 	33: "1.33.13",
@@ -22,19 +22,19 @@ var newestPatches = map[int]string{
 }
 
 // upgradeStepVersions names the versions to go through, such as "1.32.9,1.33.5".
-const upgradeStepVersions = "hop-versions"
+const upgradeStepVersions = "upgrade-steps"
 
 // upgradeSteps are the versions below the wanted minor version.
 func (m manifest) upgradeSteps() map[int]string {
 	upgradeSteps := maps.Clone(newestPatches)
-	written, _ := parseUpgradeSteps(m.Metadata.Annotations[annotationPrefix+upgradeStepVersions])
+	written, _ := parseUpgradeSteps(annotated(m.Metadata.Annotations, upgradeStepVersions))
 	maps.Copy(upgradeSteps, written)
 	wanted, _ := topology.Minor(m.Spec.KubernetesVersion)
 	maps.DeleteFunc(upgradeSteps, func(minor int, _ string) bool { return minor >= wanted })
 	return upgradeSteps
 }
 
-func isHopVersions(m manifest, value string) string {
+func isUpgradeSteps(m manifest, value string) string {
 	upgradeSteps, complaint := parseUpgradeSteps(value)
 	wanted, known := topology.Minor(m.Spec.KubernetesVersion)
 	for _, minor := range slices.Sorted(maps.Keys(upgradeSteps)) {

@@ -7,27 +7,44 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-const hopsWritten = "  name: k.example.com\n  annotations: {quorate.dev/hop-versions: \"v1.33.5\"}\n"
+const stepsWritten = "  name: k.example.com\n  annotations: {quorate.dev/upgrade-steps: \"v1.33.5\"}\n"
 
 func TestTheManifestNamesTheVersionsOnTheWay(t *testing.T) {
 	unwritten := buildOne(t)
 	if diff := cmp.Diff(map[int]string{32: newestPatches[32], 33: newestPatches[33]}, unwritten.UpgradeSteps); diff != "" {
 		t.Error(diff)
 	}
-	written := buildOne(t, edit{"  name: k.example.com\n", hopsWritten})
+	written := buildOne(t, edit{"  name: k.example.com\n", stepsWritten})
 	if diff := cmp.Diff(map[int]string{32: newestPatches[32], 33: "v1.33.5"}, written.UpgradeSteps); diff != "" {
 		t.Error(diff)
 	}
 }
 
+func TestRenamedAnnotationsWorkUnderTheirFormerNames(t *testing.T) {
+	with := func(annotations string) Cluster {
+		return buildOne(t, edit{"  name: k.example.com\n", "  name: k.example.com\n  annotations: {" + annotations + "}\n"})
+	}
+	const current = "quorate.dev/upgrade-steps: v1.33.5, quorate.dev/max-instance-age: 48h"
+	want := with(current)
+	for _, annotations := range []string{
+		"quorate.dev/hop-versions: v1.33.5, quorate.dev/max-machine-age: 48h",
+		"quorate.dev/hop-versions: v1.33.4, quorate.dev/max-machine-age: 72h, " + current,
+	} {
+		got := with(annotations)
+		if diff := cmp.Diff(want.UpgradeSteps, got.UpgradeSteps) + cmp.Diff(want.Rolling, got.Rolling); diff != "" {
+			t.Errorf("%s:\n%s", annotations, diff)
+		}
+	}
+}
+
 // At an upgrade step everything is as if the manifest said that version, but for what the manifest is.
-func TestAHopIsTheManifestAtAnotherVersion(t *testing.T) {
-	c := buildOne(t, edit{"  name: k.example.com\n", hopsWritten})
+func TestAnUpgradeStepIsTheManifestAtAnotherVersion(t *testing.T) {
+	c := buildOne(t, edit{"  name: k.example.com\n", stepsWritten})
 	at, problems := c.At("v1.33.5")
 	if len(problems) > 0 {
 		t.Fatal(listProblems(problems))
 	}
-	written := buildOne(t, edit{"  name: k.example.com\n", hopsWritten[:strings.Index(hopsWritten, "  annotations")]}, edit{"kubernetesVersion: v1.34.2", "kubernetesVersion: v1.33.5"})
+	written := buildOne(t, edit{"  name: k.example.com\n", stepsWritten[:strings.Index(stepsWritten, "  annotations")]}, edit{"kubernetesVersion: v1.34.2", "kubernetesVersion: v1.33.5"})
 	var got, want strings.Builder
 	describe(&got, at)
 	describe(&want, written)
@@ -40,7 +57,7 @@ func TestAHopIsTheManifestAtAnotherVersion(t *testing.T) {
 
 }
 
-func TestAHopThatNobodyKnowsIsNoCluster(t *testing.T) {
+func TestAnUnknownUpgradeStepIsNoCluster(t *testing.T) {
 	if _, problems := buildOne(t).At("1.30.14"); len(problems) == 0 || !strings.Contains(problems[0].Message, "Kubernetes 1.30 is no longer supported") {
 		t.Errorf("got %v", problems)
 	}

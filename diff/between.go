@@ -37,7 +37,7 @@ func (p Policy) Between(want, have topology.Topology, instances []topology.Insta
 	plan.tellUserData(want, have)
 	slices.SortFunc(plan.Changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
 	plan.noteFollowers(have)
-	p.noteHeld(&plan, want, have)
+	p.noteDeferred(&plan, want, have)
 	p.noteRollsToCome(&plan, want, instances)
 	return plan
 }
@@ -73,7 +73,7 @@ func (c *Change) excuse(want, have topology.Topology) bool {
 	if !ok || len(c.Fields) == 0 {
 		return true
 	}
-	held := heldBySchedule(group, want, have)
+	held := setBySchedule(group, want, have)
 	needed := map[string]bool{
 		"tags[" + topology.TagScaling + "]": hasScaling(group.Ref(), have),
 		"tags[" + topology.TagAlarms + "]":  len(topology.Of[topology.Alarm](have)) > 0,

@@ -28,7 +28,7 @@ func fewer(want, have []string) (Effect, condition.Condition) {
 // member by it, and the instance would wait for a volume that nobody has.
 func (c *Change) refuseRename(want, have topology.Topology) {
 	volume, ok := c.Want.(topology.Volume)
-	if !ok || c.Effect != Create || !slices.Equal(mastersIn(volume.Zone, want), mastersIn(volume.Zone, have)) || len(mastersIn(volume.Zone, want)) == 0 {
+	if !ok || c.Effect != Create || !slices.Equal(controlPlaneIn(volume.Zone, want), controlPlaneIn(volume.Zone, have)) || len(controlPlaneIn(volume.Zone, want)) == 0 {
 		return
 	}
 	was := ""
@@ -48,8 +48,8 @@ func (c *Change) refuseRename(want, have topology.Topology) {
 	}
 }
 
-// mastersIn are the control-plane groups of a zone.
-func mastersIn(zone string, in topology.Topology) []topology.Ref {
+// controlPlaneIn are the control-plane groups of a zone.
+func controlPlaneIn(zone string, in topology.Topology) []topology.Ref {
 	var refs []topology.Ref
 	for _, g := range topology.Of[topology.AutoScalingGroup](in) {
 		if g.Role == topology.ControlPlane && slices.Contains(g.Zones, zone) {

@@ -77,7 +77,7 @@ func (p Policy) tooOld(limits topology.RollingUpdate, launched time.Time) string
 		}
 	}
 	if limits.MaxAge > 0 && p.Now.Sub(launched) > limits.MaxAge {
-		return fmt.Sprintf("launched on %s, more than %s ago (quorate.dev/max-machine-age)", moment(launched), hours(limits.MaxAge))
+		return fmt.Sprintf("launched on %s, more than %s ago (quorate.dev/max-instance-age)", moment(launched), hours(limits.MaxAge))
 	}
 	return ""
 }

@@ -20,9 +20,9 @@ type Policy struct {
 	Marked map[string]bool
 	// Network is the network plugin that people agreed to switch to.
 	Network string
-	// Held are groups whose instances keep the template that they have for now, or that are not made yet,
+	// Deferred are groups whose instances keep the template that they have for now, or that are not made yet,
 	// each with the reason. What else differs in them is a change all the same.
-	Held map[topology.Ref]string
+	Deferred map[topology.Ref]string
 }
 
 const unwantedKept = "it is ours, and the manifest no longer asks for it, but quorate.dev/prune is \"false\"; remove it by hand, or the annotation"

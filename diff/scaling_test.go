@@ -143,7 +143,7 @@ func TestWhatADifferenceOfScalingMeans(t *testing.T) {
 }
 
 func alarm() topology.Alarm {
-	return topology.Alarm{Name: topology.AlarmPrefix(cluster) + "machines-lost/a", Watches: workers().Ref(), Threshold: 1, Enabled: true, Ownership: topology.Owned}
+	return topology.Alarm{Name: topology.AlarmPrefix(cluster) + "instances-lost/a", Watches: workers().Ref(), Threshold: 1, Enabled: true, Ownership: topology.Owned}
 }
 
 func TestTheMarkOfAlarmsOutlivesThem(t *testing.T) {

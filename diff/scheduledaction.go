@@ -34,7 +34,7 @@ func unsetting[V comparable](none V) judge[V] {
 // for it: a commit that changes tomorrow's numbers moves nothing today. Anything else,
 // be it one bound of one action and one of another, or bounds of an action that nobody
 // wants any more, is drift.
-func heldBySchedule(group topology.AutoScalingGroup, want, have topology.Topology) bool {
+func setBySchedule(group topology.AutoScalingGroup, want, have topology.Topology) bool {
 	for _, wanted := range topology.Of[topology.ScheduledAction](want) {
 		if wanted.Group != group.Ref() {
 			continue

@@ -85,8 +85,8 @@ func (p *Plan) disband(instances []topology.Instance) {
 	}
 }
 
-// Empties is the group whose instances the change ends one after the other, if it does.
-func (c Change) Empties() (topology.AutoScalingGroup, bool) {
+// Drains is the group whose instances the change ends one after the other, if it does.
+func (c Change) Drains() (topology.AutoScalingGroup, bool) {
 	resource := c.Want
 	if c.Effect == Delete && len(c.Old) > 0 {
 		resource = c.Have

@@ -20,8 +20,8 @@ import (
 // dry is what every input of a mutating call in this package has for DryRun.
 var dry = aws.Bool(true)
 
-// nobody is a well-formed id that AWS gives to nothing. It plays a subnet that is not there yet: AWS checks the permission first.
-const nobody = "subnet-00000000000000000"
+// noSubnet is a well-formed id that AWS gives to nothing. It plays a subnet that is not there yet: AWS checks the permission first.
+const noSubnet = "subnet-00000000000000000"
 
 // launch is the first instance that a group would get from a template.
 type launch struct {
@@ -71,11 +71,11 @@ func userOf(in Input, template topology.Ref) topology.AutoScalingGroup {
 // try asks for one instance in a dry run.
 func (l launch) try(ctx context.Context, api launcher, in Input, f *Findings) error {
 	subnet, there := in.Have.Bindings.ID(l.group.Subnets[0])
-	_, err := api.RunInstances(ctx, l.request(in.Have.Bindings, cmp.Or(subnet, nobody)))
+	_, err := api.RunInstances(ctx, l.request(in.Have.Bindings, cmp.Or(subnet, noSubnet)))
 	action, denied := awsapi.Denied(err)
 	switch {
 	case err == nil, awsapi.DryRunPassed(err), denied && in.ReadOnly, !there && !denied && refused(err):
-	case denied && strings.Contains(err.Error(), nobody):
+	case denied && strings.Contains(err.Error(), noSubnet):
 	case denied:
 		f.problem(l.template.Ref(), "AWS denied %s when it was asked in a dry run for an instance of %s; %s", action, l.group.Name, awsapi.Remedy(action))
 	case !refused(err):

@@ -30,7 +30,7 @@ func Markdown(w io.Writer, p Plan) error {
 		fmt.Fprintf(b, "\n`%s`: %s\n", code(n.Ref.String()), cell(n.Text))
 	}
 	for _, m := range p.Instances {
-		fmt.Fprintf(b, "\nMachine %s ends.\n", cell(instance(m)))
+		fmt.Fprintf(b, "\nInstance %s ends.\n", cell(instance(m)))
 	}
 	for _, l := range p.aged() {
 		fmt.Fprintf(b, "\n%s\n", cell(l.String()))

@@ -157,7 +157,7 @@ type jsonPlan struct {
 	Region    string         `json:"region"`
 	Changes   []jsonChange   `json:"changes"`
 	Rollout   *Rollout       `json:"rollout,omitempty"`
-	Instances []string       `json:"machines,omitempty"`
+	Instances []string       `json:"instances,omitempty"`
 	Kept      []diff.Kept    `json:"kept,omitempty"`
 	Notes     []diff.Note    `json:"notes,omitempty"`
 	Leftover  []Leftover     `json:"leftovers,omitempty"`

@@ -15,7 +15,7 @@ import (
 // long that takes. It has ids, zones, moments and counts, and nothing that an instance is made from.
 type Rollout struct {
 	// UpgradeStep is nil unless the way goes through several minor versions of Kubernetes.
-	UpgradeStep *diff.UpgradeStep `json:"hop,omitempty"`
+	UpgradeStep *diff.UpgradeStep `json:"upgradeStep,omitempty"`
 	// Stages are in the order in which they begin.
 	Stages []Stage `json:"stages"`
 	// Seconds are expected from the beginning of the first stage to the end of the last.
@@ -30,7 +30,7 @@ type Stage struct {
 	Role  topology.Role `json:"role"`
 	Zones []string      `json:"zones"`
 	// Instances are those that go, by zone and id.
-	Instances []Going `json:"machines"`
+	Instances []Going `json:"instances"`
 	// Warm instances wait in the group's pool; they go at once.
 	Warm int `json:"warm,omitempty"`
 	// Order is why the group stands where it stands.

@@ -18,7 +18,7 @@ func (s *Service) learn(ctx context.Context, head gitrepo.Commit, want desired.C
 	if s.cfg.Promotion == nil || ctx.Err() != nil {
 		return // what a stopping service did not see to its end says nothing about the cluster
 	}
-	if r.Decision != nil && r.Decision.Override != "" && !r.Held() {
+	if r.Decision != nil && r.Decision.Override != "" && !r.BlockedByRules() {
 		s.say(ctx, commitstatus.Status{Commit: head.Hash, Context: rulesContext, State: commitstatus.Success, Description: r.Decision.Reason.String()})
 	}
 	for _, name := range s.cfg.Promotion.Record(r.Outcome(want, head.Hash)) {

@@ -94,7 +94,7 @@ func (s *Service) flushTrail(ctx context.Context) {
 // recordOf is what a reconcile did, and whether that is worth a record: it changed or refused something.
 func recordOf(r reconcile.Result) (audit.Record, bool) {
 	var record audit.Record
-	changed, refused := false, len(r.Planned.Plan.Forbidden()) > 0 || r.Held() && r.Decision.Answer == rules.Refuse
+	changed, refused := false, len(r.Planned.Plan.Forbidden()) > 0 || r.BlockedByRules() && r.Decision.Answer == rules.Refuse
 	for _, o := range r.Report.Outcomes {
 		if !o.Behind.IsZero() {
 			record.Behind++

@@ -13,7 +13,7 @@ const (
 	// TagEnded is on a group of which an instance was ended because it did not come back.
 	TagEnded = "quorate.dev/ended"
 	// TagUnhealthy is on a group whose instance is away although it had been back before.
-	TagUnhealthy = "quorate.dev/sick"
+	TagUnhealthy = "quorate.dev/unhealthy"
 	// TagApplied is on the cluster's security groups and says which manifests were applied to their end, or are on
 	// their way. It stays, and kops minds tags of others on Auto Scaling groups, but not on these. sync/reconcile/drift writes and
 	// reads its value.

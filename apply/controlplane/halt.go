@@ -52,7 +52,7 @@ func (r *Run) Begin(ctx context.Context, group topology.AutoScalingGroup) error 
 // MayRoll is an error while nothing rolls in this run. A halt of a group that could not be checked counts by what the plan
 // was made from.
 func (r *Run) MayRoll() error {
-	reason := r.held
+	reason := r.haltReason
 	for _, tags := range r.Marks {
 		if reason.Code == "" && repair.Read(tags, r.Digest).Halt.Set() {
 			reason = condition.Of(condition.RollHaltedBefore)
@@ -68,8 +68,8 @@ func (r *Run) MayRoll() error {
 func (r *Run) Halted() bool { return r.halted }
 
 func (r *Run) hold(reason condition.Condition) {
-	if r.held.Code == "" {
-		r.held = reason
+	if r.haltReason.Code == "" {
+		r.haltReason = reason
 	}
 }
 
@@ -107,9 +107,9 @@ func (r *Run) waitsForPause(group topology.AutoScalingGroup, marks repair.Marks)
 	return group.Role == topology.ControlPlane || r.Plan.Change(group.Ref()).MovesPin()
 }
 
-// heldBack is why nothing of the group may be replaced now, because the cluster is halted, or paused before the roll of the
+// haltedOrPaused is why nothing of the group may be replaced now, because the cluster is halted, or paused before the roll of the
 // group began.
-func (p *replacement) heldBack() error {
+func (p *replacement) haltedOrPaused() error {
 	if err := p.MayRoll(); err != nil || p.mine.Group.IsZero() {
 		return err
 	}
@@ -121,6 +121,6 @@ func (p *replacement) heldBack() error {
 
 // rolls reports that a roll that may go on is about to replace the instances of the group anyway.
 func (r *Run) rolls(group topology.AutoScalingGroup, marks repair.Marks) bool {
-	halts := marks.Halt.Set() || r.held.Code != ""
+	halts := marks.Halt.Set() || r.haltReason.Code != ""
 	return r.Plan.Change(group.Ref()).Effect == diff.Roll && !halts && !r.waitsForPause(group, marks)
 }

@@ -109,7 +109,7 @@ func (p *replacement) deregister(ctx context.Context) error {
 }
 
 func (p *replacement) drain(ctx context.Context) (err error) {
-	p.blocked, err = p.Nodes.Empty(ctx, p.mine.joined, p.Rolling[p.group.Ref()])
+	p.blocked, err = p.Nodes.Drain(ctx, p.mine.joined, p.Rolling[p.group.Ref()])
 	p.facts.Node.Drained, p.facts.Node.Left = true, p.blocked.Sentence()
 	return err
 }

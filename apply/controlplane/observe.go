@@ -59,8 +59,8 @@ type Nodes interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
 	// Readiness asks the API server of a node, a second witness to the etcd members beside it.
 	Readiness(ctx context.Context, node string) kube.Readiness
-	// Empty takes one step in draining a node, and says what is left. Release gives one back for good.
-	Empty(ctx context.Context, node kube.Node, pace topology.RollingUpdate) (kube.Progress, error)
+	// Drain takes one step in draining a node, and says what is left. Release gives one back for good.
+	Drain(ctx context.Context, node kube.Node, pace topology.RollingUpdate) (kube.Progress, error)
 	Release(ctx context.Context, node kube.Node) error
 }
 

@@ -102,7 +102,7 @@ func (r *Run) LetGo(ctx context.Context, group topology.Ref, live Group, nodes m
 		if i.Lifecycle != "Terminating:Wait" || !joined || node.Draining.IsZero() {
 			continue
 		}
-		left, err := r.Nodes.Empty(ctx, node, r.Rolling[group])
+		left, err := r.Nodes.Drain(ctx, node, r.Rolling[group])
 		if err != nil {
 			return err
 		}

@@ -53,7 +53,7 @@ func (r *Run) Replace(ctx context.Context, s Status, group topology.AutoScalingG
 	old, _ := r.old(group.Ref())
 	err := p.gather(ctx, s, old.ID, old.Zone)
 	if err == nil {
-		err = p.heldBack()
+		err = p.haltedOrPaused()
 		switch {
 		case err == nil:
 			err = p.goOn(ctx)

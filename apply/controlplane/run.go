@@ -24,9 +24,9 @@ type Run struct {
 	// seen is the control plane before the first step, and changed that something was done since.
 	seen    *Status
 	changed atomic.Bool
-	// held is why nothing rolls in this run, if so, halted that people must let it go on, and ended that a node is being
+	// haltReason is why nothing rolls in this run, if so, halted that people must let it go on, and ended that a node is being
 	// ended because it is broken.
-	held          condition.Condition
+	haltReason    condition.Condition
 	halted, ended bool
 	// broken are the groups whose node is to be ended for that, or was begun to be.
 	broken []topology.Ref

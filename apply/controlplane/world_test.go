@@ -250,7 +250,7 @@ func (w *world) do(change func()) error {
 	return nil
 }
 
-func (w *world) Empty(_ context.Context, node kube.Node, _ topology.RollingUpdate) (kube.Progress, error) {
+func (w *world) Drain(_ context.Context, node kube.Node, _ topology.RollingUpdate) (kube.Progress, error) {
 	return kube.Progress{}, w.do(func() { w.sites[letterOf(node.Name)].drained = true })
 }
 

@@ -109,7 +109,7 @@ func (s *scene) pod(name string, owned bool) {
 func (s *scene) emptyAll(letter string, pace topology.RollingUpdate) {
 	s.Helper()
 	s.k8s.Await(s, "node "+letter+" is empty", func(ctx context.Context) (bool, error) {
-		progress, err := s.cluster.Empty(ctx, s.node(letter), pace)
+		progress, err := s.cluster.Drain(ctx, s.node(letter), pace)
 		return err == nil && progress.Empty(), err
 	})
 }
@@ -188,7 +188,7 @@ func budgetIsNamed(t *testing.T, k8s *kubetest.ControlPlane) {
 	if d := cmp.Diff([]string{"Deployment/db"}, owners); d != "" {
 		t.Error(d)
 	}
-	progress, err := s.cluster.Empty(t.Context(), s.node(letter), topology.RollingUpdate{})
+	progress, err := s.cluster.Drain(t.Context(), s.node(letter), topology.RollingUpdate{})
 	s.must(err)
 	if len(progress.Blocked) != 1 {
 		t.Fatalf("blocked: %v", progress.Blocked)
@@ -205,13 +205,13 @@ func force(t *testing.T, k8s *kubetest.ControlPlane) {
 	s := newScene(t, k8s, 2)
 	s.deploy("db", 2, 2)
 	pace := topology.RollingUpdate{ForceAfter: time.Hour}
-	progress, err := s.cluster.Empty(t.Context(), s.node("a"), pace)
+	progress, err := s.cluster.Drain(t.Context(), s.node("a"), pace)
 	s.must(err)
 	if len(progress.Blocked) == 0 {
 		t.Fatal("nothing is blocked")
 	}
 	s.now = s.now.Add(59 * time.Minute)
-	if progress, err = s.cluster.Empty(t.Context(), s.node("a"), pace); err != nil || len(progress.Blocked) == 0 {
+	if progress, err = s.cluster.Drain(t.Context(), s.node("a"), pace); err != nil || len(progress.Blocked) == 0 {
 		t.Fatalf("forced too early: %+v, %v", progress, err)
 	}
 	s.now = s.now.Add(time.Minute)
@@ -222,7 +222,7 @@ func unmanaged(t *testing.T, k8s *kubetest.ControlPlane) {
 	s := newScene(t, k8s, 1)
 	s.pod("lonely", false)
 	s.pod("kept", true)
-	progress, err := s.cluster.Empty(t.Context(), s.node("a"), topology.RollingUpdate{})
+	progress, err := s.cluster.Drain(t.Context(), s.node("a"), topology.RollingUpdate{})
 	s.must(err)
 	if len(progress.Blocked) != 1 || progress.Blocked[0].Pod != s.namespace+"/lonely" || !strings.Contains(progress.Blocked[0].Reason, "quorate.dev/drain-unmanaged") {
 		t.Errorf("blocked: %v", progress.Blocked)
@@ -305,7 +305,7 @@ func twoBudgets(t *testing.T, k8s *kubetest.ControlPlane) {
 	if len(obstacles) != 2 || !obstacles[0].Never || !strings.Contains(obstacles[0].Reason, "several budgets") {
 		t.Errorf("obstacles: %v", obstacles)
 	}
-	progress, err := s.cluster.Empty(t.Context(), s.node("a"), topology.RollingUpdate{})
+	progress, err := s.cluster.Drain(t.Context(), s.node("a"), topology.RollingUpdate{})
 	s.must(err)
 	if len(progress.Blocked) != 2 || !strings.Contains(progress.Blocked[0].Reason, "more than one PodDisruptionBudget") {
 		t.Errorf("blocked: %v", progress.Blocked)

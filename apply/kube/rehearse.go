@@ -59,7 +59,7 @@ func (c Cluster) Rehearse(ctx context.Context, nodes []Node, pace topology.Rolli
 
 func rehearse(pods []corev1.Pod, budgets []policyv1.PodDisruptionBudget, pace topology.RollingUpdate) []Obstacle {
 	var obstacles []Obstacle
-	held := map[string][]string{} // budget → pods
+	covered := map[string][]string{} // budget → pods
 	for _, pod := range pods {
 		if pod.DeletionTimestamp != nil || finished(pod) {
 			continue
@@ -73,10 +73,10 @@ func rehearse(pods []corev1.Pod, budgets []policyv1.PodDisruptionBudget, pace to
 			continue
 		}
 		for _, b := range over {
-			held[b] = append(held[b], nameOf(pod))
+			covered[b] = append(covered[b], nameOf(pod))
 		}
 	}
-	obstacles = append(obstacles, holding(budgets, held)...)
+	obstacles = append(obstacles, holding(budgets, covered)...)
 	slices.SortStableFunc(obstacles, func(a, b Obstacle) int {
 		return cmp.Or(cmp.Compare(urgency(a), urgency(b)), strings.Compare(a.Budget+a.Pods[0], b.Budget+b.Pods[0]))
 	})
@@ -103,13 +103,13 @@ func coveredBy(pod corev1.Pod, budgets []policyv1.PodDisruptionBudget) []string 
 }
 
 // holding are the budgets that let none of their pods go.
-func holding(budgets []policyv1.PodDisruptionBudget, held map[string][]string) []Obstacle {
+func holding(budgets []policyv1.PodDisruptionBudget, covered map[string][]string) []Obstacle {
 	var obstacles []Obstacle
 	for _, b := range budgets {
 		name := b.Namespace + "/" + b.Name
-		if reason, never := blocks(b); reason != "" && len(held[name]) > 0 {
-			slices.Sort(held[name])
-			obstacles = append(obstacles, Obstacle{Budget: name, Pods: held[name], Never: never, Reason: reason})
+		if reason, never := blocks(b); reason != "" && len(covered[name]) > 0 {
+			slices.Sort(covered[name])
+			obstacles = append(obstacles, Obstacle{Budget: name, Pods: covered[name], Never: never, Reason: reason})
 		}
 	}
 	return obstacles

@@ -273,7 +273,7 @@ func TestInstancesThatAreTooManyLeaveAtTheGroupsPace(t *testing.T) {
 		"none where others end them":       {"ao bo cn", topology.RollingUpdate{SurgeOnly: true}, "wait: drainAndTerminate is false and maxSurge is 0, so no instance may be replaced; change one of them"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := told(Leave(Group{Desired: 3, Instances: parse(c.instances), Settings: c.settings})); got != c.want {
+			if got := told(Retire(Group{Desired: 3, Instances: parse(c.instances), Settings: c.settings})); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})

@@ -25,10 +25,10 @@ func demoCommand() *cobra.Command {
 		Long: `Start a simulated AWS region, a Git repository and the service, and play the main job:
 commit a cluster and build it, roll its control-plane nodes while a client writes to etcd, drift it by
 hand and correct it. Then everything stays up for you to try, until Ctrl-C; with --exit the
-command ends with the story, and exits 0 only if everything held.`,
+command ends with the story, and exits 0 only if every check succeeded.`,
 		Args: cobra.NoArgs,
 	}
-	c.Flags().BoolVar(&exit, "exit", false, "end with the story; exit 0 only if everything held")
+	c.Flags().BoolVar(&exit, "exit", false, "end with the story; exit 0 only if every check succeeded")
 	outputFlag(c, &output, "text", "json")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		out := c.OutOrStdout()
@@ -66,7 +66,7 @@ command ends with the story, and exits 0 only if everything held.`,
 				return err
 			}
 		}
-		if !summary.Held {
+		if !summary.OK {
 			return exitError(codeError)
 		}
 		return nil

@@ -21,8 +21,8 @@ type front struct {
 	own http.Handler
 	// leader is the address of the one that leads; empty if it is this service, or cannot be reached.
 	leader string
-	// pass is by what this service knows others that pass something on, and leaderPass by what the leader does.
-	pass, leaderPass string
+	// secret is by what this service knows others that pass something on, and leaderSecret by what the leader does.
+	secret, leaderSecret string
 }
 
 func (f *front) show(own http.Handler) {
@@ -31,10 +31,10 @@ func (f *front) show(own http.Handler) {
 	f.own = own
 }
 
-func (f *front) follow(leader, pass string) {
+func (f *front) follow(leader, secret string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.leader, f.leaderPass = leader, pass
+	f.leader, f.leaderSecret = leader, secret
 }
 
 // aboutProcess are the pages that are about this process, whoever leads.
@@ -47,11 +47,11 @@ const passedOn = "X-Quorate-Passed-On"
 func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.RLock()
 	own, leader, mark := f.own, f.leader, "yes"
-	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && from.Addr().Unmap().IsLoopback() && f.leaderPass != "" {
-		mark = f.leaderPass
+	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && from.Addr().Unmap().IsLoopback() && f.leaderSecret != "" {
+		mark = f.leaderSecret
 	}
 	f.mu.RUnlock()
-	if f.pass != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get(passedOn)), []byte(f.pass)) == 1 {
+	if f.secret != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get(passedOn)), []byte(f.secret)) == 1 {
 		r.RemoteAddr = "127.0.0.1:0"
 	}
 	if r.Method == http.MethodGet && r.ContentLength == 0 && r.Header.Get("Accept") == "text/event-stream" { // it is told for as long as it listens

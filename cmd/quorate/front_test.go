@@ -59,25 +59,25 @@ func TestWhoStandsByPassesOnWhatTheLeaderIsAsked(t *testing.T) {
 // TestWhoStandsByVouchesForItsOwnHost has a leader that shows something to its own host only, which others ask.
 func TestWhoStandsByVouchesForItsOwnHost(t *testing.T) {
 	var standby front
-	leader := front{pass: "secret"}
+	leader := front{secret: "secret"}
 	leader.show(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.RemoteAddr) }))
 	remote := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.RemoteAddr = "10.0.0.7:4711"
 		leader.ServeHTTP(w, r)
 	}))
 	defer remote.Close()
-	for _, c := range []struct{ from, pass, want string }{
+	for _, c := range []struct{ from, secret, want string }{
 		{"127.0.0.1:4711", "secret", "127.0.0.1:0"},
 		{"127.0.0.1:4711", "that of an older leader", "10.0.0.7:4711"},
 		{"127.0.0.1:4711", "", "10.0.0.7:4711"},
 		{"10.0.0.8:4711", "secret", "10.0.0.7:4711"},
 	} {
-		standby.follow(strings.TrimPrefix(remote.URL, "http://"), c.pass)
+		standby.follow(strings.TrimPrefix(remote.URL, "http://"), c.secret)
 		r, w := httptest.NewRequest(http.MethodGet, "/", nil), httptest.NewRecorder()
 		r.RemoteAddr = c.from
 		standby.ServeHTTP(w, r)
 		if got := w.Body.String(); got != c.want {
-			t.Errorf("asked from %s with the pass %q, the leader takes it for asked from %s", c.from, c.pass, got)
+			t.Errorf("asked from %s with the pass %q, the leader takes it for asked from %s", c.from, c.secret, got)
 		}
 	}
 }

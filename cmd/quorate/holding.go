@@ -113,11 +113,11 @@ type leased struct {
 	guard awsapi.Guard
 }
 
-func (l leased) Empty(ctx context.Context, node kube.Node, pace topology.RollingUpdate) (kube.Progress, error) {
+func (l leased) Drain(ctx context.Context, node kube.Node, pace topology.RollingUpdate) (kube.Progress, error) {
 	if err := l.guard(ctx, "the order to empty "+node.Name); err != nil {
 		return kube.Progress{}, err
 	}
-	return l.Cluster.Empty(ctx, node, pace)
+	return l.Cluster.Drain(ctx, node, pace)
 }
 
 func (l leased) SetAside(ctx context.Context, node kube.Node) error {

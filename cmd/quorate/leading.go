@@ -37,8 +37,8 @@ type leading struct {
 	holds   holds
 	// web and webhooks are what is shown and heard, here or by the leader.
 	web, webhooks front
-	// pass is by what the leader knows the others: what they vouch for was asked from their own host.
-	pass string
+	// secret is by what the leader knows the others: what they vouch for was asked from their own host.
+	secret string
 
 	// notes are those among which the leader is named.
 	notes kopsstore.Notes
@@ -108,7 +108,7 @@ func (l *leading) await(ctx context.Context, rooms []*watched) (term context.Con
 		case alive:
 			l.say(other.Paper.String(), "")
 			l.service.site.standBy("")
-			l.web.follow(other.Paper.Holder.Web, other.Paper.Holder.Pass)
+			l.web.follow(other.Paper.Holder.Web, other.Paper.Holder.Secret)
 			l.webhooks.follow(other.Paper.Holder.Webhooks, "")
 		default:
 			l.say(err.Error(), "")
@@ -151,7 +151,7 @@ func (l *leading) attempt(ctx context.Context, waits func(lease.Paper, time.Time
 		return nil, err
 	}
 	by := thisProcess("quorate run")
-	by.Pass = l.pass
+	by.Secret = l.secret
 	by.Web, by.Webhooks = reachable(ctx, l.service.site.listen), reachable(ctx, l.service.listen)
 	return lease.Take(ctx, kopsstore.Note{Notes: l.notes, Key: l.folder() + "leader.json"}, lease.Claim{Of: "the leader", Holder: by, Time: leaseTime(), Now: leaseClock, Waits: waits})
 }
@@ -363,7 +363,7 @@ func (v voice) Post(ctx context.Context, s commitstatus.Status) error {
 	return v.Host.Post(ctx, s)
 }
 
-func (v voice) Keep(ctx context.Context, number int, r host.Remark) error {
+func (v voice) Keep(ctx context.Context, number int, r host.StickyComment) error {
 	if v.silent(ctx) {
 		return nil
 	}

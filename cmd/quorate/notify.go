@@ -31,7 +31,7 @@ func (n *notifying) receivers() ([]notify.Receiver, error) {
 
 // notify begins to tell people. The returned function tells what is left, and ends.
 func (s *serving) notify() (end func(), err error) {
-	receivers, err := s.people.receivers()
+	receivers, err := s.notifying.receivers()
 	if err != nil || len(receivers) == 0 {
 		return func() {}, err
 	}
@@ -42,8 +42,8 @@ func (s *serving) notify() (end func(), err error) {
 	if s.site.metrics != nil {
 		c.Told = s.site.metrics.Notified
 	}
-	s.people.notifier = notify.New(c)
+	s.notifying.notifier = notify.New(c)
 	ctx, stop := context.WithCancel(context.Background()) // until the last reconcile has ended
-	wait := beside(func() { s.people.notifier.Run(ctx) })
+	wait := beside(func() { s.notifying.notifier.Run(ctx) })
 	return func() { stop(); wait() }, nil
 }

@@ -32,13 +32,13 @@ type serving struct {
 	state    string
 	parallel int
 	// planOnly is for a service that says what it would do, and has nothing to do it with.
-	planOnly bool
-	reach    *reach
-	reviews  reviewing
-	site     site
-	people   notifying
-	leader   *leading
-	log      *slog.Logger
+	planOnly  bool
+	reach     *reach
+	reviews   reviewing
+	site      site
+	notifying notifying
+	leader    *leading
+	log       *slog.Logger
 
 	onPlan   func(reconcile.Planned)
 	progress func(cluster string, o apply.Outcome)
@@ -78,7 +78,7 @@ its own credentials.`,
 	f.BoolVar(&s.planOnly, "plan-only", false, "post what would be done to the clusters, and how they drift, and change nothing")
 	s.reviews.flags(c)
 	s.site.flags(c)
-	s.people.flags(c)
+	s.notifying.flags(c)
 	f.StringVar(&s.listen, "webhook-listen", "", "address to hear webhooks of the Git host at, such as :8080 (default none)")
 	s.reach = reachFlags(c, true)
 	s.reach.proxyFlag(c)
@@ -114,8 +114,8 @@ func (s serving) run(ctx context.Context) error {
 		}
 		s.state = filepath.Join(cache, "quorate")
 	}
-	pass := rand.Text()
-	s.leader = &leading{pass: pass, web: front{pass: pass}}
+	secret := rand.Text()
+	s.leader = &leading{secret: secret, web: front{secret: secret}}
 	hide, err := s.show()
 	if err != nil {
 		return err

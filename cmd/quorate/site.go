@@ -286,7 +286,7 @@ func (s site) passed(cluster string, commit web.Commit, r reconcile.Result, took
 		return
 	}
 	s.metrics.Reconciler(cluster, r, took, time.Now(), due)
-	s.board.Passed(cluster, commit, r)
+	s.board.Reconciled(cluster, commit, r)
 	if !errors.Is(r.Err, lease.ErrHeld) && !errors.Is(r.Err, context.Canceled) {
 		s.health.Observed(cluster, r.Err)
 	}

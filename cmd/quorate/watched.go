@@ -237,8 +237,8 @@ func (w *watched) reconcileAndTell(ctx context.Context, c desired.Cluster, commi
 	began := time.Now()
 	r := w.reconcile(ctx, c, commit)
 	w.service.site.passed(c.Name, w.about(commit), r, time.Since(began), w.stream.Due(c.Name))
-	if people := w.service.people.notifier; people != nil {
-		people.Passed(c.Name, commit, r)
+	if notifier := w.service.notifying.notifier; notifier != nil {
+		notifier.Reconciled(c.Name, commit, r)
 	}
 	return r
 }

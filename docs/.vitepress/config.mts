@@ -34,7 +34,7 @@ export default defineConfig({
         const to = token.attrGet('href')
         const path = to && !/^[a-z]+:|^#/.test(to) && posix.join('docs', posix.dirname(state.env.relativePath), to)
         if (path && !path.startsWith('docs/')) token.attrSet('href', `${repository}/blob/main/${path}`)
-        if (path === 'docs/adr') token.attrSet('href', '/adr/0001-stateless-passes')
+        if (path === 'docs/adr') token.attrSet('href', '/adr/0001-stateless-reconciles')
       }
     }),
   },

@@ -41,16 +41,16 @@ var listing = map[string]bool{"EC2": true, "Auto Scaling": true, "Elastic Load B
 // incomplete judges calls that look, and those that make something, whose answer has its id. What others answer is
 // believed by nobody: who changed something checks again.
 func incomplete(service, operation string, out middleware.DeserializeOutput) bool {
-	looks := !Mutating(operation)
+	readOnly := !Mutating(operation)
 	if !listing[service] {
 		response, isHTTP := out.RawResponse.(*smithyhttp.Response)
-		return isHTTP && looks && operation != "GetObject" && response.ContentLength == 0 && response.Request != nil && response.Request.Method != http.MethodHead
+		return isHTTP && readOnly && operation != "GetObject" && response.ContentLength == 0 && response.Request != nil && response.Request.Method != http.MethodHead
 	}
 	has := contentOf(out.Result)
 	if strings.HasPrefix(operation, "Describe") || strings.HasPrefix(operation, "List") {
 		return has.lists > 0 && has.filledLists == 0 || has.fields > 0 && has.filled == 0
 	}
-	return (looks || makes(operation)) && has.fields > 0 && has.filled == 0
+	return (readOnly || makes(operation)) && has.fields > 0 && has.filled == 0
 }
 
 // content counts the fields of an answer, and those that were in it.

@@ -19,8 +19,8 @@ import (
 // Mutating reports whether an operation can change anything: whatever does not say
 // in its name that it only looks.
 func Mutating(operation string) bool {
-	for _, look := range []string{"Describe", "Get", "Head", "List", "Lookup", "AssumeRole", "Simulate", dryRunPrefix} {
-		if strings.HasPrefix(operation, look) {
+	for _, prefix := range []string{"Describe", "Get", "Head", "List", "Lookup", "AssumeRole", "Simulate", dryRunPrefix} {
+		if strings.HasPrefix(operation, prefix) {
 			return false
 		}
 	}

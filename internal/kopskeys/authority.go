@@ -132,21 +132,21 @@ type holder struct {
 	Authority
 
 	mu     sync.Mutex
-	held   *tls.Certificate
+	cached *tls.Certificate
 	issued time.Time
 }
 
 func (h *holder) certificate(now time.Time) (*tls.Certificate, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if age := now.Sub(h.issued); h.held == nil || age < 0 || age > h.purpose.lifetime/2 {
+	if age := now.Sub(h.issued); h.cached == nil || age < 0 || age > h.purpose.lifetime/2 {
 		fresh, err := h.client(now)
 		if err != nil {
 			return nil, err
 		}
-		h.held, h.issued = &fresh, now
+		h.cached, h.issued = &fresh, now
 	}
-	return h.held, nil
+	return h.cached, nil
 }
 
 // TLS is for clients of servers that these authorities signed for. A connection gets a certificate by the authority that

@@ -91,8 +91,8 @@ func regionally(s Scope) Conditions {
 	return nil
 }
 
-// looking is all that plans need. None of it can change anything, and none of it opens a key, a secret or a backup.
-var looking = []grant{
+// observing is all that plans need. None of it can change anything, and none of it opens a key, a secret or a backup.
+var observing = []grant{
 	{id: "Observe", when: regionally, actions: `
 		autoscaling:DescribeAutoScalingGroups autoscaling:DescribeLifecycleHooks autoscaling:DescribePolicies
 		autoscaling:DescribeScalingActivities autoscaling:DescribeScheduledActions autoscaling:DescribeWarmPool
@@ -108,14 +108,14 @@ var looking = []grant{
 		events:DescribeRule events:ListRuleNamesByTarget events:ListRules events:ListTagsForResource events:ListTargetsByRule
 		servicequotas:GetAWSDefaultServiceQuota servicequotas:GetServiceQuota
 		sqs:GetQueueAttributes sqs:GetQueueUrl sqs:ListQueueTags`},
-	{id: "LookAtWhatHasNoRegion", actions: `
+	{id: "ReadGlobal", actions: `
 		iam:GetInstanceProfile iam:GetOpenIDConnectProvider iam:GetRole iam:GetRolePolicy iam:ListAttachedRolePolicies
 		iam:ListOpenIDConnectProviders iam:ListRolePolicies iam:ListRoles iam:SimulatePrincipalPolicy
 		route53:GetHostedZone route53:ListHostedZonesByName route53:ListResourceRecordSets`},
 	{id: "FindImages", actions: "ssm:GetParameter", on: within("ssm", Cluster.images)},
-	{id: "LookAtKeys", actions: "kms:DescribeKey kms:GetKeyPolicy kms:ListGrants", on: within("kms", Cluster.keys)},
-	{id: "LookAtCertificates", actions: "acm:DescribeCertificate", on: within("acm", Cluster.certificates)},
-	{id: "LookAtLogs", actions: "s3:GetBucketLocation s3:GetBucketPolicy", on: within("s3", Cluster.logs)},
+	{id: "DescribeKeys", actions: "kms:DescribeKey kms:GetKeyPolicy kms:ListGrants", on: within("kms", Cluster.keys)},
+	{id: "ReadCertificates", actions: "acm:DescribeCertificate", on: within("acm", Cluster.certificates)},
+	{id: "ReadLogs", actions: "s3:GetBucketLocation s3:GetBucketPolicy", on: within("s3", Cluster.logs)},
 	{id: "FindState", actions: "s3:GetBucketLocation s3:ListBucket", on: within("s3", func(c Cluster) []string {
 		folder, _ := c.store()
 		bucket, _, _ := strings.Cut(folder, "/")

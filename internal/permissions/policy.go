@@ -41,11 +41,11 @@ func (l List) MarshalJSON() ([]byte, error) {
 }
 
 // Plan is what a role needs that looks and plans, and can change nothing.
-func Plan(s Scope) ([]Document, error) { return pack(s, looking) }
+func Plan(s Scope) ([]Document, error) { return pack(s, observing) }
 
 // Apply is what a role needs that carries plans out. It begins with what [Plan] gives.
 func Apply(s Scope) ([]Document, error) {
-	plan, err := pack(s, looking)
+	plan, err := pack(s, observing)
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ func brief(p render.Plan) []string {
 		if c.Effect == diff.Create {
 			made[c.Ref.Kind]++
 		}
-		if _, rolls := c.Empties(); rolls || c.Effect == diff.Create {
+		if _, rolls := c.Drains(); rolls || c.Effect == diff.Create {
 			continue // the stages tell what is rolled
 		}
 		for _, f := range c.Fields {

@@ -4,7 +4,7 @@ import "time"
 
 // Summary is what the story showed.
 type Summary struct {
-	Held     bool             `json:"held"` // everything below is as it must be
+	OK       bool             `json:"ok"` // everything below is as it must be
 	Problems []string         `json:"problems"`
 	Seconds  float64          `json:"seconds"` // wall time
 	Clusters []ClusterSummary `json:"clusters"`
@@ -60,7 +60,7 @@ func (s *Summary) judge(began time.Time) {
 	if s.Problems == nil {
 		s.Problems = []string{}
 	}
-	s.Held = len(s.Problems) == 0 && len(s.Clusters) > 0
+	s.OK = len(s.Problems) == 0 && len(s.Clusters) > 0
 }
 
 func (c ClusterSummary) problems() []string {

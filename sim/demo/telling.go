@@ -71,7 +71,7 @@ func (s *story) tellSummary(sum Summary) {
 	for _, p := range sum.Problems {
 		s.tell("PROBLEM: %s.", p)
 	}
-	if sum.Held {
+	if sum.OK {
 		s.tell("Everything held.")
 	}
 }

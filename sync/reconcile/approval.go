@@ -25,11 +25,11 @@ func (p Reconciler) ask(ctx context.Context, c desired.Cluster, commit string, p
 	return &decision
 }
 
-// Held reports that the rules keep the plan from being carried out now.
-func (r Result) Held() bool { return r.Decision != nil && r.Decision.Answer != rules.Proceed }
+// BlockedByRules reports that the rules keep the plan from being carried out now.
+func (r Result) BlockedByRules() bool { return r.Decision != nil && r.Decision.Answer != rules.Proceed }
 
-// whyHeld is what the rules say, and what is wrong besides.
-func (r Result) whyHeld() condition.Condition {
+// whyBlocked is what the rules say, and what is wrong besides.
+func (r Result) whyBlocked() condition.Condition {
 	why := r.Decision.Reason
 	if len(r.Report.Repairs) > 0 {
 		why = why.Suffix("; " + r.Report.Repairs[0].Reason.String())
@@ -42,7 +42,7 @@ func (r Result) Outcome(c desired.Cluster, commit string) promotion.Outcome {
 	why, transient := r.trouble()
 	return promotion.Outcome{
 		Cluster: c.Name, Digest: c.Digest, Commit: commit, Applied: r.carriedOut(), Converged: r.Converged(), Trouble: why, Transient: transient,
-		Halted: r.Err != nil || r.Report.State() == apply.Failed || r.NeedsPeople() || len(r.Planned.Plan.Forbidden()) > 0,
+		Halted: r.Err != nil || r.Report.State() == apply.Failed || r.NeedsAction() || len(r.Planned.Plan.Forbidden()) > 0,
 	}
 }
 
@@ -58,7 +58,7 @@ func (r Result) trouble() (why string, transient bool) {
 		return "unknown: " + apply.Explain(r.Err), true
 	case len(r.Planned.Plan.Forbidden()) > 0:
 		return "refused: " + r.Planned.Plan.Forbidden()[0].Reason.String(), false
-	case r.Held() && r.Report.State() != apply.Failed:
+	case r.BlockedByRules() && r.Report.State() != apply.Failed:
 		return "it has drifted: " + r.Decision.Reason.String(), false
 	case r.Converged():
 		return "", false

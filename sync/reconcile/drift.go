@@ -24,7 +24,7 @@ func (p Planner) judge(ctx context.Context, c desired.Cluster, planned *Planned)
 // asFound is what is wanted, with what drifted and waits for people as it is: nobody waits for it.
 func asFound(want topology.Topology, report drift.Report) topology.Topology {
 	drifted := map[topology.Ref]topology.Resource{}
-	for _, c := range report.Held {
+	for _, c := range report.Blocked {
 		if c.Want != nil && c.Have != nil {
 			drifted[c.Ref] = c.Have
 		}
@@ -108,12 +108,12 @@ func done(r apply.Report) []topology.Ref {
 	return refs
 }
 
-// held counts the fields that drifted and wait for people.
-func (p Planned) held() int {
+// blocked counts the fields that drifted and wait for people.
+func (p Planned) blocked() int {
 	n := 0
 	if p.Drift != nil {
 		for _, f := range p.Drift.Findings {
-			if f.Held() {
+			if f.Blocked() {
 				n++
 			}
 		}

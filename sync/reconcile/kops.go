@@ -37,7 +37,7 @@ type leg struct {
 	cluster     desired.Cluster
 	state       actual.State
 	upgradeStep *diff.UpgradeStep
-	held        map[topology.Ref]string
+	deferred    map[topology.Ref]string
 }
 
 // next finds the leg of a cluster. The store tells which versions run where Kubernetes cannot be asked, so it is
@@ -49,7 +49,7 @@ func (p Planner) next(ctx context.Context, c desired.Cluster, seen actual.State)
 			return l, err
 		}
 	}
-	l.cluster, l.upgradeStep, l.held = nextUpgradeStep(l.cluster, l.state.Topology, l.state.Instances)
+	l.cluster, l.upgradeStep, l.deferred = nextUpgradeStep(l.cluster, l.state.Topology, l.state.Instances)
 	if p.Kops != nil && l.cluster.KubernetesVersion != c.KubernetesVersion {
 		l.cluster, l.state, err = p.Kops.Complete(ctx, l.cluster, seen)
 	}

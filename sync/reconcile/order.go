@@ -17,18 +17,18 @@ type Status func(ctx context.Context, c desired.Cluster, ids topology.Bindings) 
 // order puts the steps of a plan in their order. Only a plan that replaces control-plane nodes costs a check of them:
 // any other has the same order whatever they are like.
 func (p Planner) order(ctx context.Context, planned *Planned) {
-	masters := 0
+	controlPlane := 0
 	for _, c := range planned.Plan.Changes {
 		if group, ok := c.Want.(topology.AutoScalingGroup); ok && group.Role == topology.ControlPlane && c.Effect == diff.Roll {
-			masters++
+			controlPlane++
 		}
 	}
 	var now order.Status
-	if masters > 0 {
+	if controlPlane > 0 {
 		seen, doubt := p.status(ctx, *planned)
 		if doubt == "" {
 			planned.Status, now = &seen, seen.Order()
-		} else if masters > 1 {
+		} else if controlPlane > 1 {
 			planned.Warnings = append(planned.Warnings, "control-plane nodes are ordered by zone, and not unhealthy ones first and leaders last: "+doubt)
 		}
 	}

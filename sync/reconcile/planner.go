@@ -137,7 +137,7 @@ func (p Planner) compare(ctx context.Context, c desired.Cluster, state actual.St
 		if err != nil {
 			return planned, err
 		}
-		policy := diff.Policy{KeepUnwanted: !c.Policy.Prune, Now: at, Rolling: next.cluster.Rolling, Marked: marked, Held: next.held, Network: c.Policy.Network}
+		policy := diff.Policy{KeepUnwanted: !c.Policy.Prune, Now: at, Rolling: next.cluster.Rolling, Marked: marked, Deferred: next.deferred, Network: c.Policy.Network}
 		planned.Cluster, planned.State = next.cluster, next.state
 		planned.Plan = policy.Between(next.cluster.Topology, next.state.Topology, next.state.Instances)
 		planned.Plan.UpgradeStep = next.upgradeStep

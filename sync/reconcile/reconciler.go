@@ -55,7 +55,7 @@ func (p Reconciler) Run(ctx context.Context, c desired.Cluster, commit string) R
 		return Result{Err: fmt.Errorf("nothing was changed, for it could not be noted: %w", err)}
 	}
 	in := planned.Input(c)
-	if result.Held() {
+	if result.BlockedByRules() {
 		in.Paused = result.Decision.Reason.String()
 	} else if err := p.begins(ctx, c, planned); err != nil {
 		return Result{Err: fmt.Errorf("nothing was changed, for it could not be noted that other manifests begin: %w", err)}

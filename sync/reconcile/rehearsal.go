@@ -59,7 +59,7 @@ func (p Planner) rehearse(ctx context.Context, planned Planned, n nodes) []strin
 	}
 	var undrained []string
 	for _, change := range planned.Plan.Changes {
-		group, ok := change.Empties()
+		group, ok := change.Drains()
 		switch {
 		case !ok || group.Role == topology.ControlPlane || group.Role == topology.Bastion:
 		case p.Kubernetes == nil:

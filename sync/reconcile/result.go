@@ -22,7 +22,7 @@ type Result struct {
 }
 
 // Converged reports that AWS is what the manifest says, and works.
-func (r Result) Converged() bool { return r.settled() && r.Planned.held() == 0 }
+func (r Result) Converged() bool { return r.settled() && r.Planned.blocked() == 0 }
 
 // settled reports that it is, but for what drifted and waits for an answer.
 func (r Result) settled() bool {
@@ -36,12 +36,12 @@ func (r Result) Idle() bool {
 
 // Failed reports that the cluster should be tried again, after longer and longer pauses.
 func (r Result) Failed() bool {
-	return r.Err != nil || r.Report.State() == apply.Failed || r.Planned.held() > 0 && !r.Report.Acted()
+	return r.Err != nil || r.Report.State() == apply.Failed || r.Planned.blocked() > 0 && !r.Report.Acted()
 }
 
 // InProgress reports that something was begun that the next reconciles bring to its end, and these come soon.
 func (r Result) InProgress() bool {
-	return !r.Idle() && !r.Failed() && !(r.Held() && r.rests())
+	return !r.Idle() && !r.Failed() && !(r.BlockedByRules() && r.rests())
 }
 
 // rests reports that a reconcile of a plan that is held has nothing to come to an end any more: every zone that
@@ -63,9 +63,9 @@ func (r Result) rests() bool {
 // Blocked reports that the end of a cluster waits until people have removed what Quorate did not make.
 func (r Result) Blocked() bool { return len(r.blocks()) > 0 && !r.Report.Acted() }
 
-// NeedsPeople reports that nothing more happens by itself: what people must remove is in the way of a
+// NeedsAction reports that nothing more happens by itself: what people must remove is in the way of a
 // cluster's end, or a roll halted and its group has recovered on the template that worked.
-func (r Result) NeedsPeople() bool { return r.Blocked() || r.Report.Stopped() && !r.Report.Acted() }
+func (r Result) NeedsAction() bool { return r.Blocked() || r.Report.Stopped() && !r.Report.Acted() }
 
 // Why is what the reconcile waits for, or failed at. When a cluster ends, that is first what must be removed by hand: AWS
 // says no more than that something is still there.
@@ -78,8 +78,8 @@ func (r Result) Why() condition.Condition {
 		return apply.ReasonOf(r.Err)
 	case len(forbidden) > 0:
 		return forbidden[0].Reason.On(forbidden[0].Ref).Prefix(forbidden[0].Ref.String() + ": ")
-	case r.Held() && r.Report.State() != apply.Failed:
-		why = r.whyHeld()
+	case r.BlockedByRules() && r.Report.State() != apply.Failed:
+		why = r.whyBlocked()
 	}
 	if len(blocks) == 0 || r.Report.State() != apply.Waiting {
 		return why

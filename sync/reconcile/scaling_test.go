@@ -184,7 +184,7 @@ func TestAlarmsTellOfALostControlPlaneNode(t *testing.T) {
 	never.commit(t, sim, watched, "watched")
 	o := newOperator(t, sim)
 	quiet := map[string]string{
-		"machines-lost/master-us-east-1a": "OK", "machines-lost/master-us-east-1b": "OK", "machines-lost/master-us-east-1c": "OK",
+		"instances-lost/master-us-east-1a": "OK", "instances-lost/master-us-east-1b": "OK", "instances-lost/master-us-east-1c": "OK",
 		"api-unhealthy": "OK", "api-down": "OK",
 	}
 	o.becomes(quiet)
@@ -199,7 +199,7 @@ func TestAlarmsTellOfALostControlPlaneNode(t *testing.T) {
 	})
 	o.must(err)
 	alarmed := maps.Clone(quiet)
-	alarmed["machines-lost/master-us-east-1b"] = "ALARM"
+	alarmed["instances-lost/master-us-east-1b"] = "ALARM"
 	o.becomes(alarmed)
 	told := sim.region.Notifications()
 	if last := told[len(told)-1]; last.State != "ALARM" || last.Topic != "arn:aws:sns:us-east-1:123456789012:alarms" {

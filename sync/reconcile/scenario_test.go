@@ -292,7 +292,7 @@ func (g *sim) Nodes(context.Context) (map[string]kube.Node, error) {
 func (g *sim) Readiness(context.Context, string) kube.Readiness { return kube.Readiness{} }
 
 // Empty finds no pods.
-func (g *sim) Empty(_ context.Context, node kube.Node, _ topology.RollingUpdate) (kube.Progress, error) {
+func (g *sim) Drain(_ context.Context, node kube.Node, _ topology.RollingUpdate) (kube.Progress, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.draining[node.Instance].IsZero() {

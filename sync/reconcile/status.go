@@ -31,14 +31,14 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 		return commitstatus.Error, inStatus(why)
 	case len(r.Planned.Plan.Forbidden()) > 0:
 		return commitstatus.Failure, inStatus(why.Prefix("refused: "))
-	case r.Held() && state != apply.Failed && !r.NeedsPeople():
+	case r.BlockedByRules() && state != apply.Failed && !r.NeedsAction():
 		if r.Decision.Answer == rules.Refuse {
-			return commitstatus.Failure, inStatus(r.whyHeld().Prefix("refused: "))
+			return commitstatus.Failure, inStatus(r.whyBlocked().Prefix("refused: "))
 		}
-		return commitstatus.Pending, inStatus(r.whyHeld().Prefix("waiting: "))
+		return commitstatus.Pending, inStatus(r.whyBlocked().Prefix("waiting: "))
 	case state == apply.Failed:
 		return commitstatus.Error, inStatus(why)
-	case state == apply.Waiting && r.NeedsPeople():
+	case state == apply.Waiting && r.NeedsAction():
 		return commitstatus.Failure, inStatus(why)
 	case state == apply.Waiting:
 		return commitstatus.Pending, r.waiting(waited)
@@ -68,7 +68,7 @@ func (p Planned) done() (commitstatus.State, string) {
 		return commitstatus.Success, p.Ended() + "; remove the folder"
 	}
 	text := fmt.Sprintf("%d resources as the manifest says", p.State.Topology.Len())
-	if n := p.held(); n > 0 {
+	if n := p.blocked(); n > 0 {
 		text = fmt.Sprintf("applied; %d drifted since and left as found, see %s", n, DriftContext(p.Cluster.Name))
 	}
 	if why := p.Cluster.Policy.Paused; why != "" {

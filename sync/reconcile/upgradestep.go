@@ -59,13 +59,13 @@ func nextUpgradeStep(want desired.Cluster, have topology.Topology, instances []t
 		to = max(c.least, c.most)
 	}
 	if to == c.wanted {
-		return want, c.upgradeStep(to), c.held(to)
+		return want, c.upgradeStep(to), c.deferred(to)
 	}
 	at, problems := want.At(c.version(to))
 	if len(problems) > 0 {
 		return want, nil, nil
 	}
-	return at, c.upgradeStep(to), c.held(to)
+	return at, c.upgradeStep(to), c.deferred(to)
 }
 
 // survey checks the API servers. A group without an instance goes nowhere before it has one again: its
@@ -169,9 +169,9 @@ func (c climb) upgradeStep(to int) *diff.UpgradeStep {
 // withV is a version as Kubernetes writes it.
 func withV(version string) string { return "v" + strings.TrimPrefix(version, "v") }
 
-// held are the groups of workers that an upgrade step leaves alone.
-func (c climb) held(to int) map[topology.Ref]string {
-	held := map[topology.Ref]string{}
+// deferred are the groups of workers that an upgrade step leaves alone.
+func (c climb) deferred(to int) map[topology.Ref]string {
+	deferred := map[topology.Ref]string{}
 	for _, group := range topology.Of[topology.AutoScalingGroup](c.want.Topology) {
 		if group.Role != topology.Worker {
 			continue
@@ -179,10 +179,10 @@ func (c climb) held(to int) map[topology.Ref]string {
 		_, there := c.have.Get(group.Ref())
 		switch {
 		case !there:
-			held[group.Ref()] = "it is made when all API servers run " + withV(c.want.KubernetesVersion) + ", for no kubelet may be younger than they"
+			deferred[group.Ref()] = "it is made when all API servers run " + withV(c.want.KubernetesVersion) + ", for no kubelet may be younger than they"
 		case to < c.wanted && !c.lags(group.Ref(), to+1):
-			held[group.Ref()] = fmt.Sprintf("its instances stay as they are in this upgrade step, and follow in a later one: kubelets may be %d minor versions older than the API servers", kubeletLag)
+			deferred[group.Ref()] = fmt.Sprintf("its instances stay as they are in this upgrade step, and follow in a later one: kubelets may be %d minor versions older than the API servers", kubeletLag)
 		}
 	}
-	return held
+	return deferred
 }

@@ -66,9 +66,9 @@ func (n Node) halted() Advice {
 	good := n.Marks.Halt.Good
 	switch {
 	case good == "":
-		return n.Group.heldUp(n.Zone, "it stays on that version, for no version is known to have worked"+n.others())
+		return n.Group.haltAdvice(n.Zone, "it stays on that version, for no version is known to have worked"+n.others())
 	case len(n.Missing) > 0:
-		a := n.Group.heldUp(n.Zone, fmt.Sprintf("it goes back to version %s: %s", good, n.Missing[0]))
+		a := n.Group.haltAdvice(n.Zone, fmt.Sprintf("it goes back to version %s: %s", good, n.Missing[0]))
 		if n.Now.Sub(instance.Launched) < n.Limit || instance.ID == "" {
 			a.Reason.Who = condition.AWS
 		}
@@ -78,7 +78,7 @@ func (n Node) halted() Advice {
 	if instance.Version == good {
 		state = "it runs version " + good + " again"
 	}
-	return n.Group.heldUp(n.Zone, state+n.others())
+	return n.Group.haltAdvice(n.Zone, state+n.others())
 }
 
 func (n Node) others() string {
@@ -88,8 +88,8 @@ func (n Node) others() string {
 	return ", " + strings.Join(n.Others, ", ")
 }
 
-// heldUp is the sentence of a roll that only people let go on.
-func (g Group) heldUp(where, state string) Advice {
+// haltAdvice is the sentence of a roll that only people let go on.
+func (g Group) haltAdvice(where, state string) Advice {
 	reason := condition.Of(condition.RollHalted, "story", g.story(where), "state", state)
 	return Advice{Verb: Wait, Reason: reason.Begun(g.Marks.Halt.At)}
 }

@@ -69,7 +69,7 @@ var nodeRows = []row[Node]{
 	{"back", Node.back},
 	{"zone down", Node.zoneDown},
 	{"no instance", Node.lost},
-	{"volume held", Node.volumeHeld},
+	{"volume in use", Node.volumeInUse},
 	{"member corrupt", Node.corrupt},
 	{"halted", Node.halted},
 	{"rolls", Node.rolls},

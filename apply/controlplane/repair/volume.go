@@ -28,9 +28,9 @@ type Volume struct {
 	Attached time.Time
 }
 
-// volumeHeld looks for a volume that another instance than the group's keeps. Only an instance that is no
+// volumeInUse looks for a volume that another instance than the group's keeps. Only an instance that is no
 // longer running is made to give it up: what runs may write.
-func (n Node) volumeHeld() Advice {
+func (n Node) volumeInUse() Advice {
 	instance, _ := n.instance()
 	for _, v := range n.Volumes {
 		if v.Holder == "" || v.Holder == instance.ID {
@@ -53,16 +53,16 @@ func (n Node) release(v Volume, instance Instance) Advice {
 		return Advice{}
 	}
 	a := Advice{Volume: v.ID, Instance: v.Holder, Attached: v.Attached}
-	held := fmt.Sprintf("%s (%s) hangs on instance %s, which is %s", v.Ref, v.ID, v.Holder, cmp.Or(v.HolderState, "not known to be dead"))
+	attachment := fmt.Sprintf("%s (%s) hangs on instance %s, which is %s", v.Ref, v.ID, v.Holder, cmp.Or(v.HolderState, "not known to be dead"))
 	switch {
 	case v.gone(n.Now) && waited >= ForceAfter:
-		a.Verb, a.Reason = ForceDetach, condition.Of(condition.VolumeDetached, "held", held, "how", " by force", "instance", instance.ID).Begun(since)
+		a.Verb, a.Reason = ForceDetach, condition.Of(condition.VolumeDetached, "attachment", attachment, "how", " by force", "instance", instance.ID).Begun(since)
 	case (v.gone(n.Now) || v.ending()) && v.Attachment != "detaching":
-		a.Verb, a.Reason = Detach, condition.Of(condition.VolumeDetached, "held", held, "how", "", "instance", instance.ID).Lasting(since, since.Add(ForceAfter))
+		a.Verb, a.Reason = Detach, condition.Of(condition.VolumeDetached, "attachment", attachment, "how", "", "instance", instance.ID).Lasting(since, since.Add(ForceAfter))
 	case v.gone(n.Now) || v.ending():
-		a.Verb, a.Reason = Wait, condition.Of(condition.VolumeDetaching, "held", held).Lasting(since, since.Add(ForceAfter))
+		a.Verb, a.Reason = Wait, condition.Of(condition.VolumeDetaching, "attachment", attachment).Lasting(since, since.Add(ForceAfter))
 	default:
-		a.Verb, a.Reason = Wait, condition.Of(condition.VolumeHeld, "held", held).Begun(since)
+		a.Verb, a.Reason = Wait, condition.Of(condition.VolumeInUse, "attachment", attachment).Begun(since)
 	}
 	return a
 }

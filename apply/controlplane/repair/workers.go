@@ -57,7 +57,7 @@ func (w Workers) halted() Advice {
 		return Advice{}
 	}
 	if h.Good == "" {
-		return w.heldUp(w.where(), "some of its instances stay on that version, for no version is known to have worked")
+		return w.haltAdvice(w.where(), "some of its instances stay on that version, for no version is known to have worked")
 	}
 	if w.Pinned != h.Good {
 		return w.stepBack(w.where())
@@ -67,7 +67,7 @@ func (w Workers) halted() Advice {
 		reason := condition.Of(condition.WorkersStepBack, "story", w.story(w.where()), "version", h.Good)
 		return Advice{Verb: Return, Reason: reason.Begun(h.At)}
 	}
-	return w.heldUp(w.where(), "it runs version "+h.Good+" again")
+	return w.haltAdvice(w.where(), "it runs version "+h.Good+" again")
 }
 
 func (w Workers) fails() Advice {

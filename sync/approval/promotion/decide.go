@@ -50,7 +50,7 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	change := change{base: applied, head: r.Commit, touches: c.has, cluster: c}
 	origin := p.origins.of(ctx, change)
 	p.origins.addTeams(ctx, &origin, book.Rules.Named(c.Path, origin.owners, r.Risk))
-	if origin.err != nil && (book.Rules.AsksPeople(c.Path, r.Risk) || override != "") {
+	if origin.err != nil && (book.Rules.NeedsApproval(c.Path, r.Risk) || override != "") {
 		return p.block(r.Cluster, askAgain(origin.err))
 	}
 	earlier, err := p.earlierRules(ctx, change, r.Risk)

@@ -86,8 +86,8 @@ type Verdict struct {
 	Until time.Time
 }
 
-// AsksPeople reports whether a change of that risk needs approvals at all.
-func (r Rules) AsksPeople(path string, risk diff.Risk) bool {
+// NeedsApproval reports whether a change of that risk needs approvals at all.
+func (r Rules) NeedsApproval(path string, risk diff.Risk) bool {
 	return slices.ContainsFunc(r.Of(path).Approvals, func(a Approval) bool { return slices.Contains(a.Risks, risk) })
 }
 
@@ -97,7 +97,7 @@ func (r Rules) Named(path string, owners []string, risks ...diff.Risk) []string 
 	var names []string
 	for _, a := range r.Of(path).Approvals {
 		if slices.ContainsFunc(a.Risks, func(risk diff.Risk) bool { return slices.Contains(risks, risk) }) {
-			names = append(names, a.people(owners)...)
+			names = append(names, a.approvers(owners)...)
 		}
 	}
 	slices.Sort(names)

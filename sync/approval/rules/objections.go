@@ -86,7 +86,7 @@ func (h hearing) approvals() Verdict {
 // approved counts different people; the author's own approval is none.
 func (h hearing) approved(a Approval) int {
 	counted := map[string]bool{}
-	from := a.people(h.Owners)
+	from := a.approvers(h.Owners)
 	for _, p := range h.Approvals {
 		is := func(name string) bool {
 			return strings.EqualFold(name, p.Name) || slices.ContainsFunc(p.Teams, func(t string) bool { return strings.EqualFold(t, name) })
@@ -98,9 +98,9 @@ func (h hearing) approved(a Approval) int {
 	return len(counted)
 }
 
-// people are the names and teams behind the words of the rule, without the @ that some
+// approvers are the names and teams behind the words of the rule, without the @ that some
 // write before them.
-func (a Approval) people(owners []string) []string {
+func (a Approval) approvers(owners []string) []string {
 	var names []string
 	for _, name := range a.From {
 		if name == CodeOwners {

@@ -65,7 +65,7 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 }
 
 func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, change func(*Notes) error) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	push, err := r.openPush(ctx)
 	if err != nil {

@@ -26,8 +26,8 @@ import (
 )
 
 const (
-	// lookTimeout bounds the one request of a poll; fetchTimeout bounds a first clone.
-	lookTimeout  = 30 * time.Second
+	// pollTimeout bounds the one request of a poll; fetchTimeout bounds a first clone.
+	pollTimeout  = 30 * time.Second
 	fetchTimeout = 10 * time.Minute
 )
 
@@ -157,7 +157,7 @@ func (r *Repo) tip(ctx context.Context, into plumbing.ReferenceName) (*object.Co
 
 // poll asks the remote where the branch stands.
 func (r *Repo) poll(ctx context.Context) (plumbing.Hash, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	auth, err := r.cfg.Auth.method(ctx, r.at)
 	if err != nil {

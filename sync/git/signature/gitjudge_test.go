@@ -22,12 +22,12 @@ var stricter = regexp.MustCompile(`backdated@example\.com that expired on|that t
 
 // gitJudge is git verify-commit with the keys of one commit, as of the judgement.
 type gitJudge struct {
-	p      *people
+	p      *committers
 	flags  []string
 	reason string
 }
 
-func newGitJudge(p *people, at string) *gitJudge {
+func newGitJudge(p *committers, at string) *gitJudge {
 	p.t.Helper()
 	for _, program := range []string{"gpg", "ssh-keygen"} {
 		if _, err := exec.LookPath(program); err == nil {
@@ -72,7 +72,7 @@ func (j *gitJudge) takes(commit string) bool {
 }
 
 // signaturesAt is the lenient policy with the keys of a commit.
-func (p *people) signaturesAt(commit string) Policy {
+func (p *committers) signaturesAt(commit string) Policy {
 	p.t.Helper()
 	policy, problems := Read([]byte(lenient), func(path string) ([]byte, error) { return p.repo.File(commit, path) })
 	if len(problems) > 0 {
@@ -88,7 +88,7 @@ func TestGitAgreesAboutEverySignature(t *testing.T) {
 	var compared, taken int
 	for name, c := range pushes {
 		t.Run(name, func(t *testing.T) {
-			p := newPeople(t)
+			p := newCommitters(t)
 			before := p.head()
 			git := newGitJudge(p, before)
 			policy := p.signaturesAt(before)

@@ -32,10 +32,10 @@ type Host interface {
 
 	// Keep makes a comment the one comment of ours with its name on a pull request: written if there is
 	// none, edited in place if it says something else, left alone if it says the same.
-	Keep(ctx context.Context, number int, r Remark) error
+	Keep(ctx context.Context, number int, r StickyComment) error
 
-	// Remarks are those of ours on a pull request, by name.
-	Remarks(ctx context.Context, number int) (map[string]Comment, error)
+	// StickyComments are those of ours on a pull request, by name.
+	StickyComments(ctx context.Context, number int) (map[string]Comment, error)
 
 	// Comments lists what people wrote on a pull request and was made or edited since, oldest first.
 	Comments(ctx context.Context, number int, since time.Time) ([]Comment, error)

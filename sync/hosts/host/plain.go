@@ -14,9 +14,9 @@ func (plain) String() string { return "plain Git" }
 
 func (plain) PullRequests(context.Context) ([]PullRequest, error) { return nil, nil }
 
-func (plain) Keep(context.Context, int, Remark) error { return errPlain }
+func (plain) Keep(context.Context, int, StickyComment) error { return errPlain }
 
-func (plain) Remarks(context.Context, int) (map[string]Comment, error) { return nil, errPlain }
+func (plain) StickyComments(context.Context, int) (map[string]Comment, error) { return nil, errPlain }
 
 func (plain) Comments(context.Context, int, time.Time) ([]Comment, error) { return nil, errPlain }
 

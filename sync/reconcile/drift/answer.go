@@ -15,17 +15,17 @@ import (
 // values and when it was first seen; empty if nothing waits that may be put back. quorate.dev/correct-drift
 // with the number releases just this, once: what drifts again later, be it the same, has another number.
 func (r Report) Answer() string {
-	var held []string
+	var blocked []string
 	for _, f := range r.Findings {
-		if f.Held() {
-			held = append(held, fmt.Sprintf("%s %q %q %d\n", f.key(), f.Have, f.Want, f.Since.Unix()))
+		if f.Blocked() {
+			blocked = append(blocked, fmt.Sprintf("%s %q %q %d\n", f.key(), f.Have, f.Want, f.Since.Unix()))
 		}
 	}
-	if len(held) == 0 || r.Refused {
+	if len(blocked) == 0 || r.Refused {
 		return ""
 	}
-	slices.Sort(held)
-	sum := sha256.Sum256([]byte(strings.Join(held, "")))
+	slices.Sort(blocked)
+	sum := sha256.Sum256([]byte(strings.Join(blocked, "")))
 	return hex.EncodeToString(sum[:6])
 }
 
@@ -34,7 +34,7 @@ func (m Memory) release(findings []Finding) Memory {
 	seen := map[string]Sighting{}
 	maps.Copy(seen, m.Seen)
 	for _, f := range findings {
-		if f.Held() {
+		if f.Blocked() {
 			seen[f.key()] = Sighting{Since: f.Since, Fought: f.Fought, Released: true}
 		}
 	}

@@ -42,8 +42,8 @@ func TestAnAnswerReleasesWhatItNamesOnce(t *testing.T) {
 	}
 	// While it is put back, something else drifts: that waits, and this goes on.
 	plan, report := look(planOf(raised, strange))
-	if len(plan.Changes) != 1 || plan.Changes[0].Ref != raised.Ref || len(report.Held) != 1 {
-		t.Errorf("left %q, held %q", refs(plan.Changes), refs(report.Held))
+	if len(plan.Changes) != 1 || plan.Changes[0].Ref != raised.Ref || len(report.Blocked) != 1 {
+		t.Errorf("left %q, held %q", refs(plan.Changes), refs(report.Blocked))
 	}
 	if err := k.Corrected(c, report, []topology.Ref{raised.Ref}, noon); err != nil {
 		t.Fatal(err)

@@ -39,9 +39,9 @@ func refs(changes []diff.Change) []string {
 
 func TestEachClassIsTreatedAsThePolicySays(t *testing.T) {
 	for _, c := range []struct {
-		policy     desired.DriftPolicy
-		left, held []string
-		word       Word
+		policy        desired.DriftPolicy
+		left, blocked []string
+		word          Word
 	}{
 		{"", []string{"autoscaling-group/nodes.ha.example.com", "subnet/a.ha.example.com"}, nil, Asks},
 		{"fix, destructive=ask", []string{"autoscaling-group/nodes.ha.example.com"}, []string{"subnet/a.ha.example.com"}, Asks},
@@ -49,7 +49,7 @@ func TestEachClassIsTreatedAsThePolicySays(t *testing.T) {
 		{"report, destructive=fix", []string{"subnet/a.ha.example.com"}, []string{"autoscaling-group/nodes.ha.example.com"}, Drifted},
 	} {
 		plan, report := Judge(planOf(raised, strange), c.policy, Memory{}, noon)
-		if d := cmp.Diff(c.left, refs(plan.Changes)) + cmp.Diff(c.held, refs(report.Held)); d != "" {
+		if d := cmp.Diff(c.left, refs(plan.Changes)) + cmp.Diff(c.blocked, refs(report.Blocked)); d != "" {
 			t.Errorf("%s: %s", c.policy, d)
 		}
 		if word, text := report.Say("ha.example.com", noon); word != c.word || !strings.Contains(text, "autoscaling-group/nodes max") || !strings.Contains(text, "subnet/a is there") {
@@ -72,8 +72,8 @@ func TestWhatLeansOnAHeldChangeIsHeldToo(t *testing.T) {
 		"a setting ended with something left as it is": {planOf(diff.Change{Ref: upper.Ref(), Effect: diff.Delete, Have: upper}, diff.Change{Ref: topology.Ref{Kind: topology.KindSecurityGroupRule, Name: "r"}, Effect: diff.Delete, Have: topology.SecurityGroupRule{Group: upper.Ref()}}), "fix, destructive=ask"},
 	} {
 		plan, report := Judge(c.plan, c.policy, Memory{}, noon)
-		if !plan.Empty() || len(report.Held) != 2 || slices.ContainsFunc(report.Findings, func(f Finding) bool { return !f.Held() }) {
-			t.Errorf("%s: left %q, held %q", name, refs(plan.Changes), refs(report.Held))
+		if !plan.Empty() || len(report.Blocked) != 2 || slices.ContainsFunc(report.Findings, func(f Finding) bool { return !f.Blocked() }) {
+			t.Errorf("%s: left %q, held %q", name, refs(plan.Changes), refs(report.Blocked))
 		}
 	}
 }
@@ -98,15 +98,15 @@ func TestALostControlPlaneNodeIsMadeAnewInPlaceUnlessItsVolumeIsLostToo(t *testi
 	volume := topology.Volume{Name: "a.etcd-main.ha.example.com", EtcdCluster: "main", Member: "a", Zone: "a"}
 	lost := func(r topology.Resource) diff.Change { return diff.Change{Ref: r.Ref(), Effect: diff.Create, Want: r} }
 	for name, c := range map[string]struct {
-		plan diff.Plan
-		held int
+		plan    diff.Plan
+		blocked int
 	}{
 		"the group":                {planOf(lost(group)), 0},
 		"the volume":               {planOf(lost(volume)), 1},
 		"the group and its volume": {planOf(lost(group), lost(volume)), 2},
 	} {
-		if plan, report := Judge(c.plan, "fix, quorum-affecting=ask", Memory{}, noon); len(report.Held) != c.held || len(plan.Changes)+c.held != len(c.plan.Changes) {
-			t.Errorf("%s: left %q, held %q", name, refs(plan.Changes), refs(report.Held))
+		if plan, report := Judge(c.plan, "fix, quorum-affecting=ask", Memory{}, noon); len(report.Blocked) != c.blocked || len(plan.Changes)+c.blocked != len(c.plan.Changes) {
+			t.Errorf("%s: left %q, held %q", name, refs(plan.Changes), refs(report.Blocked))
 		}
 	}
 }

@@ -32,8 +32,8 @@ type Finding struct {
 // key is what a finding is remembered by.
 func (f Finding) key() string { return f.Ref.String() + " " + f.Path }
 
-// Held reports that the finding waits for people.
-func (f Finding) Held() bool { return f.Mode != desired.FixDrift }
+// Blocked reports that the finding waits for people.
+func (f Finding) Blocked() bool { return f.Mode != desired.FixDrift }
 
 // missing is what a finding has that is a whole resource which is not there.
 const missing = "missing"
@@ -44,8 +44,8 @@ type Report struct {
 	// and nothing else is set.
 	Known    bool
 	Findings []Finding
-	// Held are the changes that are not made.
-	Held []diff.Change
+	// Blocked are the changes that are not made.
+	Blocked []diff.Change
 	// Refused reports that drift stands in the way of everything, because it must not be corrected.
 	Refused bool
 	// Doubt says what of it could not be noted; empty if all could.
@@ -56,7 +56,7 @@ type Report struct {
 func (r Report) Fixing() int {
 	n := 0
 	for _, f := range r.Findings {
-		if !f.Held() && !r.Refused {
+		if !f.Blocked() && !r.Refused {
 			n++
 		}
 	}
@@ -67,7 +67,7 @@ func (r Report) Fixing() int {
 // out, and a report of the rest. The memory is as the last check left it.
 func Judge(plan diff.Plan, policy desired.DriftPolicy, memory Memory, now time.Time) (diff.Plan, Report) {
 	report := Report{Known: true, Refused: len(plan.Forbidden()) > 0}
-	held := map[topology.Ref]bool{}
+	blocked := map[topology.Ref]bool{}
 	for _, c := range plan.Changes {
 		risk := riskOf(plan, c)
 		mode := policy.Mode(risk.String())
@@ -85,13 +85,13 @@ func Judge(plan diff.Plan, policy desired.DriftPolicy, memory Memory, now time.T
 			if f.Released = c.Effect != diff.Forbid && memory.released(*f); f.Released {
 				f.Mode = desired.FixDrift
 			}
-			held[c.Ref] = held[c.Ref] || f.Held() && c.Effect != diff.Forbid
+			blocked[c.Ref] = blocked[c.Ref] || f.Blocked() && c.Effect != diff.Forbid
 		}
 		report.Findings = append(report.Findings, found...)
 	}
-	plan, report.Held = without(plan, held)
+	plan, report.Blocked = without(plan, blocked)
 	for i := range report.Findings {
-		if f := &report.Findings[i]; held[f.Ref] && !f.Held() {
+		if f := &report.Findings[i]; blocked[f.Ref] && !f.Blocked() {
 			f.Mode = desired.AskDrift // it goes with another one that is not made
 		}
 	}
@@ -153,30 +153,30 @@ func findings(c diff.Change) []Finding {
 
 // without takes changes out of a plan, and those that make no sense without them: what needs something that
 // is not made, and the end of what something else that is left alone still needs.
-func without(plan diff.Plan, held map[topology.Ref]bool) (diff.Plan, []diff.Change) {
+func without(plan diff.Plan, blocked map[topology.Ref]bool) (diff.Plan, []diff.Change) {
 	for more := true; more; {
 		more = false
 		for _, c := range plan.Changes {
-			if !held[c.Ref] && c.Effect != diff.Forbid && leans(c, plan.Changes, held) {
-				held[c.Ref], more = true, true
+			if !blocked[c.Ref] && c.Effect != diff.Forbid && leans(c, plan.Changes, blocked) {
+				blocked[c.Ref], more = true, true
 			}
 		}
 	}
 	var out []diff.Change
 	for _, c := range plan.Changes {
-		if held[c.Ref] {
+		if blocked[c.Ref] {
 			out = append(out, c)
 		}
 	}
-	plan.Changes = slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return held[c.Ref] })
+	plan.Changes = slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return blocked[c.Ref] })
 	return plan, out
 }
 
 // leans reports whether a change cannot be made as long as one of those that are held is not.
-func leans(c diff.Change, all []diff.Change, held map[topology.Ref]bool) bool {
+func leans(c diff.Change, all []diff.Change, blocked map[topology.Ref]bool) bool {
 	return slices.ContainsFunc(all, func(other diff.Change) bool {
 		switch {
-		case !held[other.Ref]:
+		case !blocked[other.Ref]:
 			return false
 		case other.Effect == diff.Create:
 			return c.Want != nil && slices.Contains(topology.Needs(c.Want), other.Ref)

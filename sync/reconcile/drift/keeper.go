@@ -72,7 +72,7 @@ func (k *Keeper) applied(cluster, key string, marks map[topology.Ref]topology.Ta
 // Corrected notes which of the findings a reconcile corrected: those of the resources of which it carried out the
 // change to its end.
 func (k *Keeper) Corrected(c desired.Cluster, report Report, done []topology.Ref, now time.Time) error {
-	corrected := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return f.Held() || !slices.Contains(done, f.Ref) })
+	corrected := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return f.Blocked() || !slices.Contains(done, f.Ref) })
 	if len(corrected) == 0 {
 		return nil
 	}

@@ -58,7 +58,7 @@ func (r Report) summary() (Word, string) {
 	fought := 0
 	for _, f := range r.Findings {
 		count[f.Mode]++
-		if f.Fought && f.Held() {
+		if f.Fought && f.Blocked() {
 			fought++
 		}
 	}
@@ -79,7 +79,7 @@ func (r Report) summary() (Word, string) {
 
 // telling are the findings with those first that somebody must do something about.
 func (r Report) telling() []Finding {
-	rank := func(f Finding) int { return slices.Index([]bool{f.Fought, f.Held(), true}, true) }
+	rank := func(f Finding) int { return slices.Index([]bool{f.Fought, f.Blocked(), true}, true) }
 	return slices.SortedStableFunc(slices.Values(r.Findings), func(a, b Finding) int { return rank(a) - rank(b) })
 }
 

@@ -18,8 +18,8 @@ type Holder struct {
 	// Web and Webhooks are the addresses at which a leader can be asked by the others; empty if it cannot.
 	Web      string `json:"web,omitempty"`
 	Webhooks string `json:"webhooks,omitempty"`
-	// Pass is the secret by which a leader knows the others. Only those who may read the state store have it.
-	Pass string `json:"pass,omitempty"`
+	// Secret is the secret by which a leader knows the others. Only those who may read the state store have it.
+	Secret string `json:"pass,omitempty"`
 }
 
 func (h Holder) String() string {

@@ -116,9 +116,9 @@ func newest(t Tree) (*Link, error) {
 	return &l, nil
 }
 
-// lookBack is how many records are checked for one that was written already: a push whose answer
+// searchDepth is how many records are checked for one that was written already: a push whose answer
 // was lost is made again, and others may have written in between.
-const lookBack = 2 * batch
+const searchDepth = 2 * batch
 
 // appendRecord seals the record behind the cluster's others and puts it into the tree. known is the
 // newest record of the cluster that this service wrote, nil if it knows of none.
@@ -127,7 +127,7 @@ func appendRecord(t Tree, r Record, known *Link) (written, error) {
 	if err != nil {
 		return written{}, err
 	}
-	for n := newest0.Sequence; found && n > max(0, newest0.Sequence-lookBack); n-- {
+	for n := newest0.Sequence; found && n > max(0, newest0.Sequence-searchDepth); n-- {
 		if old, err := readRecord(t, recordPath(r.Cluster, n)); err == nil && old.ID == r.ID {
 			return old, nil
 		}

@@ -51,8 +51,8 @@ var reconcileBuckets = []float64{0.5, 1, 2, 5, 10, 20, 60, 120, 300, 900}
 func New(version string) *Metrics {
 	m := &Metrics{
 		registry:         prometheus.NewRegistry(),
-		reconciles:       counter("passes_total", "Reconciles by how they ended.", "cluster", "outcome"),
-		reconcileSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_pass_seconds", Help: "How long reconciles took.", Buckets: reconcileBuckets}, []string{"cluster"}),
+		reconciles:       counter("reconciles_total", "Reconciles by how they ended.", "cluster", "outcome"),
+		reconcileSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_reconcile_seconds", Help: "How long reconciles took.", Buckets: reconcileBuckets}, []string{"cluster"}),
 		converged:        gauge("converged_timestamp_seconds", "When a reconcile last found the cluster to be what its manifest says.", "cluster"),
 		due:              gauge("due_timestamp_seconds", "When the cluster is reconciled again at the latest.", "cluster"),
 		trouble:          gauge("trouble", "1 for the kind of trouble that users are notified of, if there is any.", "cluster", "kind"),

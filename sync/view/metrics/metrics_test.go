@@ -113,7 +113,7 @@ func TestTheDocumentedOutcomesAreTheOnesThatThereAre(t *testing.T) {
 	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z]+)` \\| [^|]*\\|$").FindAllStringSubmatch(string(page), -1) {
 		rows[m[1]] = true
 	}
-	want := map[string]bool{held: true, unobserved: true, refused: true, failed: true, converged: true, changed: true, waiting: true}
+	want := map[string]bool{locked: true, unobserved: true, refused: true, failed: true, converged: true, changed: true, waiting: true}
 	if d := gocmp.Diff(want, rows); d != "" {
 		t.Errorf("-code +docs/metrics.md:\n%s", d)
 	}
@@ -124,7 +124,7 @@ func TestAPassIsCountedAsWhatItCameTo(t *testing.T) {
 	acted := apply.Report{Outcomes: []apply.Outcome{{State: apply.Done, Acted: true}}}
 	some := diff.Plan{Changes: []diff.Change{{Effect: diff.Create}}}
 	for want, r := range map[string]reconcile.Result{
-		held:       {Err: fmt.Errorf("lease: %w", lease.ErrHeld)},
+		locked:     {Err: fmt.Errorf("lease: %w", lease.ErrHeld)},
 		unobserved: {Err: errors.New("no credentials")},
 		refused:    {Planned: reconcile.Planned{Plan: forbidden}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}}}},
 		failed:     {Planned: reconcile.Planned{Plan: some}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}, {State: apply.Done, Acted: true}}}},
@@ -168,7 +168,7 @@ func TestDriftIsWhatDiffersSinceTheManifestWasApplied(t *testing.T) {
 	}{
 		"a new commit":           {reconcile.Planned{Plan: diff.Plan{Changes: changes}, Drift: &drift.Report{}}, 0},
 		"drift that is put back": {reconcile.Planned{Plan: diff.Plan{Changes: changes}, Drift: &drift.Report{Known: true}}, 1},
-		"drift that is left":     {reconcile.Planned{Drift: &drift.Report{Known: true, Held: changes}}, 1},
+		"drift that is left":     {reconcile.Planned{Drift: &drift.Report{Known: true, Blocked: changes}}, 1},
 		"no drift any more":      {reconcile.Planned{Drift: &drift.Report{Known: true}}, 0},
 	} {
 		m := New("")

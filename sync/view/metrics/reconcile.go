@@ -18,7 +18,7 @@ import (
 
 // outcomes of a reconcile, the one that it is counted under being the first that fits.
 const (
-	held       = "held"      // somebody else was at work on the cluster
+	locked     = "locked"    // somebody else was at work on the cluster
 	unobserved = "error"     // the reconcile could not observe or plan, and changed nothing
 	refused    = "refused"   // the manifest asks for what must not be done
 	failed     = "failed"    // AWS refused a step, or answered nothing
@@ -33,7 +33,7 @@ func (m *Metrics) Reconciler(cluster string, r reconcile.Result, took time.Durat
 	m.reconcileSeconds.WithLabelValues(cluster).Observe(took.Seconds())
 	m.due.WithLabelValues(cluster).Set(float64(due.Unix()))
 	if cause, tells := notify.CauseOf(r); tells {
-		for _, kind := range []notify.Kind{notify.NeedsPeople, notify.Halted, notify.Failed} {
+		for _, kind := range []notify.Kind{notify.NeedsAction, notify.Halted, notify.Failed} {
 			m.trouble.WithLabelValues(cluster, label(string(kind))).Set(number(kind == cause.Kind))
 		}
 	}
@@ -67,7 +67,7 @@ func (m *Metrics) drifted(cluster string, p reconcile.Planned) {
 	var found diff.Plan
 	if p.Drift != nil && p.Drift.Known {
 		found = p.Plan
-		found.Changes = slices.Concat(found.Changes, p.Drift.Held)
+		found.Changes = slices.Concat(found.Changes, p.Drift.Blocked)
 	}
 	counts := found.Risks()
 	for _, risk := range diff.Risks() {
@@ -96,7 +96,7 @@ func (m *Metrics) forget(cluster string) {
 func outcomeOf(r reconcile.Result) string {
 	switch {
 	case errors.Is(r.Err, lease.ErrHeld):
-		return held
+		return locked
 	case r.Err != nil:
 		return unobserved
 	case len(r.Planned.Plan.Forbidden()) > 0:

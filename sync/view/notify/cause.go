@@ -23,8 +23,8 @@ type Kind string
 
 // The kinds, the one that a reconcile is filed under being the first that fits.
 const (
-	// NeedsPeople means that nothing more happens until a person changes a manifest, or removes something.
-	NeedsPeople Kind = "needs action"
+	// NeedsAction means that nothing more happens until a person changes a manifest, or removes something.
+	NeedsAction Kind = "needs action"
 	// Halted means that a roll stopped, and goes on when people let it.
 	Halted Kind = "halted"
 	// Failed means that AWS or the service itself does not do what it should.
@@ -55,11 +55,11 @@ func CauseOf(r reconcile.Result) (c Cause, ok bool) {
 	case r.Err != nil:
 		c.Kind, c.About = Failed, apply.Code(r.Err)
 	case len(r.Planned.Plan.Forbidden()) > 0:
-		c.Kind = NeedsPeople
+		c.Kind = NeedsAction
 	case r.Report.Halted:
 		c.Kind = Halted
-	case slices.ContainsFunc(r.Report.Outcomes, refuses) || r.NeedsPeople():
-		c.Kind = NeedsPeople
+	case slices.ContainsFunc(r.Report.Outcomes, refuses) || r.NeedsAction():
+		c.Kind = NeedsAction
 	case r.Report.State() == apply.Failed:
 		c.Kind = Failed
 		if i := slices.IndexFunc(r.Report.Outcomes, func(o apply.Outcome) bool { return o.State == apply.Failed }); i >= 0 {

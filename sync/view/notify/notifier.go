@@ -75,9 +75,9 @@ func New(c Config) *Notifier {
 	return &Notifier{cfg: c, wake: make(chan struct{}, 1), kept: k}
 }
 
-// Passed hears how a reconcile ended. It does not wait until people are told, but what they are to be told is on disk
+// Reconciled hears how a reconcile ended. It does not wait until people are told, but what they are to be told is on disk
 // when it returns.
-func (n *Notifier) Passed(cluster, commit string, r reconcile.Result) {
+func (n *Notifier) Reconciled(cluster, commit string, r reconcile.Result) {
 	cause, ok := CauseOf(r)
 	if !ok {
 		return

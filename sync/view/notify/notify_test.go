@@ -134,7 +134,7 @@ func play(t *testing.T, receivers []Receiver, file string, log io.Writer, reconc
 	t.Helper()
 	n, outcomes := notifier(t, receivers, file, log)
 	for _, r := range reconciles {
-		n.Passed(ha, "abc", r)
+		n.Reconciled(ha, "abc", r)
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
@@ -260,9 +260,9 @@ func TestAReceiverThatIsAwayGetsAllInOrderWhenItIsBack(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			var run sync.WaitGroup
 			run.Go(func() { n.Run(ctx) })
-			n.Passed(ha, "abc", halted)
+			n.Reconciled(ha, "abc", halted)
 			synctest.Wait()
-			n.Passed(ha, "abc", fine)
+			n.Reconciled(ha, "abc", fine)
 			synctest.Wait()
 			if d := cmp.Diff([]string{"halted", "recovered"}, here.got); d != "" {
 				t.Errorf("%s: who is there waits for who is not: %s", name, d)
@@ -285,7 +285,7 @@ func TestAReceiverThatIsAwayGetsAllInOrderWhenItIsBack(t *testing.T) {
 func TestWhatAKilledProcessCouldNotSendTheNextOneSends(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said.json")
 	killed, _ := notifier(t, []Receiver{&pager{}}, file, t.Output())
-	killed.Passed(ha, "abc", halted) // and it never runs
+	killed.Reconciled(ha, "abc", halted) // and it never runs
 	next := &pager{}
 	play(t, []Receiver{next}, file, t.Output(), halted)
 	if d := cmp.Diff([]string{"halted"}, next.got); d != "" {
@@ -301,7 +301,7 @@ func TestWhatAKilledProcessCouldNotSendTheNextOneSends(t *testing.T) {
 func TestNobodyWaitsForAReceiverThatWasTakenOffTheList(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said.json")
 	n, _ := notifier(t, []Receiver{&pager{}, &pager{}}, file, t.Output())
-	n.Passed(ha, "abc", halted)
+	n.Reconciled(ha, "abc", halted)
 	n, _ = notifier(t, []Receiver{&pager{}}, file, t.Output())
 	if left := n.round(t.Context()); left {
 		t.Errorf("it waits: %v", n.kept.Outbox)
@@ -314,7 +314,7 @@ func TestTheOldestNoticeGivesWay(t *testing.T) {
 	var log bytes.Buffer
 	n, _ := notifier(t, []Receiver{p}, filepath.Join(t.TempDir(), "said.json"), &log)
 	for i := range queued + 1 {
-		n.Passed(fmt.Sprint("cluster-", i), "abc", halted)
+		n.Reconciled(fmt.Sprint("cluster-", i), "abc", halted)
 	}
 	if waiting := n.kept.Outbox[name(0, p)]; len(waiting) != queued || waiting[0].Notice.Cluster != "cluster-1" || !strings.Contains(log.String(), "cluster-0") {
 		t.Errorf("%d wait, the first about %s; log: %s", len(waiting), waiting[0].Notice.Cluster, log.String())

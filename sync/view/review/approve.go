@@ -17,7 +17,7 @@ func (h hearing) mayApprove(who string) string {
 	switch {
 	case strings.EqualFold(who, h.pr.Author):
 		return "your own pull request is for others to approve of"
-	case program.MatchString(who), strings.EqualFold(who, h.ours[remarkName].Author):
+	case program.MatchString(who), strings.EqualFold(who, h.ours[commentName].Author):
 		return "a bot cannot approve; a reviewer has to, in their own name"
 	}
 	return ""

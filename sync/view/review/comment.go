@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// remarkName finds our comment again.
-	remarkName = "plan"
+	// commentName finds our comment again.
+	commentName = "plan"
 	// roomForPlans is shared by the plans of one comment, in bytes: GitHub takes 65,536 characters in all.
 	roomForPlans = 50_000
 	// maxListed bounds the problems that are listed one by one.

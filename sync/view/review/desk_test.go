@@ -141,7 +141,7 @@ func (d *desk) blind(err error) {
 
 // plan is our comment with the plan.
 func (d *desk) plan(number int) host.Comment {
-	ours, _ := d.Remarks(context.Background(), number)
+	ours, _ := d.StickyComments(context.Background(), number)
 	return ours["plan"]
 }
 
@@ -187,7 +187,7 @@ func (d *desk) PullRequests(context.Context) ([]host.PullRequest, error) {
 	return slices.Collect(maps.Values(d.pulls)), d.down
 }
 
-func (d *desk) Keep(_ context.Context, number int, r host.Remark) error {
+func (d *desk) Keep(_ context.Context, number int, r host.StickyComment) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.down != nil {
@@ -205,7 +205,7 @@ func (d *desk) Keep(_ context.Context, number int, r host.Remark) error {
 	return nil
 }
 
-func (d *desk) Remarks(_ context.Context, number int) (map[string]host.Comment, error) {
+func (d *desk) StickyComments(_ context.Context, number int) (map[string]host.Comment, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	ours := map[string]host.Comment{}

@@ -34,7 +34,7 @@ type hearing struct {
 // was carried out and not answered, because the process ended, is carried out again: each is such that
 // this changes nothing more.
 func (s *Service) obey(ctx context.Context, pr host.PullRequest, p *pull) error {
-	ours, err := s.cfg.Host.Remarks(ctx, pr.Number)
+	ours, err := s.cfg.Host.StickyComments(ctx, pr.Number)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (s *Service) obey(ctx context.Context, pr host.PullRequest, p *pull) error 
 		if err != nil {
 			return err
 		}
-		if err := s.cfg.Host.Keep(ctx, pr.Number, host.Remark{Name: name, Body: text}); err != nil {
+		if err := s.cfg.Host.Keep(ctx, pr.Number, host.StickyComment{Name: name, Body: text}); err != nil {
 			return err
 		}
 		answers++
@@ -102,7 +102,7 @@ func (s *Service) answer(ctx context.Context, h hearing, c host.Comment, order c
 // shownTo says why a comment cannot be about the present head: it was made before our comment showed that, or
 // what ours shows is not what we wrote. Hosts count in seconds: what came in the same one may have come before.
 func (h hearing) shownTo(c host.Comment) (saw shown, why string) {
-	plan := h.ours[remarkName]
+	plan := h.ours[commentName]
 	saw = readShown(plan.Body)
 	switch {
 	case saw.head != h.pr.Head:

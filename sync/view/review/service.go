@@ -291,9 +291,9 @@ func (s *Service) rulesDiffer(fork, head string) (bool, error) {
 func (s *Service) find(ctx context.Context, pr host.PullRequest, p *pull) finding {
 	f := finding{pull: p, pr: pr}
 	if pr.Fork && !s.cfg.Forks && p.permitted != pr.Head && len(p.touched.changes) > 0 && p.refused == "" {
-		f.held = "it comes from a fork: it is planned when a user with write access comments /quorate plan"
+		f.blocked = "it comes from a fork: it is planned when a user with write access comments /quorate plan"
 	}
-	if len(p.touched.changes) == 0 || p.refused != "" || f.held != "" {
+	if len(p.touched.changes) == 0 || p.refused != "" || f.blocked != "" {
 		p.rows = nil
 		return f
 	}
@@ -327,12 +327,12 @@ func (s *Service) tell(ctx context.Context, p *pull, f finding) error {
 		return nil
 	}
 	if f.touched.nothing() && f.refused == "" && p.told == "" {
-		ours, err := s.cfg.Host.Remarks(ctx, f.pr.Number)
-		if _, spoken := ours[remarkName]; err != nil || !spoken {
+		ours, err := s.cfg.Host.StickyComments(ctx, f.pr.Number)
+		if _, spoken := ours[commentName]; err != nil || !spoken {
 			return err
 		}
 	}
-	if err := s.cfg.Host.Keep(ctx, f.pr.Number, host.Remark{Name: remarkName, Body: body, Full: f.all}); err != nil {
+	if err := s.cfg.Host.Keep(ctx, f.pr.Number, host.StickyComment{Name: commentName, Body: body, Full: f.all}); err != nil {
 		return err
 	}
 	p.told = body

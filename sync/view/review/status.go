@@ -22,8 +22,8 @@ const rollUp = "quorate/plan"
 type finding struct {
 	*pull
 	pr host.PullRequest
-	// held says why it is not planned until somebody of the repository asks for it.
-	held string
+	// blocked says why it is not planned until somebody of the repository asks for it.
+	blocked string
 	// all is where the pages of the plans are; empty if nowhere.
 	all string
 }
@@ -55,8 +55,8 @@ func (f finding) verdict() (commitstatus.State, string) {
 	switch why := cmp.Or(f.refused, desired.Brief(f.touched.errors())); {
 	case why != "":
 		return commitstatus.Failure, why
-	case f.held != "":
-		return commitstatus.Pending, f.held
+	case f.blocked != "":
+		return commitstatus.Pending, f.blocked
 	}
 	state, text := commitstatus.Success, ""
 	for _, r := range f.sorted() {

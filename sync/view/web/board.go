@@ -83,8 +83,8 @@ func (b *Board) Progress(cluster string, o apply.Outcome) {
 	}
 }
 
-// Passed hears how a reconcile ended.
-func (b *Board) Passed(cluster string, commit Commit, r reconcile.Result) {
+// Reconciled hears how a reconcile ended.
+func (b *Board) Reconciled(cluster string, commit Commit, r reconcile.Result) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.found[cluster] = found(b.cluster(cluster), commit, r, b.now())

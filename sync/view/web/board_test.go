@@ -176,7 +176,7 @@ func because(text string) condition.Condition {
 
 func TestTheClusterIsShownAsTheLastPassFoundIt(t *testing.T) {
 	b := board(t)
-	b.Passed(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
+	b.Reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
 		Outcomes: []apply.Outcome{
 			{Ref: zoneA, State: apply.Waiting, Reason: because("pods may not go").By("Deployment/web").Lasting(noon, noon.Add(time.Hour))},
 			{Ref: zoneB, State: apply.Waiting, Behind: zoneA, Reason: because("it comes after")},
@@ -193,7 +193,7 @@ func TestTheClusterIsShownAsTheLastPassFoundIt(t *testing.T) {
 // TestThePageNamesTheCommitThatTheClusterIsAsGoodAs since a later one may have broken the manifest.
 func TestThePageNamesTheCommitThatTheClusterIsAsGoodAs(t *testing.T) {
 	b := board(t)
-	b.Passed(ha, raise, reconcile.Result{})
+	b.Reconciled(ha, raise, reconcile.Result{})
 	shows(t, b, "/", "AWS is what the manifest of commit "+commit[:10]+" says")
 }
 
@@ -297,7 +297,7 @@ func TestNothingOfAPageIsTakenForMarkup(t *testing.T) {
 	r.Author, r.PullRequest, r.Approver, r.Trigger = evil, evil, evil, evil
 	r.Steps[0].Reason, r.Steps[0].Zone, r.Steps[0].Effect, r.Steps[0].Quorum.Cluster = evil, evil, evil, evil
 	must(t, b.heardBy(&paper{}).Record(t.Context(), r))
-	b.Passed(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
+	b.Reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
 		Outcomes: []apply.Outcome{{Ref: topology.Ref{Kind: topology.KindVPC, Name: evil}, State: apply.Waiting, Reason: because(evil).By(evil)}}, Etcd: []quorum.Verdict{{Cluster: evil, Reason: because(evil)}},
 	}})
 	page := shows(t, b, "/runs/"+ha+"/"+commit) + shows(t, b, "/clusters/"+ha) + shows(t, b, "/")
@@ -477,7 +477,7 @@ func TestLinksWorkWhateverThePublicAddress(t *testing.T) {
 
 func TestAPageShowsOnlyWhatCanBeSeen(t *testing.T) {
 	b := board(t)
-	b.Passed(ha, raise, reconcile.Result{Err: errors.New("a tag reads harm\u202egnp.\x1b[2J\u200bless")})
+	b.Reconciled(ha, raise, reconcile.Result{Err: errors.New("a tag reads harm\u202egnp.\x1b[2J\u200bless")})
 	if body := shows(t, b, "/runs/"+ha, "harmgnp.[2Jless"); strings.ContainsAny(body, "\x1b\u202e\u200b") {
 		t.Errorf("%q", body)
 	}
@@ -489,10 +489,10 @@ func TestTheBoardHasTheMostUrgentClusterFirst(t *testing.T) {
 	waits := func(who condition.Actor) reconcile.Result {
 		return reconcile.Result{Report: apply.Report{Settling: []condition.Condition{because("it boots").By(who)}}}
 	}
-	b.Passed("a.example.com", raise, reconcile.Result{})
-	b.Passed("b.example.com", raise, waits(condition.AWS))
-	b.Passed("c.example.com", raise, reconcile.Result{Err: errors.New("no route to host")})
-	b.Passed("d.example.com", raise, waits(condition.Author))
+	b.Reconciled("a.example.com", raise, reconcile.Result{})
+	b.Reconciled("b.example.com", raise, waits(condition.AWS))
+	b.Reconciled("c.example.com", raise, reconcile.Result{Err: errors.New("no route to host")})
+	b.Reconciled("d.example.com", raise, waits(condition.Author))
 	all, _, _ := b.clusters()
 	var got []string
 	for _, c := range all {
@@ -507,7 +507,7 @@ func TestTheBoardHasTheMostUrgentClusterFirst(t *testing.T) {
 func TestTheBoardShowsWhatTheBranchDescribes(t *testing.T) {
 	b := board(t)
 	must(t, b.heardBy(&paper{}).Record(t.Context(), ended(audit.Changed, "")))
-	b.Passed(ha, raise, reconcile.Result{})
+	b.Reconciled(ha, raise, reconcile.Result{})
 	broken := Commit{Hash: strings.Repeat("b", 40), Subject: "Oops"}
 	b.Follow("", broken, map[string]manifests.Unit{"clusters": {Problems: []desired.Problem{{File: "ha.yaml", Line: 7, Severity: desired.Error, Message: "no such zone"}}}})
 	shows(t, b, "/", "Not applied: commit", "Oops", "ha.yaml:7", "no such zone", "/clusters/"+ha)
@@ -521,20 +521,20 @@ func TestTheBoardShowsWhatTheBranchDescribes(t *testing.T) {
 // TestWhatWasSeenStaysWhenAWSCannotBeObserved since that is when it is read.
 func TestWhatWasSeenStaysWhenAWSCannotBeObserved(t *testing.T) {
 	b := board(t)
-	b.Passed(ha, raise, roll())
+	b.Reconciled(ha, raise, roll())
 	b.now = func() time.Time { return noon.Add(time.Hour) }
-	b.Passed(ha, raise, reconcile.Result{Err: errors.New("no route to host")})
+	b.Reconciled(ha, raise, reconcile.Result{Err: errors.New("no route to host")})
 	shows(t, b, "/clusters/"+ha, "no route to host", "unknown", "us-east-1b", "i-0b", "observed <time datetime=\"2026-03-01T12:00:00Z\"")
 }
 
 // TestARefusalLeavesTheControlPlaneInSight as it was when it was asked, since a plan that is refused asks nobody.
 func TestARefusalLeavesTheControlPlaneInSight(t *testing.T) {
 	b := board(t)
-	b.Passed(ha, raise, roll())
+	b.Reconciled(ha, raise, roll())
 	b.now = func() time.Time { return noon.Add(time.Hour) }
 	refused := reconcile.Result{Planned: planned()}
 	refused.Planned.Plan.Changes[0].Effect, refused.Planned.Plan.Changes[0].Reason = diff.Forbid, condition.Of(condition.VPCRangeImmutable)
-	b.Passed(ha, raise, refused)
+	b.Reconciled(ha, raise, refused)
 	shows(t, b, "/clusters/"+ha, "blocked", `observed <time datetime="2026-03-01T13:00:00Z"`, `as it was <time datetime="2026-03-01T12:00:00Z"`, "i-0b", "2 of 3 healthy")
 	if page := shows(t, b, "/", "blocked"); strings.Contains(page, "2/3") {
 		t.Errorf("an old number is shown as if it were a new one:\n%s", page)
@@ -543,7 +543,7 @@ func TestARefusalLeavesTheControlPlaneInSight(t *testing.T) {
 
 func TestAClusterIsShownByZone(t *testing.T) {
 	b := board(t)
-	b.Passed(ha, raise, roll())
+	b.Reconciled(ha, raise, roll())
 	all, _, _ := b.clusters()
 	want := []Node{
 		{Group: "a", Zone: "us-east-1a", Instance: "i-0a", Launched: noon, State: "ready", Balancer: "healthy", Members: []Member{{Etcd: "events", Name: "a", Role: "follower", Attached: true}, {Etcd: "main", Name: "a", Role: "leader", Attached: true}}},

@@ -66,7 +66,7 @@ func crowded(t *testing.T) *Board {
 	later.Began = noon.Add(time.Hour)
 	must(t, trail.Begin(later))
 	b.Progress(ha, outcomeA())
-	b.Passed(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
+	b.Reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
 		Outcomes: []apply.Outcome{{Ref: zoneA, State: apply.Waiting, Reason: because("the pods of Deployment/web may not go yet").By("Deployment/web").Lasting(noon, noon.Add(time.Hour))}},
 		Etcd:     []quorum.Verdict{{Cluster: "main", Reason: because("All members are healthy."), Margin: quorum.Margin{Voters: 3, HealthyNow: 3, Majority: 2}}},
 	}})

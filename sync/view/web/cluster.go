@@ -159,9 +159,9 @@ func reasons(r reconcile.Result, at time.Time) []condition.Condition {
 		all = append(all, c.Reason.On(c.Ref).Prefix(c.Ref.String()+": "))
 	}
 	all = append(all, r.Report.Waits()...)
-	if d := r.Planned.Drift; d != nil && len(d.Held) > 0 && r.Err == nil {
+	if d := r.Planned.Drift; d != nil && len(d.Blocked) > 0 && r.Err == nil {
 		_, text := d.Say(r.Planned.Cluster.Name, at)
-		all = append(all, condition.Of(condition.DriftHeld, "why", text).Begun(d.Oldest()))
+		all = append(all, condition.Of(condition.DriftBlocked, "why", text).Begun(d.Oldest()))
 	}
 	var told []condition.Condition
 	for _, c := range all {

@@ -34,17 +34,17 @@ func busy(t *testing.T) *Board {
 			of.Report.Status.Nodes[j].Launched = time.Now().Add(-time.Duration(9*i+j+3) * 24 * time.Hour)
 		}
 	}
-	b.Passed(ha, raise, rolls)
+	b.Reconciled(ha, raise, rolls)
 	whole.Planned.Cluster.Region, whole.Planned.Plan.Changes, whole.Planned.Rollout.Stages, whole.Report.Outcomes = "eu-central-1", nil, nil, nil
 	whole.Report.Etcd[0] = whole.Report.Etcd[1]
 	whole.Report.Etcd[0].Cluster = "events"
-	b.Passed("canary.example.com", raise, whole)
-	b.Passed("staging.example.com", raise, whole)
-	b.Passed("edge.example.com", raise, whole)
-	b.Passed("edge.example.com", raise, reconcile.Result{Err: fmt.Errorf("AWS does not answer: no route to host")})
+	b.Reconciled("canary.example.com", raise, whole)
+	b.Reconciled("staging.example.com", raise, whole)
+	b.Reconciled("edge.example.com", raise, whole)
+	b.Reconciled("edge.example.com", raise, reconcile.Result{Err: fmt.Errorf("AWS does not answer: no route to host")})
 	stuck := whole
 	stuck.Report.Settling = []condition.Condition{condition.Of(condition.ApprovalsMissing, "risk", "quorum-affecting", "environment", "production", "needed", 2, "whose", "", "has", 1, "why", "").Begun(time.Now().Add(-50 * time.Minute))}
-	b.Passed("shop.example.com", raise, stuck)
+	b.Reconciled("shop.example.com", raise, stuck)
 	return b
 }
 
@@ -88,7 +88,7 @@ func TestARollIsWatchedLive(t *testing.T) {
 	nodes[2].Leaving = noon
 	next.Planned.Rollout.Stages = next.Planned.Rollout.Stages[1:]
 	next.Report.Outcomes = []apply.Outcome{{Ref: nodes[2].Group, State: apply.Waiting, Reason: because("the leader moves first").By(condition.Service)}}
-	board.Passed(ha, raise, next)
+	board.Reconciled(ha, raise, next)
 	b.Until("document.querySelector('.zones .leaving h3').textContent.startsWith('us-east-1c')")
 	b.Until("document.querySelector('#now').textContent.includes('the leader moves first')")
 	if b.Eval("window.same && document.activeElement.textContent") != "Check now" {

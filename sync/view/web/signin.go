@@ -144,7 +144,7 @@ func (d *door) begin(w http.ResponseWriter, r *http.Request) {
 
 // end takes up a browser that comes back from the provider.
 func (d *door) end(w http.ResponseWriter, r *http.Request) {
-	p, back, err := d.comeBack(r)
+	p, back, err := d.finishSignIn(r)
 	if err != nil {
 		d.say(w, http.StatusForbidden, "You are not signed in", err.Error())
 		return
@@ -159,7 +159,7 @@ func (d *door) end(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, d.Link(back), http.StatusFound)
 }
 
-func (d *door) comeBack(r *http.Request) (p person, back string, err error) {
+func (d *door) finishSignIn(r *http.Request) (p person, back string, err error) {
 	state := r.FormValue("state")
 	cookie, err := r.Cookie(attemptCookie + state)
 	if err != nil || state == "" {

@@ -20,8 +20,8 @@ import (
 // judgement is when everything here is judged; commits are made shortly before.
 var judgement = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// people is a repository with people who sign, made with the real git and ssh-keygen.
-type people struct {
+// committers is a repository with people who sign, made with the real git and ssh-keygen.
+type committers struct {
 	t      *testing.T
 	dir    string // a working copy; the service follows its main
 	keys   string
@@ -49,10 +49,10 @@ const policyText = `signatures:
     signers: [ada@example.com, grace@example.com]
 `
 
-// newPeople has a first commit with the policy, which is trusted.
-func newPeople(t *testing.T) *people {
+// newCommitters has a first commit with the policy, which is trusted.
+func newCommitters(t *testing.T) *committers {
 	t.Helper()
-	p := &people{t: t, dir: t.TempDir(), keys: t.TempDir(), when: judgement.Add(-time.Hour), pgp: map[string]*openpgp.Entity{}}
+	p := &committers{t: t, dir: t.TempDir(), keys: t.TempDir(), when: judgement.Add(-time.Hour), pgp: map[string]*openpgp.Entity{}}
 	p.git("init", "-q", "-b", "main")
 	for _, name := range []string{"ada", "bob", "eve", "expired", "backdated", "early", "gone", "ca", "dora", "file"} {
 		p.run(nil, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", p.key(name))
@@ -89,7 +89,7 @@ func newPeople(t *testing.T) *people {
 }
 
 // restart opens the anchor anew, as the next process does.
-func (p *people) restart() {
+func (p *committers) restart() {
 	p.t.Helper()
 	anchor, err := OpenAnchor(p.anchor)
 	if err != nil {
@@ -99,7 +99,7 @@ func (p *people) restart() {
 }
 
 // push lets the service check main.
-func (p *people) push() Admission {
+func (p *committers) push() Admission {
 	p.t.Helper()
 	head, err := p.repo.Head(p.t.Context())
 	if err != nil {
@@ -112,7 +112,7 @@ func (p *people) push() Admission {
 	return a
 }
 
-func (p *people) run(stdin []byte, program string, args ...string) string {
+func (p *committers) run(stdin []byte, program string, args ...string) string {
 	p.t.Helper()
 	cmd := exec.CommandContext(p.t.Context(), program, args...)
 	cmd.Dir, cmd.Stdin = p.dir, bytes.NewReader(stdin)
@@ -127,11 +127,11 @@ func (p *people) run(stdin []byte, program string, args ...string) string {
 	return string(out)
 }
 
-func (p *people) git(args ...string) string { p.t.Helper(); return p.run(nil, "git", args...) }
+func (p *committers) git(args ...string) string { p.t.Helper(); return p.run(nil, "git", args...) }
 
-func (p *people) key(name string) string { return filepath.Join(p.keys, name) }
+func (p *committers) key(name string) string { return filepath.Join(p.keys, name) }
 
-func (p *people) public(name string) string {
+func (p *committers) public(name string) string {
 	p.t.Helper()
 	data, err := os.ReadFile(p.key(name) + ".pub")
 	if err != nil {
@@ -140,11 +140,11 @@ func (p *people) public(name string) string {
 	return strings.TrimSpace(string(data))
 }
 
-func (p *people) line(name, options string) string {
+func (p *committers) line(name, options string) string {
 	return strings.Join(strings.Fields(name+"@example.com "+options+" "+p.public(name)), " ")
 }
 
-func (p *people) write(path, text string) {
+func (p *committers) write(path, text string) {
 	p.t.Helper()
 	name := filepath.Join(p.dir, path)
 	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
@@ -156,7 +156,7 @@ func (p *people) write(path, text string) {
 }
 
 // signing are the flags with which git signs for somebody; nobody if the name is empty.
-func (p *people) signing(name string, args ...string) []string {
+func (p *committers) signing(name string, args ...string) []string {
 	if name == "" {
 		return append([]string{"-c", "commit.gpgSign=false"}, args...)
 	}
@@ -164,7 +164,7 @@ func (p *people) signing(name string, args ...string) []string {
 }
 
 // commit commits everything that is written, signed by somebody, and returns the hash.
-func (p *people) commit(signer string) string {
+func (p *committers) commit(signer string) string {
 	p.t.Helper()
 	p.git("add", "-A")
 	p.git(p.signing(signer, "commit", "-q", "--allow-empty", "-m", "Change")...)
@@ -172,24 +172,27 @@ func (p *people) commit(signer string) string {
 	return p.head()
 }
 
-func (p *people) head() string { p.t.Helper(); return strings.TrimSpace(p.git("rev-parse", "HEAD")) }
+func (p *committers) head() string {
+	p.t.Helper()
+	return strings.TrimSpace(p.git("rev-parse", "HEAD"))
+}
 
 // change writes one file and commits it.
-func (p *people) change(signer, path string) string {
+func (p *committers) change(signer, path string) string {
 	p.t.Helper()
 	p.write(path, fmt.Sprintf("changed: %s by %s\n", p.when, signer))
 	return p.commit(signer)
 }
 
 // merge merges a branch into main, signed by somebody.
-func (p *people) merge(signer string, args ...string) string {
+func (p *committers) merge(signer string, args ...string) string {
 	p.t.Helper()
 	p.git(p.signing(signer, append([]string{"merge", "-q", "--no-ff", "-m", "Merge"}, args...)...)...)
 	return p.head()
 }
 
 // edit replaces the head commit by its object with other bytes.
-func (p *people) edit(change func(raw string) string) string {
+func (p *committers) edit(change func(raw string) string) string {
 	p.t.Helper()
 	raw := p.git("cat-file", "commit", "HEAD")
 	hash := strings.TrimSpace(p.run([]byte(change(raw)), "git", "hash-object", "-t", "commit", "-w", "--stdin"))
@@ -198,7 +201,7 @@ func (p *people) edit(change func(raw string) string) string {
 }
 
 // attach puts a signature into the head commit.
-func (p *people) attach(sign func(raw string) string) string {
+func (p *committers) attach(sign func(raw string) string) string {
 	p.t.Helper()
 	return p.edit(func(raw string) string {
 		header := "gpgsig " + strings.ReplaceAll(strings.TrimSpace(sign(raw)), "\n", "\n ")
@@ -206,7 +209,7 @@ func (p *people) attach(sign func(raw string) string) string {
 	})
 }
 
-func (p *people) newPGP(name string, lifetime time.Duration, made time.Time) *openpgp.Entity {
+func (p *committers) newPGP(name string, lifetime time.Duration, made time.Time) *openpgp.Entity {
 	p.t.Helper()
 	config := &packet.Config{Time: func() time.Time { return made }, KeyLifetimeSecs: uint32(lifetime.Seconds()), Algorithm: packet.PubKeyAlgoEdDSA}
 	e, err := openpgp.NewEntity(name, "", name+"@example.com", config)
@@ -216,7 +219,7 @@ func (p *people) newPGP(name string, lifetime time.Duration, made time.Time) *op
 	return e
 }
 
-func (p *people) export(name string) string {
+func (p *committers) export(name string) string {
 	p.t.Helper()
 	var out bytes.Buffer
 	w, err := armor.Encode(&out, openpgp.PublicKeyType, nil)
@@ -233,7 +236,7 @@ func (p *people) export(name string) string {
 }
 
 // pgpSign signs the head commit with an OpenPGP key.
-func (p *people) pgpSign(name string) string {
+func (p *committers) pgpSign(name string) string {
 	p.t.Helper()
 	return p.attach(func(raw string) string {
 		var out bytes.Buffer
@@ -247,7 +250,7 @@ func (p *people) pgpSign(name string) string {
 }
 
 // certify gives dora a certificate, and lets her sign with it.
-func (p *people) certify(principal, valid string) {
+func (p *committers) certify(principal, valid string) {
 	p.t.Helper()
 	args := []string{"-q", "-s", p.key("ca"), "-I", "dora", "-V", valid}
 	if principal != "" {
@@ -257,7 +260,7 @@ func (p *people) certify(principal, valid string) {
 }
 
 // dora signs with her certificate.
-func (p *people) signCertified() string {
+func (p *committers) signCertified() string {
 	p.t.Helper()
 	p.git("add", "-A")
 	p.git("-c", "gpg.format=ssh", "-c", "commit.gpgSign=true", "-c", "user.signingKey="+p.key("dora")+"-cert.pub", "commit", "-q", "-m", "Change")

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Remark is the one comment of ours with its name.
-type Remark struct {
+// StickyComment is the one comment of ours with its name.
+type StickyComment struct {
 	// Name is one word of letters, digits and dashes. It is not shown, and finds the comment again.
 	Name string
 	// Body is markdown. What the host has no room for is cut off at a line, with a note that says so.
@@ -32,7 +32,7 @@ type commenter interface {
 // keep looks for the comment each time, since others may have removed it. A comment counts as ours only if
 // we wrote it: anybody can copy the marker. Should there be several, after two of us wrote at once, the
 // oldest stays.
-func keep(ctx context.Context, host commenter, number int, r Remark, limit int) error {
+func keep(ctx context.Context, host commenter, number int, r StickyComment, limit int) error {
 	body, err := r.text(limit)
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func keep(ctx context.Context, host commenter, number int, r Remark, limit int) 
 	return nil
 }
 
-func find(ctx context.Context, host commenter, number int, r Remark) ([]Comment, error) {
+func find(ctx context.Context, host commenter, number int, r StickyComment) ([]Comment, error) {
 	all, err := mine(ctx, host, number)
 	ours := slices.DeleteFunc(all, func(c Comment) bool { return !strings.HasPrefix(c.Body, r.marker()) })
 	slices.SortFunc(ours, func(a, b Comment) int { return cmp.Compare(a.ID, b.ID) })
@@ -66,8 +66,8 @@ func find(ctx context.Context, host commenter, number int, r Remark) ([]Comment,
 
 var anyMarker = regexp.MustCompile(`^<!-- quorate:([A-Za-z0-9][A-Za-z0-9-]{0,63}) -->`)
 
-// remarks are ours by name, the oldest of each.
-func remarks(ctx context.Context, host commenter, number int) (map[string]Comment, error) {
+// stickyComments are ours by name, the oldest of each.
+func stickyComments(ctx context.Context, host commenter, number int) (map[string]Comment, error) {
 	all, err := mine(ctx, host, number)
 	ours := map[string]Comment{}
 	for _, c := range all {
@@ -110,13 +110,13 @@ func sameText(a, b string) bool {
 	return plain(a) == plain(b)
 }
 
-var remarkName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9-]{0,63}$`)
+var commentName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9-]{0,63}$`)
 
 // marker is a comment within the comment: no host shows it.
-func (r Remark) marker() string { return "<!-- quorate:" + r.Name + " -->" }
+func (r StickyComment) marker() string { return "<!-- quorate:" + r.Name + " -->" }
 
-func (r Remark) text(limit int) (string, error) {
-	if !remarkName.MatchString(r.Name) {
+func (r StickyComment) text(limit int) (string, error) {
+	if !commentName.MatchString(r.Name) {
 		return "", &Error{Class: ErrRejected, Detail: fmt.Sprintf("%q is no name for a comment", r.Name)}
 	}
 	head := r.marker() + "\n"

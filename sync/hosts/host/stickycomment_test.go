@@ -47,7 +47,7 @@ func TestOneHugeLineIsCutBetweenCharacters(t *testing.T) {
 
 func TestANameThatWouldBreakTheMarkerIsRefused(t *testing.T) {
 	for _, name := range []string{"", "a b", "-->", "a\n", strings.Repeat("a", 65)} {
-		if _, err := (Remark{Name: name}).text(1000); err == nil {
+		if _, err := (StickyComment{Name: name}).text(1000); err == nil {
 			t.Errorf("%q was taken", name)
 		}
 	}
@@ -98,7 +98,7 @@ func TestOneCommentOfOursIsKept(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			th := &thread{all: c.have}
-			if err := keep(t.Context(), th, 7, Remark{Name: "plan", Body: "new"}, 1000); err != nil {
+			if err := keep(t.Context(), th, 7, StickyComment{Name: "plan", Body: "new"}, 1000); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(c.want, th.done); diff != "" {

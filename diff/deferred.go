@@ -11,7 +11,7 @@ import (
 func (p Policy) hold(want, have topology.Resource) topology.Resource {
 	group, ok := want.(topology.AutoScalingGroup)
 	now, there := have.(topology.AutoScalingGroup)
-	if !ok || !there || p.Held[group.Ref()] == "" {
+	if !ok || !there || p.Deferred[group.Ref()] == "" {
 		return want
 	}
 	group.LaunchTemplate, group.Template = now.LaunchTemplate, now.Template
@@ -24,15 +24,15 @@ func (p Policy) hold(want, have topology.Resource) topology.Resource {
 func (p Policy) waits(want topology.Resource, have topology.Topology) bool {
 	return slices.ContainsFunc(append(topology.Needs(want), want.Ref()), func(ref topology.Ref) bool {
 		_, there := have.Get(ref)
-		return p.Held[ref] != "" && !there
+		return p.Deferred[ref] != "" && !there
 	})
 }
 
-// noteHeld tells which groups stay as they are for now.
-func (p Policy) noteHeld(plan *Plan, want, have topology.Topology) {
+// noteDeferred tells which groups stay as they are for now.
+func (p Policy) noteDeferred(plan *Plan, want, have topology.Topology) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 		now, _ := topology.Find[topology.AutoScalingGroup](have, group.Ref())
-		if why := p.Held[group.Ref()]; why != "" && now.Template != group.Template {
+		if why := p.Deferred[group.Ref()]; why != "" && now.Template != group.Template {
 			plan.note(group.Ref(), why)
 		}
 	}

@@ -17,7 +17,7 @@ func TestTheInstancesOfAGroupThatIsHeldStay(t *testing.T) {
 		{ID: "i-2", Group: have.Ref(), Template: old.Digest(), State: "running", Launched: evening.Add(-48 * time.Hour)},
 	}
 	held := map[topology.Ref]string{have.Ref(): "its instances stay until the last upgrade step"}
-	policy := Policy{Now: evening, Held: held}
+	policy := Policy{Now: evening, Deferred: held}
 	plan := policy.Between(made(t, anew, want), made(t, old, have), instances)
 	expected := map[string][]string{
 		anew.Ref().String(): {"in-place", "instanceType"},
@@ -45,7 +45,7 @@ func TestAGroupThatIsHeldIsNotMadeNorWhatIsPutOnIt(t *testing.T) {
 	lt := template("t3.medium")
 	g := group(topology.Worker, lt)
 	hook := topology.LifecycleHook{Name: "hook", Group: g.Ref(), Ownership: topology.Owned}
-	held := Policy{Held: map[topology.Ref]string{g.Ref(): "it is made when the control plane is there"}}
+	held := Policy{Deferred: map[topology.Ref]string{g.Ref(): "it is made when the control plane is there"}}
 	plan := held.Between(made(t, lt, g, hook), made(t), nil)
 	if diff := cmp.Diff(map[string][]string{lt.Ref().String(): {"create"}}, changes(plan)); diff != "" {
 		t.Error(diff)

@@ -2,9 +2,9 @@ package pace
 
 import "slices"
 
-// Leave decides about instances that nothing takes the place of: as many at a time are drained and ended as the
+// Retire decides about instances that nothing takes the place of: as many at a time are drained and ended as the
 // settings let be replaced side by side.
-func Leave(g Group) Decision {
+func Retire(g Group) Decision {
 	v := survey(g)
 	if g.Settings.SurgeOnly {
 		return Decision{Wait: v.reason()}

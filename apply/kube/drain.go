@@ -66,11 +66,11 @@ func (b Blocked) String() string {
 	return "pod " + b.Pod + owner + ": " + b.Reason
 }
 
-// Empty takes one step in draining a node: it marks the node, so that neither the scheduler nor a load
+// Drain takes one step in draining a node: it marks the node, so that neither the scheduler nor a load
 // balancer nor the cluster autoscaler counts on it, asks every pod to go that may, and says what is
 // left. Pods of DaemonSets and static pods stay; what is in emptyDir volumes is lost, as with kops. It
 // is called again until [Progress.Empty].
-func (c Cluster) Empty(ctx context.Context, node Node, pace topology.RollingUpdate) (Progress, error) {
+func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpdate) (Progress, error) {
 	if err := c.mark(ctx, &node); err != nil {
 		return Progress{}, err
 	}
