@@ -18,7 +18,7 @@ import (
 // files that name it.
 type APIEndpoint struct {
 	DNSName string
-	// Addresses are the private ones, and those of IPv6, sorted; only looked for if [Scope.APIAddresses].
+	// Addresses are the private ones, and those of IPv6, sorted; only observed if [Scope.APIAddresses].
 	Addresses []string
 	// Classic tells a load balancer of the first generation.
 	Classic bool

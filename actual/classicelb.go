@@ -172,7 +172,7 @@ func (o *observation) classicsOf(names []string) []topology.Ref {
 }
 
 // takesOver reports whether a load balancer is taking the place of a Classic one that is still there. The
-// tag that says so is then how it came to be, and not what anybody wants; later it is left over.
+// tag that says so is then how it came to be, and not what the manifest wants; later it is left over.
 func (o *observation) takesOver(tags topology.Tags) bool {
 	replaces, ok := topology.ParseReplaces(tags[topology.TagReplaces])
 	return ok && slices.ContainsFunc(o.classics, func(a classicAnswer) bool {

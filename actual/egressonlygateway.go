@@ -17,7 +17,7 @@ type egressOnlyGatewayAnswers struct {
 	found    []ec2types.EgressOnlyInternetGateway
 }
 
-// observeEgressOnlyGateways looks where the manifest wants a gateway, for IPv4
+// observeEgressOnlyGateways runs if the manifest wants a gateway, for IPv4
 // clusters are not to pay for a call. That of a shared VPC carries no tags of ours, and
 // AWS can filter by nothing else.
 func observeEgressOnlyGateways(ctx context.Context, o *observation) error {
@@ -30,7 +30,7 @@ func observeEgressOnlyGateways(ctx context.Context, o *observation) error {
 	return nil
 }
 
-// observeRoutedEgressOnlyGateways finds a gateway that nobody wants any more by the
+// observeRoutedEgressOnlyGateways finds a gateway that is no longer wanted by the
 // routes that still lead to it.
 func observeRoutedEgressOnlyGateways(ctx context.Context, o *observation) error {
 	routed := slices.ContainsFunc(o.routeTables, func(t ec2types.RouteTable) bool {

@@ -75,7 +75,7 @@ func observeEventRuleTargets(ctx context.Context, o *observation) error {
 	}
 }
 
-// convertEventRules passes over rules of others, whose clusters' names may begin like
+// convertEventRules skips rules of others, whose clusters' names may begin like
 // this one's.
 func convertEventRules(o *observation) error {
 	for i, r := range o.eventRules.found {

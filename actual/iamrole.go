@@ -156,7 +156,7 @@ func (o *observation) trust(r iamtypes.Role) (policy string, provider topology.R
 	return policy, topology.Ref{}, err
 }
 
-// foreignName is why something with a name of ours, which is all that IAM lets us look
+// foreignName is why something with a name of ours, which is all that IAM lets us search
 // for, is left alone.
 const foreignName = "it has a name that kops gives, but not the cluster's tags; add them to have it adopted, or remove it"
 

@@ -109,7 +109,7 @@ func convertInstances(o *observation) error {
 		if i.Placement != nil {
 			instance.Zone = aws.ToString(i.Placement.AvailabilityZone)
 		}
-		instance.BackAfter, _ = time.ParseDuration(tags[topology.TagBackAfter])   // none, or nobody's word to rely on
+		instance.BackAfter, _ = time.ParseDuration(tags[topology.TagBackAfter])   // none, or no reliable source
 		instance.PrivateIP, _ = netip.ParseAddr(aws.ToString(i.PrivateIpAddress)) // none yet while pending
 		o.instances = append(o.instances, instance)
 	}

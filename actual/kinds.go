@@ -61,7 +61,7 @@ var rows = map[topology.Kind]row{
 }
 
 // Images, the hosted zone and instances are no resources, but facts that are checked in the same way;
-// roles that nobody wants any more are found in a way of their own, and so is what remains when a
+// roles that are no longer wanted are found in a way of their own, and so is what remains when a
 // cluster ends.
 var (
 	imageRow     = row{"images", calls{observeImages, nil, observeStrayImages}, convertImages, false}

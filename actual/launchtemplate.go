@@ -127,7 +127,7 @@ func (o *observation) convertNewest(t ec2types.LaunchTemplate) {
 	}
 	newest := number(t.LatestVersionNumber)
 	content := o.templateContent(name, o.launchTemplates.versions[templateVersion{id, newest}])
-	maps.DeleteFunc(tags, func(key, _ string) bool { // what people put on the template reaches no instance
+	maps.DeleteFunc(tags, func(key, _ string) bool { // what users put on the template reaches no instance
 		_, inside := content.Tags[key]
 		return !inside && !topology.IsSystemTag(key)
 	})

@@ -28,7 +28,7 @@ type remainsAnswers struct {
 	snapshots  []ec2types.Snapshot
 }
 
-// Tags of the controllers inside Kubernetes on what they make for people's objects; the
+// Tags of the controllers inside Kubernetes on what they make for users' objects; the
 // values are NAMESPACE/NAME, or the name alone.
 const (
 	tagStack          = "service.k8s.aws/stack" // AWS Load Balancer Controller, for a Service
@@ -94,7 +94,7 @@ func convertRemains(o *observation) error {
 	return nil
 }
 
-// block notes what people must remove before the cluster's networks can go.
+// block notes what an operator must remove before the cluster's networks can go.
 func (o *observation) block(c candidate, reason string) {
 	told := func(l Leftover) bool { return l.Kind == c.kind && l.ID == c.id }
 	o.leftovers = slices.DeleteFunc(o.leftovers, told)
@@ -103,7 +103,7 @@ func (o *observation) block(c candidate, reason string) {
 }
 
 // leftoverClaims tells the volumes of Kubernetes' claims, and those that outlived their
-// instance: data of people, which nobody else may judge.
+// instance: user data, which only its owner may delete.
 func (o *observation) leftoverClaims() {
 	for _, v := range o.volumes {
 		tags := ec2Tags(v.Tags)

@@ -31,7 +31,7 @@ func observeLifecycleHooks(ctx context.Context, o *observation) error {
 	return err
 }
 
-// hadWarmPool knows a pool by itself, or by its metrics: somebody may have removed the
+// hadWarmPool knows a pool by itself, or by its metrics: a user may have removed the
 // pool alone, and its hook would hold every new instance.
 func hadWarmPool(g asgtypes.AutoScalingGroup) bool {
 	return g.WarmPoolConfiguration != nil || slices.ContainsFunc(g.EnabledMetrics, func(m asgtypes.EnabledMetric) bool {

@@ -98,7 +98,7 @@ func (o *observation) ownLoadBalancers() []elbtypes.LoadBalancer {
 	return own
 }
 
-// revision is zero for a load balancer that took nobody's place.
+// revision is zero for a load balancer that replaced no other.
 func (o *observation) revision(l elbtypes.LoadBalancer) int64 {
 	revision, err := strconv.ParseInt(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][tagRevision], 10, 64)
 	if err != nil {
@@ -131,7 +131,7 @@ func convertLoadBalancers(o *observation) error {
 			continue
 		}
 		newest[name] = revision
-		delete(tags, tagRevision) // how it came to be, not what anybody wants
+		delete(tags, tagRevision) // how it came to be, not what the manifest wants
 		if o.takesOver(tags) {
 			delete(tags, topology.TagReplaces)
 		}

@@ -24,7 +24,7 @@ type Scope struct {
 	// id: the name for key pairs and instance profiles, the ARN for target groups,
 	// and the id of its VPC for an internet gateway.
 	Shared []topology.Ref
-	// Named are wanted resources that cannot be told from others, or are not looked
+	// Named are wanted resources that cannot be told from others, or are not searched
 	// for, unless the manifest names them: IAM's roles, instance profiles and OIDC
 	// providers, Classic load balancers, additional ranges of VPCs, and egress-only
 	// internet gateways.
@@ -59,7 +59,7 @@ type State struct {
 	Instances []topology.Instance
 	// Leftovers carry the cluster's tags, but are nothing that a topology holds.
 	Leftovers []Leftover
-	// Lacking is what people must repair before AWS can be what the manifest says.
+	// Lacking is what an operator must repair before AWS can be what the manifest says.
 	Lacking []Lack
 	// Facts are what else the answers tell: whether AWS can give what is wanted.
 	Facts Facts
@@ -90,7 +90,7 @@ type Lack struct {
 }
 
 // Leftover is something tagged as the cluster's own that no kind recognises. Nothing
-// is ever done about it; people are told.
+// is ever done about it; it is only reported.
 type Leftover struct {
 	Kind topology.Kind
 	ID   string
@@ -121,7 +121,7 @@ func Observe(ctx context.Context, c awsapi.Clients, s Scope) (State, error) {
 	return o.state()
 }
 
-// round runs the looks of all kinds that belong to one round side by side.
+// round observes all kinds that belong to one round side by side.
 func (o *observation) round(ctx context.Context, round int) error {
 	_, err := awsapi.Each(ctx, inOrder(), func(ctx context.Context, r row) (done bool, err error) {
 		if round < len(r.calls) && r.calls[round] != nil {

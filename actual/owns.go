@@ -74,7 +74,7 @@ func (o *observation) addLeftover(c candidate, reason string) {
 	})
 }
 
-// lack notes what people must repair before the manifest can be followed.
+// lack notes what an operator must repair before the manifest can be followed.
 func (o *observation) lack(ref topology.Ref, reason string) {
 	o.lacking = append(o.lacking, Lack{ref, reason})
 }

@@ -36,7 +36,7 @@ func convertRouteTables(o *observation) error {
 	return nil
 }
 
-// routes are those that somebody wrote: not the local ones, nor what a virtual private
+// routes are those that were added explicitly: not the local ones, nor what a virtual private
 // gateway propagates. Routes to prefix lists belong to gateway endpoints.
 func (o *observation) routes(list []ec2types.Route) ([]topology.Route, error) {
 	var routes []topology.Route

@@ -13,7 +13,7 @@ import (
 )
 
 // scaledGroups are the names of the groups that have, or may have, policies and
-// scheduled actions of ours: AWS lets nobody ask for several groups at once, and most
+// scheduled actions of ours: AWS has no call for several groups at once, and most
 // groups have none.
 func (o *observation) scaledGroups() []*string {
 	var names []*string
@@ -34,7 +34,7 @@ func observeScalingPolicies(ctx context.Context, o *observation) error {
 	return err
 }
 
-// convertScalingPolicies takes the policies with our names. Those that people and other
+// convertScalingPolicies takes the policies with our names. Those that users and other
 // tools put on our groups are theirs.
 func convertScalingPolicies(o *observation) error {
 	for _, p := range o.policies {
@@ -55,7 +55,7 @@ func convertScalingPolicies(o *observation) error {
 	return nil
 }
 
-// trackedMetric tells a metric that somebody put together himself by a word that no
+// trackedMetric names a custom metric by a word that no
 // manifest has.
 func trackedMetric(t *asgtypes.TargetTrackingConfiguration) string {
 	if t.PredefinedMetricSpecification == nil {

@@ -15,7 +15,7 @@ import (
 )
 
 // observeSecurityGroupRules asks by group and not by tag: kops leaves some rules without
-// tags, and people write others.
+// tags, and users write others.
 func observeSecurityGroupRules(ctx context.Context, o *observation) (err error) {
 	groups := awsapi.Texts(o.securityGroups, func(g ec2types.SecurityGroup) *string { return g.GroupId })
 	if len(groups) == 0 {
@@ -82,7 +82,7 @@ func ports(protocol string, r ec2types.SecurityGroupRule) (from, to int) {
 
 // ruleOwner tells whose a rule is. Ours carry the tag, or are of a shape that kops
 // writes without tags, or let something in where only we may. Any other rule in a
-// group of ours is somebody's: a person's, or one of the controllers inside Kubernetes
+// group of ours belongs to a user, or to one of the controllers inside Kubernetes
 // that let their load balancers in.
 func (o *observation) ruleOwner(r topology.SecurityGroupRule, description string) topology.Ownership {
 	group, _ := o.resources[r.Group].(topology.SecurityGroup)

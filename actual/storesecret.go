@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// storeSecrets are the wanted ones that are there. Others are nobody's business, and none is ever opened.
+// storeSecrets are the wanted ones that are there. Others are ignored, and none is ever opened.
 func (l *storeObserver) storeSecrets() []topology.Resource {
 	var found []topology.Resource
 	for _, secret := range topology.Of[topology.StoreSecret](l.want) {

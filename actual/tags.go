@@ -15,7 +15,7 @@ import (
 )
 
 // tagsFrom collects tags without those that AWS writes itself and those by which the service remembers:
-// nobody can want them.
+// no manifest can want them.
 func tagsFrom[T any](list []T, pair func(T) (key, value *string)) topology.Tags {
 	tags := topology.Tags{}
 	for _, tag := range list {

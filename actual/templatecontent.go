@@ -15,7 +15,7 @@ import (
 
 // templateContent is what a version makes instances from. The key pair and the instance
 // profile are references by name even if they are gone: the digest must not change, and
-// no instance be replaced, because somebody deleted a key pair.
+// no instance be replaced, because a user deleted a key pair.
 func (o *observation) templateContent(name string, v ec2types.LaunchTemplateVersion) topology.LaunchTemplate {
 	data := cmp.Or(v.LaunchTemplateData, &ec2types.ResponseLaunchTemplateData{})
 	card := networkInterface(data)

@@ -16,7 +16,7 @@ import (
 
 // observeVolumes asks for all volumes of the cluster, although instances' root disks and
 // Kubernetes' volumes are among them. A narrower filter would hide an etcd volume whose
-// role tag somebody removed, and the plan would then make it anew.
+// role tag a user removed, and the plan would then make it anew.
 func observeVolumes(ctx context.Context, o *observation) (err error) {
 	pages := ec2.NewDescribeVolumesPaginator(o.clients.EC2, &ec2.DescribeVolumesInput{Filters: o.ours(), MaxResults: page1000})
 	o.volumes, err = awsapi.All(ctx, pages, func(p *ec2.DescribeVolumesOutput) []ec2types.Volume { return p.Volumes })

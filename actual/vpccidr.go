@@ -34,7 +34,7 @@ func convertVPCCIDRs(o *observation) error {
 }
 
 // vpcCIDR tells whose a range is: the cluster's if its VPC says so, or if the manifest
-// asks for it. Any other was added by somebody else, such as a network plugin.
+// asks for it. Any other was added by another tool, such as a network plugin.
 func (o *observation) vpcCIDR(vpc topology.VPC, c topology.VPCCIDR) topology.VPCCIDR {
 	key := topology.VPCCIDRTag(c.CIDR)
 	if value, remembered := vpc.Tags[key]; remembered {

@@ -10,7 +10,7 @@ import (
 )
 
 // observeZoneAssociations asks which networks see the private zone, unless that was told
-// when the zone was looked for.
+// when the zone was found.
 func observeZoneAssociations(ctx context.Context, o *observation) error {
 	if o.zone.id == "" || !o.scope.Zone.Private || len(o.zone.networks) > 0 {
 		return nil

@@ -21,7 +21,7 @@ var alarmBusy = busyWith("the alarm")
 func (e env) alarms() row {
 	a := alarms{e.clients.CloudWatch, e.cluster}
 	return handled(handler[topology.Alarm]{
-		// It looks first, because PutMetricAlarm would take over a stranger's alarm.
+		// It checks first, because PutMetricAlarm would take over a stranger's alarm.
 		make: func(ctx context.Context, t task[topology.Alarm]) (string, error) {
 			if err := a.free(ctx, t.want); err != nil {
 				return "", err
@@ -40,7 +40,7 @@ type alarms struct {
 	cluster string
 }
 
-// free asks that nobody else has an alarm of the name.
+// free checks that no foreign alarm has the name.
 func (a alarms) free(ctx context.Context, want topology.Alarm) error {
 	arn, err := a.arn(ctx, want.Name)
 	if err != nil || arn == nil {

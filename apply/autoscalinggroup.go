@@ -83,7 +83,7 @@ func (g autoScalingGroups) make(ctx context.Context, t task[topology.AutoScaling
 }
 
 // pinTo names the template's newest version by its number: with $Latest an instance
-// that dies at night would come back as another one than its siblings.
+// that dies at night would be replaced by one that differs from its siblings.
 func pinTo(group topology.AutoScalingGroup, ids topology.Bindings) (*asgtypes.LaunchTemplateSpecification, error) {
 	id, err := idOf(ids, group.LaunchTemplate)
 	if err != nil {
@@ -224,7 +224,7 @@ func (g autoScalingGroups) resume(ctx context.Context, t task[topology.AutoScali
 	return err
 }
 
-// hasRoom waits if somebody has scaled the group since it was checked, beyond the maximum that is to be written: AWS
+// hasRoom waits if a user or an autoscaler has scaled the group since it was checked, beyond the maximum that is to be written: AWS
 // would end what is too much at once.
 func (g autoScalingGroups) hasRoom(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	found, err := g.find(ctx, t.want.Name)
@@ -271,7 +271,7 @@ func (g autoScalingGroups) close(ctx context.Context, group topology.AutoScaling
 }
 
 // remove takes the instances with the group, and waits until AWS has ended them. AWS
-// refuses to delete a group twice, so it looks first.
+// refuses to delete a group twice, so it checks first.
 func (g autoScalingGroups) remove(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	found, err := g.find(ctx, t.id)
 	if err != nil || len(found) == 0 {

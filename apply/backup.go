@@ -69,7 +69,7 @@ func (b backups) BackUp(ctx context.Context, of controlplane.Member, volume cont
 }
 
 // Prune removes all but the newest completed snapshots of an etcd cluster, and failed ones. Those that
-// somebody uses stay.
+// are in use stay.
 func (b backups) Prune(ctx context.Context, found controlplane.Backups, etcd string) error {
 	kept := 0
 	for _, old := range found {

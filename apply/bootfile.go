@@ -17,7 +17,7 @@ import (
 
 // What instances of a group boot from belongs to the template version that the group is pinned to: an instance
 // whose configuration has another hash than its user data say waits, and asks again every 30 seconds. So each
-// version that a group is pinned to has its files kept first, and whoever finds a group with the files of another
+// version that a group is pinned to has its files kept first, and a reconcile that finds a group with the files of another
 // version, because a roll was cut off or went back, puts those of its own in their place.
 
 // bootFiles keeps and writes them.
@@ -47,7 +47,7 @@ func (b bootFiles) keep(ctx context.Context, ids topology.Bindings, group topolo
 	return err
 }
 
-// write puts files where instances look for them. The configuration comes last, as instances wait for it: none finds
+// write puts files where instances read them. The configuration comes last, as instances wait for it: none finds
 // it with another version of the other files.
 func (b bootFiles) write(ctx context.Context, ids topology.Bindings, files []topology.BootFile) error {
 	for _, f := range configurationLast(files) {

@@ -129,7 +129,7 @@ func (d dnsRecords) find(ctx context.Context, zone string, r topology.DNSRecord)
 	return &found, nil
 }
 
-// remove looks once more, because Route 53 wants to be told exactly what it is to
+// remove reads the record again, because Route 53 wants to be told exactly what it is to
 // remove, and the dns-controller may have changed it since the plan was made.
 func (d dnsRecords) remove(ctx context.Context, t task[topology.DNSRecord]) error {
 	zone, err := idOf(t.ids, topology.HostedZoneRef(d.cluster))

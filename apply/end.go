@@ -37,7 +37,7 @@ func (r *run) afterInstances(c diff.Change) error {
 	return condition.Wait(instancesRemain(r.in.Plan.Instances))
 }
 
-// instancesRemain names the instances that are waited for, and first the ones that people
+// instancesRemain names the instances that are waited for, and first the ones that an operator
 // must end.
 func instancesRemain(instances []topology.Instance) condition.Condition {
 	var strange, ours []string

@@ -18,7 +18,7 @@ import (
 func (e env) eventRules() row {
 	r := eventRules{e.clients.EventBridge, e.cluster}
 	return handled(handler[topology.EventRule]{
-		// It looks first, because PutRule would take over a stranger's rule.
+		// It checks first, because PutRule would take over a stranger's rule.
 		make: func(ctx context.Context, t task[topology.EventRule]) (string, error) {
 			if err := r.free(ctx, t.want); err != nil {
 				return "", err
@@ -51,7 +51,7 @@ const ruleTarget = "1"
 
 var ruleBusy = busyWith("the rule")
 
-// free asks that nobody else has a rule of the name.
+// free checks that no foreign rule has the name.
 func (r eventRules) free(ctx context.Context, want topology.EventRule) error {
 	rule, err := r.api.DescribeRule(ctx, &eventbridge.DescribeRuleInput{Name: &want.Name})
 	if awsapi.NotFound(err) {

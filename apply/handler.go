@@ -21,7 +21,7 @@ import (
 //   - is idempotent: done twice, or cut off anywhere and done again, it ends in the
 //     same world. What is already so is left alone.
 //   - returns at once. It never waits for AWS to settle; where AWS must settle
-//     first it returns a [condition.WaitError], and the next reconcile comes back.
+//     first it returns a [condition.WaitError], and the next reconcile tries again.
 //   - sets tags in the creating call, and gives a token derived from cluster, commit
 //     and reference to every creating call that takes one.
 //   - touches nothing but the resource it was given.

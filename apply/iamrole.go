@@ -132,8 +132,8 @@ func (r iamRoles) tag(ctx context.Context, role string, tags tagChange) error {
 		r.api.UntagRole, &iam.UntagRoleInput{RoleName: &role, TagKeys: tags.drop})
 }
 
-// remove empties the role of whatever is in it now: AWS deletes no role that holds
-// policies, whoever put them there.
+// remove first strips the role of whatever it has now: AWS deletes no role that holds
+// policies, ours or not.
 func (r iamRoles) remove(ctx context.Context, t task[topology.IAMRole]) error {
 	attached, err := awsapi.All(ctx, iam.NewListAttachedRolePoliciesPaginator(r.api, &iam.ListAttachedRolePoliciesInput{RoleName: &t.id}), func(p *iam.ListAttachedRolePoliciesOutput) []string {
 		return awsapi.Texts(p.AttachedPolicies, func(a iamtypes.AttachedPolicy) *string { return a.PolicyArn })

@@ -69,7 +69,7 @@ func (l launchTemplates) data(t task[topology.LaunchTemplate]) (*ec2types.Reques
 	return templateData(t, l.clients.EC2.Options().Region)
 }
 
-// takeUp accepts nothing that is there already, not even what is ours: a group would be pinned to content that nobody has
+// takeUp accepts nothing that is there already, not even what is ours: a group would be pinned to content that no plan has
 // compared.
 func (l launchTemplates) takeUp(ctx context.Context, t task[topology.LaunchTemplate], conflict error) (string, error) {
 	out, err := l.clients.EC2.DescribeLaunchTemplates(ctx, &ec2.DescribeLaunchTemplatesInput{
@@ -101,7 +101,7 @@ func (l launchTemplates) change(ctx context.Context, t task[topology.LaunchTempl
 		return settling(err, notKnown("the template"))
 	}
 	t.ids[newest] = version
-	// This is for people and other tools; groups of ours are pinned to numbers.
+	// This is for users and other tools; groups of ours are pinned to numbers.
 	_, err = l.clients.EC2.ModifyLaunchTemplate(ctx, &ec2.ModifyLaunchTemplateInput{LaunchTemplateId: &t.id, DefaultVersion: &version})
 	return settling(err, notKnown("the new version"))
 }
@@ -122,7 +122,7 @@ func (l launchTemplates) meant(ctx context.Context, id, word, newest string) (st
 }
 
 // makeVersion writes the whole content and builds on no older version, in which
-// somebody may have put anything.
+// a user may have put anything.
 func (l launchTemplates) makeVersion(ctx context.Context, t task[topology.LaunchTemplate], data *ec2types.RequestLaunchTemplateData) (string, error) {
 	in := &ec2.CreateLaunchTemplateVersionInput{LaunchTemplateId: &t.id, LaunchTemplateData: data}
 	token, err := l.tokens().token(ctx, t.want.Ref(), in, "after version", t.ids[versionOf(t.want.Ref())])

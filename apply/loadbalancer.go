@@ -14,7 +14,7 @@ import (
 
 var loadBalancerBusy = busyWith("the load balancer")
 
-// Load balancers are bound to their ARNs. Nobody waits while AWS provisions one.
+// Load balancers are bound to their ARNs. No step waits while AWS provisions one.
 func (e env) loadBalancers() row {
 	l := loadBalancers{e}
 	return handled(handler[topology.LoadBalancer]{

@@ -56,13 +56,13 @@ type Request = awsapi.Request
 type Report struct {
 	// Repairs are what was wrong with groups before the first step, and what was done about it.
 	Repairs []controlplane.Repair
-	// Halted means that a roll of these manifests halted: nothing rolls until people change them.
+	// Halted means that a roll of these manifests halted: nothing rolls until an author changes them.
 	Halted bool
 	// Paused is why nothing of the plan was begun; empty if it was.
 	Paused   string
 	Outcomes []Outcome
 	// Etcd says of each etcd cluster whether it stands as it was found before the first step, with its
-	// margin; empty if nobody was asked.
+	// margin; empty if etcd was not asked.
 	Etcd []quorum.Verdict
 	// Status is how the control plane was before the first step; nil if it could not be observed, or there is none.
 	Status *controlplane.Status
@@ -125,7 +125,7 @@ func (r Report) Why() condition.Condition {
 // Reason is the sentence of [Report.Why].
 func (r Report) Reason() string { return r.Why().String() }
 
-// Stopped reports that a roll halted and only people can let it go on: Quorate has done all that it can for the groups
+// Stopped reports that a roll halted and only an author can resume it: Quorate has done all that it can for the groups
 // that halted.
 func (r Report) Stopped() bool {
 	return r.Halted && r.State() == Waiting && !slices.ContainsFunc(r.Repairs, func(m controlplane.Repair) bool { return !m.Reason.Who.Person() || m.Err != nil })
@@ -176,7 +176,7 @@ func ReasonOf(err error) condition.Condition {
 	return condition.Of(condition.RequestFailed, "why", awsapi.Explain(err))
 }
 
-// Explain turns any error of a reconcile into a sentence for people: which action IAM
+// Explain turns any error of a reconcile into a sentence for users: which action IAM
 // denied, that the credentials are refused, that AWS is throttling.
 func Explain(err error) string { return awsapi.Explain(err) }
 

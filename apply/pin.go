@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// detach tags the instance first: one that left its group without a tag would run on and nobody would
+// detach tags the instance first: one that left its group without a tag would run on and no operator would
 // know why.
 func (g autoScalingGroups) detach(ctx context.Context, group topology.AutoScalingGroup, instance string) error {
 	if err := setTags(ctx, g.ec2, instance, tagChange{set: topology.Tags{topology.TagDetachedFrom: group.Name}}); err != nil {
@@ -73,7 +73,7 @@ func (g autoScalingGroups) take(ctx context.Context, instance string, smaller bo
 
 // pinFollowers pins the cluster's groups that make instances from the newest or the
 // default version of a template, whichever that is, to the number that is meant by the
-// word now. It asks AWS and not the plan: somebody may have pointed a group at $Latest
+// word now. It asks AWS and not the plan: a user may have pointed a group at $Latest
 // a moment ago.
 func (g autoScalingGroups) pinFollowers(ctx context.Context, template string, meant func(word string) (string, error)) error {
 	groups, err := groupsOf(ctx, g.api, g.cluster)

@@ -47,7 +47,7 @@ type queues struct {
 }
 
 // make makes the queue and then writes its policy, which needs the queue's ARN. It
-// looks first, because SQS answers a creating call with a stranger's queue, too, if
+// checks first, because SQS answers a creating call with a stranger's queue, too, if
 // that has the same attributes. A queue of ours gets what it lacks.
 func (q queues) make(ctx context.Context, t task[topology.Queue]) (string, error) {
 	url, err := q.find(ctx, t.want)

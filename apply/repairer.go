@@ -166,7 +166,7 @@ func (g autoScalingGroups) CompleteHook(ctx context.Context, group, hook, instan
 		LifecycleActionResult: aws.String("CONTINUE"),
 	})
 	if awsapi.Code(err) == "ValidationError" && strings.Contains(awsapi.Explain(err), "No active Lifecycle Action") {
-		return nil // somebody else answered, or its time was over
+		return nil // another handler answered, or its time was over
 	}
 	return settling(err, groupBusy)
 }

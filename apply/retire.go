@@ -128,7 +128,7 @@ func (r retirer) mark(ctx context.Context, id string) error {
 	return condition.Wait(condition.Of(condition.LeftToNext, "why", "it is attached to nothing any more, and a snapshot of it is next"))
 }
 
-// unmark makes worthless what was taken of a volume that somebody attached meanwhile.
+// unmark makes worthless what was taken of a volume that was attached meanwhile.
 func (r retirer) unmark(ctx context.Context, v ec2types.Volume) error {
 	if len(v.Attachments) == 0 || markOf(v.Tags) == "" {
 		return nil

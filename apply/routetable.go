@@ -17,7 +17,7 @@ import (
 func (e env) routeTables() row {
 	r := routeTables{e.clients.EC2}
 	return handled(handler[topology.RouteTable]{
-		// The call takes a token. It looks all the same, in case that the plan comes from an answer that lacked the table.
+		// The call takes a token. It still checks first, in case the plan comes from an answer that lacked the table.
 		find: func(ctx context.Context, t task[topology.RouteTable]) ([]string, error) {
 			out, err := r.api.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{Filters: e.ours(t.want)})
 			if err != nil {

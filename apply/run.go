@@ -70,7 +70,7 @@ func New(c Config) *Applier {
 // Input is what one run is about.
 type Input struct {
 	Plan diff.Plan
-	// Steps are the changes of the plan in the order in which people were shown them; nil means
+	// Steps are the changes of the plan in the order in which they were shown; nil means
 	// that of [order.Steps] for who knows nothing of the control plane.
 	Steps []order.Step
 	// Want is what the plan leads to, and Have is what it was made from.
@@ -80,7 +80,7 @@ type Input struct {
 	Instances []topology.Instance
 	// Marks are the tags by which the service remembers what it did about a group; see topology.MarkTags.
 	Marks map[topology.Ref]topology.Tags
-	// Status is how the control plane was seen when the steps were put in order; nil if nobody checked. It is believed
+	// Status is how the control plane was seen when the steps were put in order; nil if it was not observed. It is believed
 	// for as long as what the run sees itself.
 	Status *controlplane.Status
 	// Observed is when AWS began to be checked for the plan, by the Applier's clock; zero

@@ -26,7 +26,7 @@ func notKnown(what string) condition.Condition {
 func usedBy(user string) condition.Condition { return condition.Of(condition.StillInUse, "user", user) }
 
 // idOf is the AWS id behind a reference. Everything that a change needs is made
-// before it, so a missing id is a matter of looking again.
+// before it, so a missing id only needs another observation.
 func idOf(ids topology.Bindings, ref topology.Ref) (string, error) {
 	if id, ok := ids.ID(ref); ok {
 		return id, nil

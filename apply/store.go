@@ -119,7 +119,7 @@ func (s *stateStore) tagged(ctx context.Context, at object) (text, tag string, e
 	return string(data), aws.ToString(out.ETag), err
 }
 
-// names lists what is in a folder, and in those below. A page is far more than anybody here keeps.
+// names lists what is in a folder, and in those below. A page is far more than these folders contain.
 func (s *stateStore) names(ctx context.Context, folder object) ([]string, error) {
 	region, err := s.in(ctx, folder.bucket)
 	if err != nil {

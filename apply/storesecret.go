@@ -47,7 +47,7 @@ func (s storeSecrets) make(ctx context.Context, t task[topology.StoreSecret]) (s
 	if err != nil {
 		return "", err
 	}
-	if want.Path != topology.EncryptionConfig { // which people make
+	if want.Path != topology.EncryptionConfig { // which an operator creates
 		content, err := s.content(ctx, want, folder)
 		if err != nil {
 			return "", err
@@ -74,7 +74,7 @@ func (s storeSecrets) content(ctx context.Context, want topology.StoreSecret, fo
 	return s.keys.take(ctx, want.Path)
 }
 
-// publish writes the public half of what counts, whoever made it.
+// publish writes the public half of what counts, whether or not Quorate made it.
 func (s storeSecrets) publish(ctx context.Context, want topology.StoreSecret, folder object) error {
 	content, tag, err := s.store.tagged(ctx, folder.below(want.Path))
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 // ("aws:…") are never in it.
 type tagChange struct {
 	set topology.Tags
-	// drop is sorted; it stays empty for kinds whose extra tags are nobody's business.
+	// drop is sorted; it stays empty for kinds whose extra tags are ignored.
 	drop []string
 }
 

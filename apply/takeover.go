@@ -80,7 +80,7 @@ func (r *run) takenOver(ctx context.Context, s order.Step) error {
 	return r.applier.takeovers.forget(ctx, h)
 }
 
-// heirOf is not ok if nobody takes over: the cluster is being removed.
+// heirOf is not ok if no load balancer takes over: the cluster is being removed.
 func (r *run) heirOf(ref topology.Ref) (h heir, ok bool, err error) {
 	if h.balancer, ok = topology.Find[topology.LoadBalancer](r.in.Want, ref); !ok {
 		return h, false, nil
@@ -159,7 +159,7 @@ func (t takeovers) healthy(ctx context.Context, h heir, ref topology.Ref, servin
 	return nil
 }
 
-// grace waits until nobody can still be sent to the old load balancer. The first time it notes the time.
+// grace waits until no client can still be sent to the old load balancer. The first time it notes the time.
 func (t takeovers) grace(ctx context.Context, h heir) error {
 	tag, err := t.tag(ctx, h)
 	if err != nil {

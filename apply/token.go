@@ -16,7 +16,7 @@ import (
 
 // A client token makes a creating call idempotent: AWS answers the second call of one
 // token with what the first one made, so that a lost answer never makes a second
-// resource. The hard part is the other direction. Somebody may delete what we made,
+// resource. The hard part is the other direction. A user may delete what we made,
 // at the same commit, and making it again is then right although AWS would answer
 // with the lost one. Hence a token stands for
 //
@@ -29,14 +29,14 @@ import (
 //     A NAT gateway deleted by hand is shown as deleted for an hour, so the next
 //     token of the chain makes a new one at once;
 //   - a window of time, because the other kinds vanish without a trace, and "deleted
-//     by somebody" then looks exactly like "made a second ago, and AWS's reads lag
+//     by a user" then looks like "made a second ago, and AWS's reads lag
 //     behind". Within the window we take it for the second and wait.
 //
 // The window is that in which this reconcile observed AWS, and near its end nothing is made
-// any more: then whoever looks in the next window sees all that was made in this one,
+// any more: then a reconcile that observes in the next window sees all that was made in this one,
 // and no two reconciles make one thing under two tokens.
 const (
-	// tokenWindow is many times what a reconcile takes, for a reconcile that looked in one window
+	// tokenWindow is many times what a reconcile takes, for a reconcile that observed in one window
 	// makes nothing in the next; and it is not much longer than drift waits to be seen.
 	tokenWindow = 15 * time.Minute
 	// readLag is how far AWS's reads may lag behind, with the time of a call: the EC2
@@ -60,7 +60,7 @@ func withObservedAt(ctx context.Context, at time.Time) context.Context {
 	return context.WithValue(ctx, observedKey{}, at)
 }
 
-// window is the number of the window that ctx's run looked in. It is an error that time
+// window is the number of the window that ctx's run observed in. It is an error that time
 // repairs if nothing may be made in it any more.
 func (t tokens) window(ctx context.Context) (int64, error) {
 	now := t.now()

@@ -31,7 +31,7 @@ func (e env) volumes() row {
 
 type volumes struct{ env }
 
-// find looks once more before a volume is made: an answer that lacked one must not put an empty one beside it, and a
+// find checks once more before a volume is made: an answer that lacked one must not put an empty one beside it, and a
 // token keeps from that only as long as the commit is the same.
 func (v volumes) find(ctx context.Context, t task[topology.Volume]) ([]string, error) {
 	alive := awsapi.Filter("status", "creating", "available", "in-use")

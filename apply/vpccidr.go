@@ -21,8 +21,8 @@ func (e env) vpcCIDRs() row {
 type vpcCIDRs struct{ env }
 
 // make lets the VPC remember the range before it adds it, for an association takes
-// no tags: were it the other way round, a range could be left that nobody knows to be
-// the cluster's. AWS refuses a range that the VPC has, so it looks before it adds.
+// no tags: were it the other way round, a range could be left that is not known to be
+// the cluster's. AWS refuses a range that the VPC has, so it checks before it adds.
 func (c vpcCIDRs) make(ctx context.Context, t task[topology.VPCCIDR]) (string, error) {
 	vpc := aws.ToString(t.idOf(t.want.VPC))
 	if err := c.tag(ctx, vpc, tagChange{set: t.want.Tags}); err != nil {

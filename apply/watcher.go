@@ -67,7 +67,7 @@ func (w Watcher) Advise(ctx context.Context, in Input) (controlplane.Status, []r
 	return seen, append(advised(r.control.Judge(ctx, seen)), advised(r.judgeWorkers(ctx, seen.Ready()))...), nil
 }
 
-// advised leaves out what nobody needs to hear of, as [controlplane.Run.Follow] does. When that began which nobody has
+// advised leaves out what is not worth reporting, as [controlplane.Run.Follow] does. The start of what has not been
 // written down yet is not known.
 func advised(judged iter.Seq[controlplane.Judgement]) []repair.Advice {
 	var all []repair.Advice

@@ -52,7 +52,7 @@ func (r *run) repairWorkers(ctx context.Context, j controlplane.Judgement) contr
 	return done.With(err)
 }
 
-// endWorker ends an instance of which nobody counts on anything: it never joined.
+// endWorker ends an instance that nothing depends on: it never joined.
 func (r *run) endWorker(ctx context.Context, j controlplane.Judgement) error {
 	ctx = awsapi.Decided(ctx, time.Now())
 	if err := r.control.MarkEnded(ctx, j.Facts, j.Advice.Instance); err != nil {
@@ -151,7 +151,7 @@ func (r *run) workerFacts(ctx context.Context, have topology.Resource, group top
 }
 
 // asWorker judges an instance by its node; without Kubernetes only one that AWS has not put into service
-// counts as not joined. What somebody took out of service for a while is theirs.
+// counts as not joined. An instance that a user took out of service for a while is left alone.
 func asWorker(m topology.Instance, group, pinned topology.AutoScalingGroup, node kube.Node, known, asked bool, limit time.Duration) repair.Worker {
 	w := repair.Worker{
 		ID: m.ID, Launched: m.Launched, New: m.Template == pinned.Template, Detached: m.Detached == group.Ref(), Leaving: m.Gone(),

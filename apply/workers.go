@@ -36,7 +36,7 @@ type worker struct {
 }
 
 // rollWorkers does what is next for one group, and waits for the rest. Instances that are too many go first:
-// nobody needs others in their place.
+// they need no replacements.
 func (r *run) rollWorkers(ctx context.Context, group topology.AutoScalingGroup, out *Outcome) error {
 	if surplus := surplusOf(r.in.Plan.Change(group.Ref())); len(surplus) > 0 {
 		return r.shrink(ctx, group, surplus, out)

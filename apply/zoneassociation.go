@@ -54,7 +54,7 @@ func (z zoneAssociations) takeUp(ctx context.Context, t task[topology.ZoneAssoci
 }
 
 // remove leaves the last network of a zone in place, as AWS does not let it go: when
-// the network is deleted, nobody sees the zone, and that harms nobody.
+// the network is deleted, no network sees the zone, which is harmless.
 func (z zoneAssociations) remove(ctx context.Context, t task[topology.ZoneAssociation]) error {
 	zone, vpc, err := z.ends(t, t.have)
 	if err != nil {

@@ -40,7 +40,7 @@ func backup(c Copies, now time.Time) Finding {
 	switch {
 	case !newest.IsZero() && age < backupLate:
 		return Finding{Severity: OK, Subject: c.Etcd, Message: text}
-	case open != "": // something newer may be where nobody could look
+	case open != "": // something newer may be in a place that could not be read
 		return unknown(c.Etcd, "how old the newest copy is: "+open, "let quorate list "+c.Store+", or leave the check out (--without backups)")
 	case newest.IsZero():
 		return failure(c.Etcd, "there is no backup in "+c.Store+", and no snapshot of a volume", action)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// How long before the end of a certificate people are told. API servers get theirs when their instance boots,
+// How long before a certificate expires the check reports it. API servers get theirs when their instance boots,
 // so a roll renews it; an authority is rotated by hand, in steps that take days.
 const (
 	servingSoon, servingNow     = 30 * 24 * time.Hour, 7 * 24 * time.Hour

@@ -7,10 +7,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// placeholders are what kops writes into records that the dns-controller is to fill: addresses that nobody has.
+// placeholders are what kops writes into records that the dns-controller is to fill: unused addresses.
 var placeholders = []string{topology.PlaceholderIPv4, topology.PlaceholderIPv6}
 
-// dns asks whether names still lead to placeholders. That of the API is a failure, for nobody can reach it;
+// dns asks whether names still lead to placeholders. That of the API is a failure, for no client can reach it;
 // instances find the others by other ways until the dns-controller runs.
 func dns(f Facts) []Finding {
 	var found []Finding

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Fact is a value, or the reason why nobody knows it.
+// A Fact is a value, or the reason why it is unknown.
 type Fact[T any] struct {
 	Value   T
 	Unknown string
@@ -34,7 +34,7 @@ type Facts struct {
 	Plan    diff.Plan
 	Steps   []order.Step
 	Control Fact[Control]
-	// Holder says who holds the cluster's lease; empty for nobody.
+	// Holder says who holds the cluster's lease; empty if it is free.
 	Holder Fact[string]
 	Groups Fact[[]vitals.Group]
 	// Kubernetes is unknown without access.
@@ -76,7 +76,7 @@ type Serving struct {
 	Certificate Fact[*x509.Certificate]
 }
 
-// span is a length of time as people say it, in at most two units.
+// span formats a duration in at most two units.
 func span(d time.Duration) string {
 	d = max(d, 0)
 	switch {

@@ -33,7 +33,7 @@ type Sources struct {
 	// Advise checks the control plane, and what is wrong with groups; [apply.Watcher.Advise] does.
 	Advise func(context.Context, apply.Input) (controlplane.Status, []repair.Advice, error)
 	Groups func(ctx context.Context, cluster string) ([]vitals.Group, error)
-	// Holder says who holds the cluster's lease; empty for nobody.
+	// Holder says who holds the cluster's lease; empty if it is free.
 	Holder    func(context.Context, desired.Cluster) (string, error)
 	Snapshots func(ctx context.Context, volumes []string) ([]vitals.Snapshot, error)
 	// Kubernetes is nil without access to it.

@@ -10,7 +10,7 @@ import (
 )
 
 // templates asks whether groups are pinned to a version by its number, and whose instances run an older one. A
-// group that follows a word makes other instances the day somebody adds a version.
+// group that follows a word makes other instances the day a user adds a version.
 func templates(f Facts) []Finding {
 	if !f.Groups.Known() {
 		return []Finding{unknown("", "which versions the groups are pinned to: "+f.Groups.Unknown, "")}
@@ -51,7 +51,7 @@ func (f Facts) older(g vitals.Group) (old []string, all int) {
 	return old, all
 }
 
-// launches asks what each group did last: one that cannot start instances looks whole until the next one dies.
+// launches asks what each group did last: one that cannot start instances seems healthy until the next one dies.
 func launches(f Facts) []Finding {
 	if !f.Groups.Known() {
 		return []Finding{unknown("", "what the groups did last: "+f.Groups.Unknown, "")}

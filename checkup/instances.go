@@ -66,7 +66,7 @@ func (f Facts) working(group topology.Ref) (n int, rest string) {
 	return n, " (" + strings.Join(others, ", ") + ")"
 }
 
-// strays are instances that no group looks after.
+// strays are instances that no group manages.
 func (f Facts) strays() []Finding {
 	var found []Finding
 	for _, m := range f.State.Instances {

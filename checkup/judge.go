@@ -98,7 +98,7 @@ func Judge(f Facts, without ...string) Report {
 			continue
 		}
 		found := c.judge(f)
-		if len(found) == 0 { // a check that says nothing has not looked
+		if len(found) == 0 { // a check that says nothing has not run
 			found = []Finding{{Severity: Unknown, Message: "nothing was found to check"}}
 		}
 		for _, finding := range found {

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// leased asks who may change the cluster now. Nobody can where that cannot be seen.
+// leased asks who may change the cluster now. No process can if the lease is unreadable.
 func leased(f Facts) []Finding {
 	if !f.Holder.Known() {
 		unseen := condition.Of(condition.LeaseUnseen, "why", f.Holder.Unknown)

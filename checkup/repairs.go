@@ -5,7 +5,7 @@ import (
 )
 
 // repairs tells what the service found wrong with groups, in its own words: it asks the same rules. What only
-// people can repair is a failure; what AWS or quorate is repairing is not yet.
+// an operator can repair is a failure; what AWS or quorate is repairing is not yet.
 func repairs(f Facts) []Finding {
 	if !f.Control.Known() {
 		return []Finding{unknown("", "what is wrong with the groups: "+f.Control.Unknown, "")}

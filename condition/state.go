@@ -21,7 +21,7 @@ func (s State) Urgency() int {
 // unseen are the codes that say no more than that something could not be observed.
 var unseen = []Code{ControlPlaneNoAnswer, DrainUnseen, DrainsUnseen, EtcdMemberUnknown, KubernetesSilent, LeaseUnseen}
 
-// Unseen reports that nobody could observe how it is, which is neither healthy nor unhealthy.
+// Unseen reports that it could not be observed, which is neither healthy nor unhealthy.
 func (c Condition) Unseen() bool { return slices.Contains(unseen, c.Code) }
 
 // Foremost is the state of a cluster that waits for all of these, with the one to show; none if it is ready.

@@ -12,10 +12,10 @@ import (
 // alarmsTopic is the annotation that names the SNS topic to which the cluster's alarms are sent.
 const alarmsTopic = "alarms-topic"
 
-// How long something must last until people are told, in minutes.
+// How long something must last until the alarm fires, in minutes.
 const (
 	// lostAfter is twice what a group takes to replace an instance: planned replacements are no news,
-	// and those that do not come back are.
+	// and those that do not recover are.
 	lostAfter = 10
 	// unhealthyAfter leaves an API server time to start.
 	unhealthyAfter = 5

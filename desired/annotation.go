@@ -72,7 +72,7 @@ func annotated(annotations map[string]string, name string) string {
 	return value
 }
 
-// Policy is how a cluster is to be looked after, as the annotations of its Cluster document say.
+// Policy is how a cluster is to be managed, as the annotations of its Cluster document say.
 type Policy struct {
 	// Deletion orders the end of the cluster: quorate.dev/deletion, whose value must be the
 	// cluster's name.
@@ -89,7 +89,7 @@ type Policy struct {
 	// Drift is what is done about differences that appear after the commit was applied:
 	// quorate.dev/drift.
 	Drift DriftPolicy
-	// DriftSchedule is a cron line that says when they are looked for, after CRON_TZ=… if it has a time
+	// DriftSchedule is a cron line that says when to check for them, after CRON_TZ=… if it has a time
 	// zone: quorate.dev/drift-schedule. Empty means the service's own.
 	DriftSchedule string
 	// Network is the network plugin that may take the place of another one: quorate.dev/switch-network.
@@ -98,7 +98,7 @@ type Policy struct {
 	// Empty means the one that last wrote its state store.
 	KopsVersion string
 	// Lost are the ids of what is gone for good, so that it may be made anew: etcd volumes, or the VPC of a cluster
-	// that is to be founded again: quorate.dev/lost. A volume whose id nobody knows goes by its name.
+	// that is to be founded again: quorate.dev/lost. A volume whose id is unknown goes by its name.
 	Lost []string
 	// Answer is the number of the drift that is to be put back: quorate.dev/correct-drift, where it is one.
 	Answer string

@@ -153,7 +153,7 @@ type report struct {
 	errors   int
 }
 
-// unread reports that a document of the folder could not be read, so that nobody knows what else it says.
+// unread reports that a document of the folder could not be read, so that the rest of it is unknown.
 func (r *report) unread(folder string) bool {
 	return slices.ContainsFunc(r.problems, func(p Problem) bool {
 		return p.Severity == Error && p.Path == "" && path.Dir(p.File) == folder

@@ -28,7 +28,7 @@ func (c Cluster) Documents() []string {
 	return texts
 }
 
-// Problem finds the place in the manifests for what somebody else, such as kops, has against a field of an instance
+// Problem finds the place in the manifests for what another program, such as kops, has against a field of an instance
 // group, or of the Cluster document if group is empty. Without a path, the place is that of the first value that the
 // message quotes.
 func (c Cluster) Problem(group, path, message string) Problem {

@@ -96,7 +96,7 @@ func unknownWord(what, word string, known []string) string {
 	return text + "; they are " + strings.Join(known, ", ")
 }
 
-// answers are the numbers by which drift that waits for people is told apart.
+// answers are the numbers by which drift that waits for a decision is told apart.
 var answers = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
 // answer is the number that quorate.dev/correct-drift names. Any other text asks for all that drifted.

@@ -119,7 +119,7 @@ func (m manifest) snapshotMaxAge(g kopsspec.InstanceGroup) time.Duration {
 }
 
 // The bounds of snapshot-max-age: below the least, a snapshot would be old before it is completed; a day is
-// what a backup that somebody makes every night can be old.
+// the greatest age of a nightly backup.
 const (
 	leastSnapshotAge = 5 * time.Minute
 	mostSnapshotAge  = 24 * time.Hour

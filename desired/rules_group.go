@@ -75,7 +75,7 @@ func endRule(m manifest, r *report) {
 	}
 }
 
-// imageRule says that nobody wrote the image, and what follows from it.
+// imageRule says that the manifest names no image, and what follows from it.
 func imageRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		if g.Spec.Image == "" {

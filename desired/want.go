@@ -39,7 +39,7 @@ func (m manifest) dress(r topology.Resource) topology.Resource {
 	case topology.LaunchTemplate:
 		for _, g := range m.groups {
 			if m.groupRef(g).Name == typed.Name {
-				typed.Image = cmp.Or(g.Spec.Image, typed.Image) // what is there stays, where nobody names one: see [Cluster.Found]
+				typed.Image = cmp.Or(g.Spec.Image, typed.Image) // what is there stays, where the manifest names none: see [Cluster.Found]
 			}
 		}
 		return typed

@@ -12,7 +12,7 @@ var autoScalingGroupFields = []field{
 	by(bootFilesChange),
 	// Instances that run stay what they are; those that come next follow the policy.
 	on(InPlace, "mixed"),
-	// The bounds are nobody's business while a schedule holds them: see setBySchedule.
+	// The bounds are not compared while a schedule sets them: see setBySchedule.
 	// The desired capacity within them never is: it is no field.
 	on(InPlace, "min", "max"),
 	by(subnetChange),

@@ -73,21 +73,21 @@ func (c *Change) excuse(want, have topology.Topology) bool {
 	if !ok || len(c.Fields) == 0 {
 		return true
 	}
-	held := setBySchedule(group, want, have)
+	scheduled := setBySchedule(group, want, have)
 	needed := map[string]bool{
 		"tags[" + topology.TagScaling + "]": hasScaling(group.Ref(), have),
 		"tags[" + topology.TagAlarms + "]":  len(topology.Of[topology.Alarm](have)) > 0,
 	}
 	template, _ := topology.Find[topology.LaunchTemplate](have, group.LaunchTemplate)
 	c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool {
-		return held && (f.Path == "min" || f.Path == "max") || f.Want == "" && (needed[f.Path] || strayTag(f.Path, template))
+		return scheduled && (f.Path == "min" || f.Path == "max") || f.Want == "" && (needed[f.Path] || strayTag(f.Path, template))
 	})
 	c.Effect, c.Reason = None, condition.Condition{}
 	c.settle()
 	return c.Effect != None
 }
 
-// strayTag reports whether an unwanted tag was put on a group by people: nothing in Kubernetes reads it, and the
+// strayTag reports whether an unwanted tag was put on a group by a user: nothing in Kubernetes reads it, and the
 // launch template, which gets all tags of its group, does not have it.
 func strayTag(path string, template topology.LaunchTemplate) bool {
 	key, isTag := strings.CutPrefix(path, "tags[")
@@ -105,7 +105,7 @@ func (c *Change) settle() {
 	}
 }
 
-// remove plans the end of a resource that nobody wants, unless it is not ours, or there is
+// remove plans the deletion of an unwanted resource, unless it is not ours, or there is
 // a reason to refuse that or to keep it.
 func (p *Plan) remove(have topology.Resource, refusal condition.Condition, keep string) {
 	ref := have.Ref()

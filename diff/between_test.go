@@ -230,7 +230,7 @@ var uncompared = map[string]string{
 	"SecurityGroup.Network":              "only two known ones are compared",
 	"VPCCIDR.CIDR":                       "it is the name",
 	"VPCCIDR.Tags":                       "a range that kops added has none, and is not added again for that",
-	"DNSRecord.Zone":                     "records are looked for in the wanted zone only",
+	"DNSRecord.Zone":                     "records are observed in the wanted zone only",
 	"StoreFile.Path":                     "it is the identity",
 	"StoreSecret.Path":                   "it is the identity",
 	"DNSRecord.Type":                     "it is in the identity",

@@ -40,7 +40,7 @@ func samePorts(want, have []topology.ClassicListener) (Effect, condition.Conditi
 }
 
 // classicChange compares the Classic load balancers that a group is attached to. An attachment of the
-// cluster's own one that nobody wants any more is no difference of the group: it ends with the load
+// cluster's own one that is no longer wanted is no difference of the group: it ends with the load
 // balancer, which stays until another one has taken its place.
 func classicChange(want, have topology.AutoScalingGroup) []FieldChange {
 	have.ClassicLoadBalancers = slices.DeleteFunc(slices.Clone(have.ClassicLoadBalancers), func(ref topology.Ref) bool {

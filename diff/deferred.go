@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// hold lets a group that is held want the template that it has, so that nothing but time makes an instance of
+// hold lets a deferred group want the template that it has, so that nothing but time makes an instance of
 // it old.
 func (p Policy) hold(want, have topology.Resource) topology.Resource {
 	group, ok := want.(topology.AutoScalingGroup)
@@ -19,7 +19,7 @@ func (p Policy) hold(want, have topology.Resource) topology.Resource {
 	return group
 }
 
-// waits reports whether a resource is not made yet: it is a group that is held, or is put on one that is
+// waits reports whether a resource is not made yet: it is a deferred group, or is put on one that is
 // not there either.
 func (p Policy) waits(want topology.Resource, have topology.Topology) bool {
 	return slices.ContainsFunc(append(topology.Needs(want), want.Ref()), func(ref topology.Ref) bool {

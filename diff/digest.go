@@ -12,7 +12,7 @@ import (
 
 // Digest stands for what the plan would change: plans with the same changes have the same one,
 // in whatever order they are listed, and any other change, value or effect gives another. It is
-// 64 hex digits of SHA-256; sentences for people do not count.
+// 64 hex digits of SHA-256; explanatory texts do not count.
 func (p Plan) Digest() string {
 	changes := slices.SortedFunc(slices.Values(p.Changes), func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
 	sum := sha256.New()

@@ -11,7 +11,7 @@ var dnsRecordFields = []field{
 	judged("alias", stillLeads),
 }
 
-// stillLeads refuses to let go of a load balancer: the record would say an address that nobody has, and the
+// stillLeads refuses to let go of a load balancer: the record would point to an unused address, and the
 // dns-controller finds the instances' own only where they were made without a load balancer.
 func stillLeads(want, _ topology.Ref) (Effect, condition.Condition) {
 	if want.IsZero() {
@@ -20,7 +20,7 @@ func stillLeads(want, _ topology.Ref) (Effect, condition.Condition) {
 	return InPlace, condition.Condition{}
 }
 
-// recordKept is why a record that nobody wants stays as long as its cluster does.
+// recordKept is why an unwanted record stays as long as its cluster does.
 func recordKept(have topology.Resource) string {
 	if r, ok := have.(topology.DNSRecord); ok && r.Alias.IsZero() {
 		return "the cluster's dns-controller keeps it"

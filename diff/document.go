@@ -19,7 +19,7 @@ import (
 // mostLines is how many differences of a file, or of what a group boots from, are told one by one.
 const mostLines = 6
 
-// documentChanges tells how two versions of a file differ, as people would: by the settings in it. A file
+// documentChanges tells how two versions of a file differ, as a reviewer would: by the settings in it. A file
 // that says the same in another form differs all the same, for instances compare bytes.
 func documentChanges(file, want, have string) []FieldChange {
 	if want == have {
@@ -179,7 +179,7 @@ func (c *comparison) image(change *FieldChange) {
 // hidden names what may be a secret, as a field or inside of a text.
 var hidden = regexp.MustCompile(`(?i)password|passwd|token|secret|key|credential|privatematerial|user-?data|-----BEGIN|^content$`)
 
-// told is a value for people. What may be a secret is not shown, and of what has parts only how many.
+// told formats a value for display. What may be a secret is not shown, and of what has parts only how many.
 func told(at []string, value any) string {
 	switch value := value.(type) {
 	case nil:
@@ -214,7 +214,7 @@ func counted(n int, what string) string {
 
 const membersOfEtcd = "etcd members"
 
-// names are what people call the settings that they change most, by how their paths begin in the files that
+// names are what users call the settings that they change most, by how their paths begin in the files that
 // kops writes. A name that stands earlier is told first.
 var names = []struct{ path, name string }{
 	{"KubernetesVersion", "Kubernetes"},

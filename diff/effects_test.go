@@ -38,7 +38,7 @@ func decisions() []decision {
 			}
 			all = append(all, decisionsOf(r, i)...)
 		}
-		unwanted := decision{r.Ref().Kind, "", "nobody wants it", Delete.String(), ""}
+		unwanted := decision{r.Ref().Kind, "", "no longer wanted", Delete.String(), ""}
 		if keep := rows[r.Ref().Kind].keep; keep != "" {
 			unwanted.effect, unwanted.reason = "kept", keep
 		}
@@ -118,7 +118,7 @@ func special() []decision {
 		}
 		all = append(all, decision{topology.KindAutoScalingGroup, field, change, c.Effect.String(), c.Reason.String()})
 	}
-	whole("tags", "one that people put there", with(workers, func(g *topology.AutoScalingGroup) { g.Tags = nil }))
+	whole("tags", "one that a user put there", with(workers, func(g *topology.AutoScalingGroup) { g.Tags = nil }))
 	one := topology.Instance{ID: "i-1", Group: workers.Ref(), State: "running", Lifecycle: "InService"}
 	whole("max", "below the instances that run", with(workers, func(g *topology.AutoScalingGroup) { g.Max = 1 }), one, with(one, func(m *topology.Instance) { m.ID = "i-2" }))
 	return all
@@ -159,7 +159,7 @@ compares the two, and refuses a field that no table compares.
 | roll | the group's instances are replaced one after another, those of the control plane under the gate |
 | replace | the resource is removed and another is made in its place |
 | delete | it is removed, children first, after everything else |
-| kept | it stays although nobody wants it, and the plan says so |
+| kept | it stays although it is no longer wanted, and the plan says so |
 | forbid | nothing of the plan is done; the reason says the way out |
 | none | it is no difference |
 

@@ -72,7 +72,7 @@ func by[T topology.Resource](compare func(want, have T) []FieldChange) field {
 	return func(want, have topology.Resource) []FieldChange { return compare(want.(T), have.(T)) }
 }
 
-// missingTags compares tags where extra ones are nobody's business: kops and
+// missingTags compares tags where extra ones are ignored: kops and
 // Kubernetes both write tags on networking resources.
 func missingTags(want, have topology.Resource) []FieldChange {
 	return tagChanges(topology.Labels(want), topology.Labels(have), false)
@@ -109,7 +109,7 @@ func quoteIf(present bool, s string) string {
 	return fmt.Sprintf("%q", s)
 }
 
-// text prints a value for people: scalars and prefixes as they are, the rest as JSON.
+// text prints a value for display: scalars and prefixes as they are, the rest as JSON.
 func text(v any) string {
 	switch v := v.(type) {
 	case string:

@@ -3,7 +3,7 @@ package diff
 import "github.com/quorate/quorate/topology"
 
 // rows says for every kind how its resources are compared, and what it means that
-// nobody wants one any more.
+// one is no longer wanted.
 var rows = map[topology.Kind]row{
 	topology.KindDHCPOptions:       compared(dhcpOptionsFields),
 	topology.KindVPC:               compared(vpcFields),

@@ -17,7 +17,7 @@ var launchTemplateFields = []field{
 }
 
 // userDataChange never prints the text: it is long, and an adopted cluster's may
-// hold what nobody wants to read on a pull request.
+// hold what does not belong on a pull request.
 func userDataChange(want, have topology.LaunchTemplate) []FieldChange {
 	if want.UserDataPending == "" && want.UserData == have.UserData {
 		return nil

@@ -25,7 +25,7 @@ func fewer(want, have []string) (Effect, condition.Condition) {
 }
 
 // refuseRename refuses another name for the member of a control-plane node that stays: it is on the volume, etcd knows the
-// member by it, and the instance would wait for a volume that nobody has.
+// member by it, and the instance would wait for a volume that does not exist.
 func (c *Change) refuseRename(want, have topology.Topology) {
 	volume, ok := c.Want.(topology.Volume)
 	if !ok || c.Effect != Create || !slices.Equal(controlPlaneIn(volume.Zone, want), controlPlaneIn(volume.Zone, have)) || len(controlPlaneIn(volume.Zone, want)) == 0 {

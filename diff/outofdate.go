@@ -102,7 +102,7 @@ func (p Policy) expired(c Change, instances []topology.Instance) []OldInstance {
 
 func moment(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// hours is a duration without the zeros that nobody wrote.
+// hours is a duration without trailing zero units.
 func hours(d time.Duration) string {
 	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
 }

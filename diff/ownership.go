@@ -9,7 +9,7 @@ import (
 
 // sharedChange judges a resource that the manifest gives by id. It is wanted as found, but for the tags by which
 // Kubernetes finds subnets. The other differences are that it is not there, and that it is not what the manifest says of it;
-// both are for people to repair.
+// both are for an operator to repair.
 func sharedChange(c Change, found bool) (Change, bool) {
 	c.Effect = Forbid
 	if !found {

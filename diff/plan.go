@@ -51,7 +51,7 @@ type Change struct {
 	Want, Have topology.Resource
 }
 
-// A FieldChange is one field with both its values, as people read them.
+// A FieldChange is one field with both its values, formatted for display.
 type FieldChange struct {
 	Path   string `json:"path"`
 	Have   string `json:"have"`
@@ -67,7 +67,7 @@ type Kept struct {
 	Reason string       `json:"reason"`
 }
 
-// Refuse forbids a change that people must repair something for first. Where the plan has no change of ref, as for a
+// Refuse forbids a change until an operator has repaired something. Where the plan has no change of ref, as for a
 // hosted zone that is not there, it gets one.
 func (p *Plan) Refuse(ref topology.Ref, reason condition.Condition) {
 	p.Changes = slices.DeleteFunc(p.Changes, func(c Change) bool { return c.Ref == ref })

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Policy is what a cluster's people have decided about its plans. The zero value is the
+// Policy is what a cluster's authors have decided about its plans. The zero value is the
 // default.
 type Policy struct {
 	// KeepUnwanted leaves what is ours and no longer wanted where it is, and tells it.
@@ -18,7 +18,7 @@ type Policy struct {
 	Rolling map[topology.Ref]topology.RollingUpdate
 	// Marked are the ids of instances whose nodes ask to be replaced.
 	Marked map[string]bool
-	// Network is the network plugin that people agreed to switch to.
+	// Network is the network plugin that the author agreed to switch to.
 	Network string
 	// Deferred are groups whose instances keep the template that they have for now, or that are not made yet,
 	// each with the reason. What else differs in them is a change all the same.
@@ -27,7 +27,7 @@ type Policy struct {
 
 const unwantedKept = "it is ours, and the manifest no longer asks for it, but quorate.dev/prune is \"false\"; remove it by hand, or the annotation"
 
-// keeps is why a resource that nobody wants stays; empty if it goes.
+// keeps is why an unwanted resource stays; empty if it goes.
 func (p Policy) keeps(want topology.Topology, have topology.Resource) string {
 	keep := cmp.Or(rows[have.Ref().Kind].keep, recordKept(have))
 	if keep == "" && p.KeepUnwanted && !isSetting(want, have) {

@@ -99,7 +99,7 @@ func etcdVolume(r topology.Resource) bool {
 	return ok && volume.EtcdCluster != ""
 }
 
-// Destroys reports whether the change takes away what people would miss: what holds state, instances or
+// Destroys reports whether the change takes away what users would miss: what holds state, instances or
 // addresses, be it made anew or not.
 func (c Change) Destroys() bool { return c.risk(false) == RiskDestructive }
 
@@ -137,7 +137,7 @@ func controlPlane(r topology.Resource) bool {
 	return ok && group.Role == topology.ControlPlane
 }
 
-// settings are the kinds that AWS keeps as resources and people think of as settings of
+// settings are the kinds that AWS keeps as resources and users think of as settings of
 // another one: taking one away loses nothing that putting it back would not bring back.
 var settings = map[topology.Kind]bool{
 	topology.KindSecurityGroupRule: true,

@@ -13,7 +13,7 @@ var routeTableFields = []field{
 }
 
 // routeChanges asks that every wanted route is there. Others may stay: Kubernetes'
-// cloud controller writes pod routes, and people peer their VPCs.
+// cloud controller writes pod routes, and users peer their VPCs.
 func routeChanges(want, have topology.RouteTable) []FieldChange {
 	targets := map[string]string{}
 	for _, r := range have.Routes {

@@ -24,7 +24,7 @@ func unsetting[V comparable](none V) judge[V] {
 	}
 }
 
-// A group is held by a schedule while its bounds are those that one of its scheduled
+// A group is governed by a schedule while its bounds are those that one of its scheduled
 // actions sets. They differ from the manifest's then, and rightly so: the manifest's own
 // bounds are what the group starts with, and what it returns to when no schedule is
 // wanted any more.
@@ -32,7 +32,7 @@ func unsetting[V comparable](none V) judge[V] {
 // The rule is strict. Both bounds must be those of one and the same action, and the
 // action must be of ours and still wanted, with the numbers that AWS or the manifest has
 // for it: a commit that changes tomorrow's numbers moves nothing today. Anything else,
-// be it one bound of one action and one of another, or bounds of an action that nobody
+// be it one bound of one action and one of another, or bounds of an action that no manifest
 // wants any more, is drift.
 func setBySchedule(group topology.AutoScalingGroup, want, have topology.Topology) bool {
 	for _, wanted := range topology.Of[topology.ScheduledAction](want) {

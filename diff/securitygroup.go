@@ -12,7 +12,7 @@ var securityGroupFields = []field{
 	missingTags,
 }
 
-// networkChange refuses another network plugin until people have agreed to what it does. Where nobody knows the
+// networkChange refuses another network plugin until the author has agreed to what it does. Without a record of the
 // old one there is nothing to compare.
 func networkChange(want, have topology.SecurityGroup) []FieldChange {
 	if want.Network == have.Network || want.Network == "" || have.Network == "" {
@@ -24,7 +24,7 @@ func networkChange(want, have topology.SecurityGroup) []FieldChange {
 	}}
 }
 
-// consent lets happen what the people of the cluster have agreed to.
+// consent allows what the cluster's authors have agreed to.
 func (p Policy) consent(fields []FieldChange) {
 	for i, f := range fields {
 		if f.Path == "network" && f.Want == p.Network || f.Path == ciliumIPAM && p.Network == "cilium" {

@@ -45,7 +45,7 @@ func refuseSettled(changes []FieldChange) []FieldChange {
 }
 
 // otherEtcd refuses whole etcd clusters that come or go, and what etcd-manager answers with a stop of all members, or with a new and
-// empty cluster. A new one would have its majority only when the second control-plane node is replaced, and nobody would let that one
+// empty cluster. A new one would have its majority only when the second control-plane node is replaced, and the gate would not let that one
 // go before.
 func otherEtcd(path string, f FieldChange) condition.Condition {
 	name, setting, part := strings.Cut(path, ".")

@@ -63,7 +63,7 @@ func outside(group topology.AutoScalingGroup, m topology.Instance) bool {
 	return group.Role != topology.ControlPlane && len(group.Zones) > 0 && m.Zone != "" && !slices.Contains(group.Zones, m.Zone)
 }
 
-// disband names the instances that end with groups of workers that nobody wants any more: they leave at their pace, too,
+// disband names the instances that end with worker groups that are no longer wanted: they leave at their pace, too,
 // before the group is deleted.
 func (p *Plan) disband(instances []topology.Instance) {
 	for i, c := range p.Changes {

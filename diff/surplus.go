@@ -14,7 +14,7 @@ import (
 const SurplusField = "surplus"
 
 // shrink names the instances that a lower maxSize has no room for. AWS would end them all at once, and with what
-// runs on them. Until they are gone the group launches none: whoever scales it would bring back what leaves.
+// runs on them. Until they are gone the group launches none: an autoscaler would bring back what leaves.
 func (c *Change) shrink(instances []topology.Instance) {
 	group, ok := c.Want.(topology.AutoScalingGroup)
 	if !ok || !c.Has("max") || group.Role == topology.ControlPlane {

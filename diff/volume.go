@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-const volumeKeptReason = "an etcd volume holds data that nothing else has, so no plan removes it, and a member that comes back finds it; to be rid of it, delete the volume by hand in EC2 once it is detached and its member has left etcd"
+const volumeKeptReason = "an etcd volume holds data that nothing else has, so no plan removes it, and a member that returns finds it; to be rid of it, delete the volume by hand in EC2 once it is detached and its member has left etcd"
 
 // Tags are exact, as kops has them: a stray k8s.io/etcd key would make etcd-manager
 // take the volume for a member's.
@@ -31,7 +31,7 @@ func growOnly(want, have int) (Effect, condition.Condition) {
 }
 
 // keyChange compares the key only if the manifest names one. AWS tells a key for every
-// encrypted volume, and nobody can see whether that is the account's default. It tells
+// encrypted volume, and Quorate cannot see whether that is the account's default. It tells
 // the ARN, whose last part is the id; what an alias stands for it does not tell.
 func keyChange(want, have topology.Volume) []FieldChange {
 	key := want.KMSKey

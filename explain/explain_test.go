@@ -141,8 +141,8 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 		}, []told{{What: "control plane in us-east-1b: autoscaling-group/master-b has 0 instances instead of one", Who: condition.AWS, Action: "see what its group did last: quorate check"}}},
 		"a roll has halted": {func(f *Facts) {
 			f.notBack(time.Hour, "member b of etcd main is unhealthy")
-			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Wait, Group: ref("master-b"), Reason: because("halted: us-east-1b did not come back").By(condition.Author).Begun(moment.Add(-time.Hour))}}
-		}, []told{{What: "halted: us-east-1b did not come back", Since: moment.Add(-time.Hour), Who: condition.Author}}},
+			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Wait, Group: ref("master-b"), Reason: because("halted: us-east-1b did not recover").By(condition.Author).Begun(moment.Add(-time.Hour))}}
+		}, []told{{What: "halted: us-east-1b did not recover", Since: moment.Add(-time.Hour), Who: condition.Author}}},
 		"quorate is about to repair it": {func(f *Facts) {
 			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Detach, Group: ref("master-b"), Reason: because("volume/b hangs on instance i-0: it is detached").By(condition.Service).Lasting(time.Time{}, moment.Add(time.Minute))}}
 		}, []told{{What: "volume/b hangs on instance i-0: it is detached", Until: moment.Add(time.Minute), Who: condition.Service}}},

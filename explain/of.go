@@ -25,18 +25,18 @@ type Facts struct {
 	Drains []Drain
 }
 
-// A Drain is a node that is to be empty. Without a node it says why nobody knows which these are.
+// A Drain is a node that is to be drained. Without a node it says why those nodes are unknown.
 type Drain struct {
 	Node  kube.Node
 	Group topology.Ref
 	// Obstacles are what holds its pods, and Owners whose pods they are, as KIND/NAME.
 	Obstacles []kube.Obstacle
 	Owners    []string
-	// Unseen says why nobody knows what holds it.
+	// Unseen says why it is unknown what blocks it.
 	Unseen string
 }
 
-// Of lists what the cluster waits for: first what people have ordered or must decide, then what is down, then
+// Of lists what the cluster waits for: first what users have ordered or must decide, then what is down, then
 // what is in progress, then what is only to be done.
 func Of(f Facts) Report {
 	r := Report{Cluster: f.Cluster.Name, At: f.At}
@@ -51,7 +51,7 @@ func (f Facts) paused() []condition.Condition {
 	return []condition.Condition{condition.Of(condition.Paused, "why", f.Cluster.Policy.Paused)}
 }
 
-// unheld tells that nobody can change anything, since nobody can hold the lease.
+// unheld reports that nothing can change, because no process can take the lease.
 func (f Facts) unheld() []condition.Condition {
 	if f.Holder.Unknown == "" {
 		return nil
@@ -86,7 +86,7 @@ func (f Facts) halts(group topology.Ref) bool {
 	return repair.Read(f.State.Facts.Marks[group], f.Cluster.Digest).Halt.Set()
 }
 
-// halted reports that one halted anywhere: then no instance is replaced until people have decided.
+// halted reports that one halted anywhere: then no instance is replaced until an author has decided.
 func (f Facts) halted() bool {
 	for group := range f.State.Facts.Marks {
 		if f.halts(group) {

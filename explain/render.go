@@ -10,13 +10,13 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// A Painter colours what the eye looks for; see [Plain].
+// A Painter colours the important parts; see [Plain].
 type Painter func(text string) string
 
 // Plain paints nothing.
 func Plain(text string) string { return text }
 
-// Text writes the report for people. Times of another day come with their date.
+// Text writes the report as text. Times of another day come with their date.
 func Text(w io.Writer, r Report, paint Painter) error {
 	b := &strings.Builder{}
 	switch n := len(r.Waiting); n {

@@ -1,8 +1,8 @@
 // Package explain answers: what is this cluster waiting for, since when, and who can unblock it?
 //
-// [Of] is a pure function from what was seen to a list of conditions, what matters most first. Nothing is
-// remembered: it goes by the plan, the standing of the control plane, the nodes that are being drained, and
-// who holds the lease. [Gather] looks, and changes nothing.
+// It implements `quorate explain`. Start with [Of], a pure function that turns facts into conditions, the most important
+// first. The facts are the plan, the status of the control plane, the nodes being drained and the holder of the lease.
+// [Gather] reads them without changing anything, and [Text] prints the result.
 package explain
 
 import (

@@ -48,7 +48,7 @@ func checkAccessLogs(ctx context.Context, c Clients, in Input, f *Findings) erro
 	})
 }
 
-// judgeLogPolicy warns of a bucket into which nobody may write by its policy. It is no problem yet: AWS may write the
+// judgeLogPolicy warns of a bucket whose policy allows no writes. It is no problem yet: AWS may write the
 // policy itself when the log is switched on.
 func judgeLogPolicy(ctx context.Context, api bucketReader, bucket string, f *Findings) error {
 	out, err := api.GetBucketPolicy(ctx, &s3.GetBucketPolicyInput{Bucket: &bucket})

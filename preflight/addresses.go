@@ -14,7 +14,7 @@ import (
 // (Amazon VPC User Guide, "Subnet CIDR blocks").
 const reservedAddresses = 5
 
-// checkAddresses looks whether what is to come finds addresses. Discovery has seen how many are free, so
+// checkAddresses verifies that what is to come finds addresses. Discovery has seen how many are free, so
 // that no call is made.
 func checkAddresses(_ context.Context, _ Clients, in Input, f *Findings) error {
 	needs := map[topology.Ref]need{}

@@ -1,12 +1,8 @@
 // Package preflight answers one question: would AWS let this plan happen?
 //
-// Start at [Check]. Before a plan is called applicable it asks what a plan cannot tell by itself: are the zones there,
-// are the instance types offered in them, are images found and of the right architecture, can disks be encrypted with
-// the keys, can load balancers show their certificates and write their logs, do the subnets have addresses left, do the quotas have room, would EC2 start an instance from each template,
-// and may we make the calls? Each check asks only about what the plan would create or change, so that a plan without
-// changes costs no call.
+// Start with [Check]. It asks AWS what a plan cannot tell: whether zones, instance types, images, keys, certificates and
+// log buckets are usable, whether subnets and quotas have room, whether EC2 would launch each template, and whether IAM
+// allows the calls. Each check covers only what the plan creates or changes, so an empty plan costs no call.
 //
-// IAM tells what the role may do. EC2 is asked for instances in dry runs, which change nothing: every input of a mutating call
-// that this package writes says DryRun, a test looks that it does, and clients without a guard send no other.
-// The package imports its parent, internal/awsapi, the list of instance types, and topology.
+// The package changes nothing. Every mutating call that it makes sets DryRun, and a test enforces that.
 package preflight

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// checkElasticIPs looks whether the elastic IPs that manifests give are there and free. A NAT gateway takes one that is in
+// checkElasticIPs verifies that the elastic IPs that manifests give are there and free. A NAT gateway takes one that is in
 // use, and fails minutes later.
 func checkElasticIPs(ctx context.Context, c Clients, in Input, f *Findings) error {
 	users := awaited(in)

@@ -36,7 +36,7 @@ func checkImages(_ context.Context, _ Clients, in Input, f *Findings) error {
 	return nil
 }
 
-// judgeRoot looks whether the image fits on the disk that it is to boot from.
+// judgeRoot checks whether the image fits on the disk that it is to boot from.
 func judgeRoot(in Input, t topology.LaunchTemplate, f *Findings) {
 	if len(t.BlockDevices) == 0 || t.BlockDevices[0].SizeGiB == 0 {
 		return

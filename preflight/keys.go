@@ -68,7 +68,7 @@ func judgeKey(user topology.Ref, key string, is *kmstypes.KeyMetadata, f *Findin
 // scalingRole is what Auto Scaling starts instances as. AWS lets it use the keys of AWS, and none of a customer's.
 const scalingRole = "AWSServiceRoleForAutoScaling"
 
-// judgeLaunches looks whether Auto Scaling may use a customer's key: by the key's own policy, or by a grant. If not, every
+// judgeLaunches checks whether Auto Scaling may use a customer's key: by the key's own policy, or by a grant. If not, every
 // instance ends while it starts, and says "Client.InternalError" or "Client.InvalidKMSKey.InvalidState".
 func judgeLaunches(ctx context.Context, api keyReader, template topology.Ref, is *kmstypes.KeyMetadata, f *Findings) error {
 	has, err := api.GetKeyPolicy(ctx, &kms.GetKeyPolicyInput{KeyId: is.KeyId})
@@ -91,7 +91,7 @@ func judgeLaunches(ctx context.Context, api keyReader, template topology.Ref, is
 	return nil
 }
 
-// mayBeScaling reports whether a policy means Auto Scaling's role, or nobody can tell: KMS shows some roles by their ids.
+// mayBeScaling reports whether a policy means Auto Scaling's role, or might: KMS shows some roles by their ids.
 // The account as a whole is not it: IAM gives the role no keys.
 func mayBeScaling(principal string) bool {
 	return principal == "*" || strings.HasPrefix(principal, "AROA") || strings.Contains(principal, scalingRole)

@@ -221,7 +221,7 @@ func principal(ctx context.Context, c Clients) (string, error) {
 	return who, nil
 }
 
-// ask tells the actions that IAM would deny. One that depends on something that nobody can tell beforehand, as the address
+// ask tells the actions that IAM would deny. One that depends on something that cannot be known beforehand, as the address
 // of the caller, is not among them.
 func (t *task) ask(ctx context.Context, api policyReader, in Input, who string) ([]string, error) {
 	r := t.change.either()

@@ -88,7 +88,7 @@ func judgeZones(users map[string]topology.Ref, zones map[string]ec2types.Availab
 	}
 }
 
-// openZones are those that anybody can use now.
+// openZones are those that are available now.
 func openZones(zones map[string]ec2types.AvailabilityZone) []string {
 	var open []string
 	for _, name := range slices.Sorted(maps.Keys(zones)) {
@@ -153,7 +153,7 @@ func offers(ctx context.Context, api *ec2.Client, in Input, groups []topology.Au
 }
 
 // judgeOffers asks one type of every group in each of its zones: AWS launches those of a mixed group
-// that it can have, but people should know which it cannot.
+// that it can have, but the author should know which it cannot.
 func judgeOffers(in Input, groups []topology.AutoScalingGroup, zones map[string]ec2types.AvailabilityZone, offered map[place]bool, f *Findings) {
 	for _, g := range groups {
 		template, found := topology.Find[topology.LaunchTemplate](in.Want, g.LaunchTemplate)

@@ -47,7 +47,7 @@ type Input struct {
 	Have     actual.State
 }
 
-// A Finding is something that people must repair before the plan can happen. The reason is a sentence
+// A Finding is something that an author or operator must repair before the plan can happen. The reason is a sentence
 // with the way out.
 type Finding = actual.Lack
 

@@ -63,7 +63,7 @@ func (d demand) judge(ctx context.Context, api *servicequotas.Client, region str
 	return nil
 }
 
-// limitOf is the account's limit, or AWS's default where nobody ever asked for another.
+// limitOf is the account's limit, or AWS's default if it was never changed.
 func limitOf(ctx context.Context, api *servicequotas.Client, q quota) (int, error) {
 	out, err := api.GetServiceQuota(ctx, &servicequotas.GetServiceQuotaInput{ServiceCode: aws.String(q.service), QuotaCode: aws.String(q.code)})
 	if err == nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// checkRanges looks for subnets of others where new ones are to be made, in VPCs that are there.
+// checkRanges searches for subnets of others where new ones are to be made, in VPCs that are there.
 func checkRanges(ctx context.Context, c Clients, in Input, f *Findings) error {
 	coming := map[string][]topology.Subnet{} // by the id of the VPC
 	leaving := map[string]bool{}
@@ -46,7 +46,7 @@ func judgeRanges(coming []topology.Subnet, there []ec2types.Subnet, f *Findings)
 	}
 }
 
-// nameOf is the id of a subnet, with the name that people gave it.
+// nameOf is the id of a subnet, with its Name tag.
 func nameOf(s ec2types.Subnet) string {
 	id := aws.ToString(s.SubnetId)
 	for _, tag := range s.Tags {

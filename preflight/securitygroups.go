@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// checkSecurityGroups looks for the security groups that templates have by their ids. AWS takes a template without
+// checkSecurityGroups verifies the security groups that templates have by their ids. AWS takes a template without
 // checking them, and then launches nothing.
 func checkSecurityGroups(ctx context.Context, c Clients, in Input, f *Findings) error {
 	users := map[string]topology.Ref{}

@@ -9,7 +9,7 @@ import (
 )
 
 // statement is a part of the policy that a bucket or a key has. What it leaves out, it says by the opposite: NotPrincipal
-// for everybody else, NotAction for everything else.
+// for all other principals, NotAction for everything else.
 type statement struct {
 	Effect            string
 	Principal, Action any

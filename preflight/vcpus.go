@@ -104,7 +104,7 @@ func shares(a arrival) (onDemand, spot int) {
 	return onDemand, a.count - onDemand
 }
 
-// smallest is the type that takes the fewest vCPUs, so that nobody is refused for what AWS might not
+// smallest is the type that takes the fewest vCPUs, so that no plan is refused for what AWS might not
 // choose.
 func smallest(types []string, spot bool) (b bucket, vcpus int, ok bool) {
 	for _, name := range types {
@@ -115,7 +115,7 @@ func smallest(types []string, spot bool) (b bucket, vcpus int, ok bool) {
 	return b, vcpus, ok
 }
 
-// usedVCPUs counts what runs in the region, whoever's it is.
+// usedVCPUs counts what runs in the region, ours or not.
 func usedVCPUs(ctx context.Context, api *ec2.Client) (map[bucket]int, error) {
 	pages := ec2.NewDescribeInstancesPaginator(api, &ec2.DescribeInstancesInput{
 		MaxResults: aws.Int32(1000),

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// costLine is the one sentence of what the plan does to the bill; empty if nobody priced it.
+// costLine is the one sentence of what the plan does to the bill; empty if it was not priced.
 func (p Plan) costLine() string {
 	c := p.Cost
 	if c.IsZero() {
@@ -27,7 +27,7 @@ func (p Plan) costLine() string {
 
 func nothingKnown(b prices.Bill) bool { return len(b) == len(b.Unknown()) && len(b) > 0 }
 
-// CostChange is what the plan adds to the bill of a month, as "+$12.30"; empty if nobody priced it.
+// CostChange is what the plan adds to the bill of a month, as "+$12.30"; empty if it was not priced.
 func (p Plan) CostChange() string {
 	c := p.Cost
 	switch change := c.After.Total() - c.Now.Total(); {
@@ -69,7 +69,7 @@ func step(c prices.Comparison) string {
 	return fmt.Sprintf("%s → %s (%s%s)", now, after, change, of)
 }
 
-// signsOf are how people write the currencies that AWS bills in.
+// signsOf are the symbols of the currencies that AWS bills in.
 var signsOf = map[string]string{"USD": "$", "CNY": "CN¥"}
 
 // money is an amount to the cent.
@@ -81,7 +81,7 @@ func money(currency string, value float64) string {
 	return fmt.Sprintf("%s%s%.2f", sign, signsOf[currency], value)
 }
 
-// side is one line of a bill for people, such as "$210.24".
+// side is one line of a bill as text, such as "$210.24".
 func side(c prices.Comparison, l *prices.Line) string {
 	switch {
 	case l == nil:

@@ -1,4 +1,4 @@
-// Package render answers: how do people and programs read a plan?
+// Package render answers: how do users and programs read a plan?
 //
 // A [Plan] has the changes in the order in which they will happen, each with the reason for its place. [JSON] is for
 // programs, [Text] for a terminal, and [Markdown] for a pull request. All three print the same facts, and no value that

@@ -54,7 +54,7 @@ func fieldCells(fields []diff.FieldChange) string {
 }
 
 // escapes make text from a manifest or from AWS plain inside a table cell: it must not end the
-// cell, start a link or an element, or call somebody or something up. A backslash would take
+// cell, start a link or an element, or mention a user or an issue. A backslash would take
 // away the meaning of the one that is put behind it, and an entity stands for any character.
 var escapes = strings.NewReplacer(`\`, `\\`, "|", `\|`, "\n", " ", "\r", " ", "&", "&amp;", "<", "&lt;", "[", `\[`,
 	"@", "@\u200b", "#", "#\u200b", "://", ":\u200b//", "`", "'")

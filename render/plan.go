@@ -30,7 +30,7 @@ type Plan struct {
 	Warnings []string
 	// Rollout is how instances are replaced; without stages none is.
 	Rollout Rollout
-	// Cost is zero if nobody priced the plan; Bill asks Text for its lines.
+	// Cost is zero if the plan was not priced; Bill asks Text for its lines.
 	Cost prices.Comparison
 	Bill bool
 }
@@ -62,7 +62,7 @@ func (p Plan) aged() []Leftover {
 }
 
 // age is told in the largest unit that has passed: what is a day old was not made by the
-// pass that runs.
+// current reconcile.
 func age(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
@@ -74,7 +74,7 @@ func age(d time.Duration) string {
 	return fmt.Sprintf("%d minutes", max(d, 0)/time.Minute)
 }
 
-// String is the line for people.
+// String is the line as text.
 func (l Leftover) String() string {
 	text := string(l.Kind) + " " + l.ID
 	if l.Name != "" {

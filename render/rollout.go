@@ -36,7 +36,7 @@ type Stage struct {
 	// Order is why the group stands where it stands.
 	Order string `json:"order"`
 	// Gate is what has to hold before an instance goes, and Now what the gate says at this moment; empty if
-	// nobody asked.
+	// it was not asked.
 	Gate string `json:"gate"`
 	Now  string `json:"now,omitempty"`
 	// Margins are of the etcd clusters that have a member on the instance, sorted by name.
@@ -83,7 +83,7 @@ type Pace struct {
 	// template yet.
 	Batches int  `json:"batches"`
 	Canary  bool `json:"canary"`
-	// SurgeOnly leaves it to people to end the instances (drainAndTerminate: false).
+	// SurgeOnly leaves it to the operator to end the instances (drainAndTerminate: false).
 	SurgeOnly bool `json:"surgeOnly,omitempty"`
 }
 
@@ -127,10 +127,10 @@ func (s Stage) takes() string {
 	if len(s.Instances) > 1 {
 		text += ", " + minutes(s.Each) + " each"
 	}
-	return text + " (" + known + "); halts if one is not back within " + strings.TrimPrefix(minutes(s.Within), "about ")
+	return text + " (" + known + "); halts if one is not ready within " + strings.TrimPrefix(minutes(s.Within), "about ")
 }
 
-// minutes rounds up: nobody plans a night by seconds.
+// minutes rounds up: seconds do not matter in an estimate.
 func minutes(seconds int) string {
 	whole := (seconds + 59) / 60
 	if whole < 120 {
@@ -146,7 +146,7 @@ func plural(n int, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// mostInstances are named in text for people; JSON has all.
+// mostInstances are named in text output; JSON has all.
 const mostInstances = 12
 
 // going tells the instances by what makes them old.

@@ -71,7 +71,7 @@ func textLine(b *strings.Builder, l Line, paint Painter) {
 	}
 }
 
-// longest is where a value is cut in text for people; JSON has it whole.
+// longest is where a value is cut in text output; JSON has it whole.
 const longest = 96
 
 // shown are a field's two values. Long ones are cut so that it is seen where they begin to differ.

@@ -10,14 +10,14 @@ import (
 )
 
 // Claims says which of several repositories describes which cluster. A cluster that two of them describe is reconciled
-// from neither: nobody can tell which one is meant. Claims are kept in a file, so that a repository that cannot be
+// from neither: it is unclear which one is meant. Claims are kept in a file, so that a repository that cannot be
 // reached after a restart does not lose its clusters to one that can.
 type Claims struct {
 	file string
 
 	mu sync.Mutex
 	of map[string][]string // clusters by repository, sorted
-	// wake is called when somebody else's claims change.
+	// wake is called when another repository's claims change.
 	wake map[string]func()
 }
 

@@ -74,7 +74,7 @@ func (s *Service) take(ctx context.Context, commit gitrepo.Commit, book promotio
 	old := s.units
 	s.mu.Unlock()
 	if old == nil && commit.Previous != "" {
-		// What an earlier process saw last tells of manifests that vanished while nobody watched. It may be gone.
+		// What an earlier process saw last tells of manifests that vanished while no service ran. It may be gone.
 		old, _ = s.manifests.At(commit.Previous, book.Rules.StateStore)
 		s.keepOwn(old)
 	}
@@ -99,7 +99,7 @@ func (s *Service) take(ctx context.Context, commit gitrepo.Commit, book promotio
 }
 
 // refuseTwins refuses every unit that holds a cluster of a name that another one
-// holds too: nobody can tell which of them is meant.
+// holds too: it is unclear which of them is meant.
 func refuseTwins(units map[string]manifests.Unit) {
 	holders := map[string][]string{}
 	for _, path := range slices.Sorted(maps.Keys(units)) {
@@ -166,7 +166,7 @@ func (s *Service) report(ctx context.Context, commit string, old, units map[stri
 				s.cfg.Log.Error("problem", "at", p.String())
 			}
 		} else if len(old[path].Errors()) == 0 {
-			continue // it was valid and is: nobody needs to hear it again
+			continue // it was valid and is: there is nothing new to post
 		}
 		s.say(ctx, status)
 	}

@@ -162,7 +162,7 @@ func (s *Service) start(ctx context.Context, name string, reason schedule.Reason
 	}
 }
 
-// work reconciles one cluster until nobody asks for another at once.
+// work reconciles one cluster until no further reconcile is due at once.
 func (s *Service) work(ctx context.Context, m *member, reason schedule.Reason) {
 	for reason != "" {
 		s.cfg.Slots <- struct{}{}
@@ -220,7 +220,7 @@ func (s *Service) vanishedMeanwhile(m *member) bool {
 	return s.clusters[m.want.Name] != m
 }
 
-// guarded keeps a bug in one cluster's reconcile from ending everybody's service.
+// guarded keeps a bug in one cluster's reconcile from ending the whole service.
 func (s *Service) guarded(ctx context.Context, want desired.Cluster, commit string) (result reconcile.Result) {
 	defer func() {
 		if p := recover(); p != nil {

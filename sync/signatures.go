@@ -45,7 +45,7 @@ func (s *Service) admit(ctx context.Context, head gitrepo.Commit) (gitrepo.Commi
 	return gitrepo.Commit{Hash: a.Commit}, a.Commit != "" && s.head.Hash == ""
 }
 
-// rewritten is the commit that the branch held and holds no more; empty if there is none. What was applied last is
+// rewritten is the commit that the branch no longer contains; empty if there is none. What was applied last is
 // compared too, for the process may have ended between the fetch and the telling.
 func (s *Service) rewritten(head gitrepo.Commit) string {
 	if head.Rewritten {
@@ -56,7 +56,7 @@ func (s *Service) rewritten(head gitrepo.Commit) string {
 	}
 	last := s.cfg.Signatures.Anchor.Commit
 	if holds, err := s.cfg.Signatures.Histories.Holds(head.Hash, last); err != nil || holds {
-		return "" // whoever judges the head meets the same error, and tells it
+		return "" // the check of the head meets the same error, and reports it
 	}
 	return last
 }
@@ -64,7 +64,7 @@ func (s *Service) rewritten(head gitrepo.Commit) string {
 // tellRewritten says, and puts on record, that history was rewritten.
 func (s *Service) tellRewritten(ctx context.Context, head gitrepo.Commit, was string) {
 	s.cfg.Log.Warn("the branch was rewritten", "was", was, "is", head.Hash)
-	text := fmt.Sprintf("the branch was force-pushed: it no longer holds %.10s, which it held before", was)
+	text := fmt.Sprintf("the branch was force-pushed: it no longer holds %.10s, its former head", was)
 	s.say(ctx, commitstatus.Status{Commit: head.Hash, Context: "quorate/history", State: commitstatus.Failure, Description: text})
 	s.note(ctx, head, audit.Noticed, text)
 }

@@ -20,7 +20,7 @@ func Begin(trail audit.Recorder, author func(commit string) (string, error)) fun
 		r := audit.Record{Began: of.Planned.At}
 		about(of, &r, of.Planned.Cluster, commit, "")
 		if author != nil {
-			r.Author, _ = author(commit) // nothing is held up by a name
+			r.Author, _ = author(commit) // a missing name blocks nothing
 		}
 		for _, s := range of.Planned.Steps {
 			r.Steps = append(r.Steps, audit.Step{Ref: s.Change.Ref.String(), Effect: s.Change.Effect.String(), State: "unknown", Zone: s.Zone})
@@ -65,7 +65,7 @@ func about(r reconcile.Result, record *audit.Record, c desired.Cluster, commit s
 	}
 }
 
-// homeOf is where the cluster was seen, for the trail; nil if nobody looked, or people must say what is true.
+// homeOf is where the cluster was seen, for the trail; nil if it was not observed, or an operator must say what is true.
 func homeOf(p reconcile.Planned) *audit.Home {
 	h := p.Home.Home
 	switch {

@@ -1,6 +1,6 @@
 package topology
 
-// Alarm tells people when a metric of the cluster stays on the wrong side of a threshold.
+// Alarm notifies operators when a metric of the cluster stays on the wrong side of a threshold.
 type Alarm struct {
 	// Name is unique in account and region, and begins with [AlarmPrefix].
 	Name        string `json:"name"`

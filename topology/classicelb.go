@@ -73,7 +73,7 @@ type Replaces struct {
 // Tag is the value of [TagReplaces]: NAME@TIME, in characters that AWS takes in a tag.
 func (r Replaces) Tag() string { return r.AWSName + "@" + r.Since.UTC().Format(time.RFC3339) }
 
-// ParseReplaces reads the value of [TagReplaces]; ok is false if somebody else wrote it.
+// ParseReplaces reads the value of [TagReplaces]; ok is false if Quorate did not write it.
 func ParseReplaces(tag string) (r Replaces, ok bool) {
 	name, since, found := strings.Cut(tag, "@")
 	at, err := time.Parse(time.RFC3339, since)

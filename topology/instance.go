@@ -23,8 +23,8 @@ type Instance struct {
 	// Template is the digest of the launch-template content the instance was made
 	// from (see [LaunchTemplate.Digest]); empty when that version is gone.
 	Template string `json:"template"`
-	// KubernetesVersion is that of the template the instance was made from; empty when nobody can tell,
-	// as that version is gone or its user data is somebody else's.
+	// KubernetesVersion is that of the template the instance was made from; empty when it is unknown,
+	// as that version is gone or its user data is another tool's.
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
 	// State is EC2's instance state: pending, running, shutting-down, stopping, …
 	State string `json:"state"`
@@ -35,7 +35,7 @@ type Instance struct {
 	PrivateIP netip.Addr `json:"privateIP"`
 	Launched  time.Time  `json:"launched"`
 	// BackAfter is how long after its launch the instance was first seen to do its part of the work
-	// ([TagBackAfter]); zero where nobody has seen that yet.
+	// ([TagBackAfter]); zero where that has not been observed yet.
 	BackAfter time.Duration `json:"backAfter,omitzero"`
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 // A Kind names a kind of resource in lower-case words joined by dashes; it is the
-// first half of a [Ref] and the word that people read in plans and logs.
+// first half of a [Ref] and the word that appears in plans and logs.
 type Kind string
 
 // The kinds of resource a topology holds.

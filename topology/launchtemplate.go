@@ -44,7 +44,7 @@ type LaunchTemplate struct {
 }
 
 // Words that a group may write in place of a version's number. Instances that it makes
-// then change with the template, without anybody having asked whether they may.
+// then change with the template, without the gate being asked whether they may.
 const (
 	LatestVersion  = "$Latest"
 	DefaultVersion = "$Default"

@@ -1,7 +1,7 @@
 package topology
 
 // LifecycleHook lets the instances of a group wait at a transition until they are told to go on. It has no tags. A hook
-// belongs to the cluster if its group does and its name is one that kops gives; other hooks belong to whoever made
+// belongs to the cluster if its group does and its name is one that kops gives; other hooks belong to the tools that made
 // them.
 type LifecycleHook struct {
 	// Name is the hook's own, which is unique within its group.
@@ -9,7 +9,7 @@ type LifecycleHook struct {
 	Group Ref    `json:"group"`
 	// Transition is [Launching] or [Terminating].
 	Transition string `json:"transition"`
-	// DefaultResult is CONTINUE or ABANDON: what becomes of an instance that nobody
+	// DefaultResult is CONTINUE or ABANDON: what becomes of an instance that no handler
 	// lets go on.
 	DefaultResult string `json:"defaultResult"`
 	// Heartbeat is how long an instance waits, in seconds.

@@ -2,7 +2,7 @@ package topology
 
 import "slices"
 
-// Tags by which the service remembers what it did. They are no part of a topology: nobody wants them, and nobody misses
+// Tags by which the service remembers what it did. They are no part of a topology: no manifest wants them, and no plan misses
 // them. All but the last are on Auto Scaling groups while a roll or a repair is in progress, and are not passed on to
 // instances; apply/controlplane/repair writes and reads their values.
 const (
@@ -10,7 +10,7 @@ const (
 	TagHalted = "quorate.dev/halted"
 	// TagRolledFrom is on a group that rolls, until the new template has proved itself on it.
 	TagRolledFrom = "quorate.dev/rolled-from"
-	// TagEnded is on a group of which an instance was ended because it did not come back.
+	// TagEnded is on a group of which an instance was ended because it did not recover.
 	TagEnded = "quorate.dev/ended"
 	// TagUnhealthy is on a group whose instance is away although it had been back before.
 	TagUnhealthy = "quorate.dev/unhealthy"

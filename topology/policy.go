@@ -39,7 +39,7 @@ func canonicalValue(v any, key string) any {
 }
 
 // canonicalList unwraps single elements, but keeps Statement a list: IAM accepts
-// both there, and a list is what people expect to read.
+// both there, and a list is what users expect to read.
 func canonicalList(list []any, key string) any {
 	for i := range list {
 		list[i] = canonicalValue(list[i], "")

@@ -88,7 +88,7 @@ func (t Tags) Has(wanted Tags) bool {
 // one is gone. Its value is written by [Replaces.Tag].
 const TagReplaces = "quorate.dev/replaces"
 
-// IsSystemTag reports whether kops, Kubernetes or Quorate may act on a tag of that key: those of everybody else
+// IsSystemTag reports whether kops, Kubernetes or Quorate may act on a tag of that key: all other tags
 // stay where they are.
 func IsSystemTag(key string) bool {
 	domain, _, _ := strings.Cut(key, "/")

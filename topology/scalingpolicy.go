@@ -33,7 +33,7 @@ const CPUPolicyName = scalingPrefix + "cpu-target"
 // scalingPrefix begins the names of the policies and scheduled actions that are ours.
 const scalingPrefix = "quorate-"
 
-// IsScalingName tells our policies and scheduled actions from those that people and
+// IsScalingName tells our policies and scheduled actions from those that users and
 // other tools put on our groups.
 func IsScalingName(name string) bool { return strings.HasPrefix(name, scalingPrefix) }
 

@@ -8,7 +8,7 @@ type SecurityGroup struct {
 	Description string `json:"description"`
 	VPC         Ref    `json:"vpc"`
 	// Network is the network plugin by which pods reach each other. The control-plane nodes' own group remembers it for
-	// the cluster, in [TagNetwork]; it is empty on all others, and where nobody wrote it down.
+	// the cluster, in [TagNetwork]; it is empty on all others, and where it was not recorded.
 	Network   string    `json:"network,omitempty"`
 	Tags      Tags      `json:"tags"`
 	Ownership Ownership `json:"ownership"`

@@ -19,11 +19,11 @@ func (s StoreSecret) Keyset() string {
 	return strings.TrimSuffix(name, "/keyset.yaml")
 }
 
-// EncryptionConfig is the path of the secret by which API servers encrypt what etcd keeps. People make it, and may replace it:
+// EncryptionConfig is the path of the secret by which API servers encrypt what etcd keeps. Operators make it, and may replace it:
 // kops create secret encryptionconfig.
 const EncryptionConfig = "secrets/encryptionconfig"
 
-// Public is the name of what everybody may know of the secret: the certificates of a keyset, or the digest of
+// Public is the name of the public part of the secret: the certificates of a keyset, or the digest of
 // [EncryptionConfig]. It is empty for others.
 func (s StoreSecret) Public() string {
 	if s.Path == EncryptionConfig {

@@ -1,10 +1,10 @@
 package topology
 
-// ZoneAssociation lets the instances of a network look names up in a private zone.
+// ZoneAssociation lets the instances of a network resolve names in a private zone.
 type ZoneAssociation struct {
 	Zone HostedZone `json:"zone"`
 	VPC  Ref        `json:"vpc"`
-	// Ownership is Shared where the network is: others may look names up too.
+	// Ownership is Shared where the network is: others may resolve names too.
 	Ownership Ownership `json:"ownership"`
 }
 

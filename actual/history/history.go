@@ -126,7 +126,7 @@ func role(arn string) string {
 	return arn
 }
 
-// plain keeps what people may name themselves from being anything but a short text.
+// plain keeps a name that a caller chose from being anything but a short text.
 func plain(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {

@@ -1,9 +1,8 @@
-// Package vitals answers one question: what did the Auto Scaling groups of a cluster do lately, and when were its etcd
-// volumes copied?
+// Package vitals answers one question: what did a cluster's Auto Scaling groups do lately, and how old are its etcd snapshots?
 //
-// No plan needs these facts; they are for checkup, which judges them. [Groups] reads the desired size of each group,
-// its template version, the versions that its instances were made from, and its last activities. [Snapshots] reads when
-// the etcd volumes were last copied.
+// Plans do not need these facts; package checkup judges them. Start with [Groups], which reads each group's desired size,
+// its launch template version, those of its instances, and its recent scaling activities. [Snapshots] reads when EBS
+// snapshots of the etcd volumes were last taken.
 package vitals
 
 import (

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// FactsOf reads what is the same for all groups, of workers too. What they lack is looked for by the callers.
+// FactsOf reads what is the same for all groups, of workers too. The callers find out what they lack.
 func (r *Run) FactsOf(group topology.AutoScalingGroup, live Group) repair.Group {
 	template, _ := topology.Find[topology.LaunchTemplate](r.Want, group.LaunchTemplate)
 	marks := repair.Read(live.Marks, r.Digest)

@@ -166,7 +166,7 @@ func (f Facts) targetsMissing(n Node) []condition.Condition {
 }
 
 // balancersOf are the load balancers through which clients reach a control-plane node: target groups, and the cluster's
-// own Classic load balancers. Somebody else's say nothing of the API.
+// own Classic load balancers. Foreign ones say nothing of the API.
 func balancersOf(group topology.AutoScalingGroup) []topology.Ref {
 	classics := slices.DeleteFunc(topology.SortRefs(group.ClassicLoadBalancers), func(ref topology.Ref) bool { return ref.Kind != topology.KindClassicELB })
 	return slices.Concat(group.TargetGroups, classics)

@@ -69,7 +69,7 @@ func (s Status) downtime(strict quorum.Verdict, n Node) quorum.Verdict {
 	return verdict
 }
 
-// explained adds what is missing in the zone that a verdict waits for: "in progress" alone does not help anybody who checks
+// explained adds what is missing in the zone that a verdict waits for: "in progress" alone does not help an operator who checks
 // a status at night.
 func (s Status) explained(v quorum.Verdict, group topology.Ref) quorum.Verdict {
 	if v.Answer == quorum.Proceed {

@@ -64,7 +64,7 @@ func (r *Run) MayRoll() error {
 	return &condition.WaitError{Reason: reason, Idle: true}
 }
 
-// Halted reports that only people can let rolls go on.
+// Halted reports that only an author can resume rolls.
 func (r *Run) Halted() bool { return r.halted }
 
 func (r *Run) hold(reason condition.Condition) {

@@ -49,7 +49,7 @@ type Reader interface {
 // Etcd asks etcd members how they are; [health.Prober] does it over the network.
 type Etcd interface {
 	// Observe asks every member of every etcd cluster, twice a moment apart, and reports in the same order. A member that
-	// nobody could ask is unknown, which is never healthy.
+	// could not be reached is unknown, which is never healthy.
 	Observe(ctx context.Context, clusters []health.Cluster) []health.Report
 }
 
@@ -157,7 +157,7 @@ func (s Status) members() []health.Cluster {
 	return clusters
 }
 
-// unreached are the reports on members that nobody can ask.
+// unreached are the reports on members that cannot be reached.
 func unreached(clusters []health.Cluster) []health.Report {
 	reports := make([]health.Report, len(clusters))
 	for i, c := range clusters {

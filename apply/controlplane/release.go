@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// release undoes what was done to an instance for its replacement. The mark goes last, so that whoever is killed in between
-// is followed by somebody who finds the instance again.
+// release undoes what was done to an instance for its replacement. The mark goes last, so that after a crash in between
+// the next reconcile finds the instance again.
 func (r *Run) release(ctx context.Context, n Node) error {
 	r.Changed()
 	for i, ref := range balancersOf(n.wanted) {
@@ -60,7 +60,7 @@ func (r *Run) FinishReplacements(ctx context.Context, s Status) error {
 	return errors.Join(r.noteReady(ctx, s), r.letGo(ctx, s))
 }
 
-// learnsFrom is how long after its launch an instance that is seen to be ready tells how long that took: later on, nobody
+// learnsFrom is how long after its launch an instance that is seen to be ready tells how long that took: later on, no reconcile
 // checked while it came.
 const learnsFrom = 30 * time.Minute
 
@@ -107,7 +107,7 @@ func (r *Run) LetGo(ctx context.Context, group topology.Ref, live Group, nodes m
 			return err
 		}
 		if !left.Empty() {
-			continue // somebody ended it while it was being drained
+			continue // it was terminated while it was being drained
 		}
 		for _, hook := range r.terminationHooks(group) {
 			if err := r.Writer.CompleteHook(ctx, group.Name, hook, i.ID); err != nil {
@@ -118,7 +118,7 @@ func (r *Run) LetGo(ctx context.Context, group topology.Ref, live Group, nodes m
 	return nil
 }
 
-// terminationHooks are the cluster's own; another one on the group is about something that nobody here knows.
+// terminationHooks are the cluster's own; another one on the group has a purpose that Quorate does not know.
 func (r *Run) terminationHooks(group topology.Ref) []string {
 	var names []string
 	for _, h := range topology.Of[topology.LifecycleHook](r.Have) {

@@ -110,7 +110,7 @@ func (r *Run) judge(ctx context.Context, s Status, n Node) Judgement {
 	return j
 }
 
-// Follow does the next thing about each group that needs it, and tells what people need to hear of.
+// Follow does the next thing about each group that needs it, and reports what an operator needs to know.
 func (r *Run) Follow(ctx context.Context, judged iter.Seq[Judgement], do func(context.Context, Judgement) Repair) []Repair {
 	var repairs []Repair
 	for j := range judged {

@@ -24,7 +24,7 @@ type Run struct {
 	// seen is the control plane before the first step, and changed that something was done since.
 	seen    *Status
 	changed atomic.Bool
-	// haltReason is why nothing rolls in this run, if so, halted that people must let it go on, and ended that a node is being
+	// haltReason is why nothing rolls in this run, if so, halted that an author must resume it, and ended that a node is being
 	// ended because it is broken.
 	haltReason    condition.Condition
 	halted, ended bool
@@ -39,7 +39,7 @@ type Input struct {
 	Want, Have topology.Topology
 	// Marks are the tags by which the service remembers what it did about a group, as they were when the plan was made.
 	Marks map[topology.Ref]topology.Tags
-	// Planned is how the control plane was seen when the steps were put in order; nil if nobody checked. It is believed for
+	// Planned is how the control plane was seen when the steps were put in order; nil if it was not observed. It is believed for
 	// as long as what the run sees itself.
 	Planned *Status
 	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun.

@@ -43,7 +43,7 @@ type Node struct {
 	Zone  string
 	// Instance is the EC2 instance id of the one live instance; empty if there is none or more.
 	Instance string
-	// Address is the instance's private one; zero while nobody knows it.
+	// Address is the instance's private one; zero while it is unknown.
 	Address  netip.Addr
 	Launched time.Time
 	// Leaving is when it was begun to be taken out of service; zero if it was not.
@@ -53,7 +53,7 @@ type Node struct {
 	// NotReady is Missing, and what etcd and Kubernetes miss. Empty means that the node has recovered.
 	NotReady []condition.Condition
 	// Faults is what the instance lacks that was not taken from it to replace it, with members that are known to be
-	// unhealthy. A member of which nothing is known is no fault: then somebody has to find out first.
+	// unhealthy. A member of which nothing is known is no fault: then it must be observed first.
 	Faults []condition.Condition
 	// Balancers are the load balancers in front of the node, as they see its instance.
 	Balancers []rollout.Balancer
@@ -61,7 +61,7 @@ type Node struct {
 	Members []Member
 
 	wanted topology.AutoScalingGroup
-	// unmet is what AWS misses that nobody took from the instance, and unattached what of it is about volumes.
+	// unmet is what AWS misses that Quorate did not take from the instance, and unattached what of it is about volumes.
 	unmet, unattached []condition.Condition
 	// withheld is what was taken from an instance that is to be replaced: its places at the load balancers. It keeps the
 	// node from being ready, and is no fault.
@@ -98,7 +98,7 @@ type Member struct {
 // Ready reports that nothing is missing.
 func (n Node) Ready() bool { return len(n.NotReady) == 0 }
 
-// Unseen reports that it lacks nothing but somebody who could ask how it is.
+// Unseen reports that its only fault is that it cannot be observed.
 func (n Node) Unseen() bool {
 	return !n.Ready() && !slices.ContainsFunc(n.NotReady, func(c condition.Condition) bool { return !c.Unseen() })
 }
@@ -163,7 +163,7 @@ func (s Status) node(group topology.Ref) Node {
 	return Node{}
 }
 
-// conclude says of each node and member how it is, when everybody was asked.
+// conclude says of each node and member how it is, once every witness was asked.
 func (s Status) conclude() {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
@@ -233,7 +233,7 @@ func (s Status) faults(n Node) []condition.Condition {
 	return reasons
 }
 
-// notHealthy tells a member that is known to be unhealthy from one of which nobody knows.
+// notHealthy tells a member that is known to be unhealthy from one whose health is unknown.
 func notHealthy(r health.Report, member quorum.Member) condition.Condition {
 	why := r.Reasons[member.Name]
 	if why != "" {

@@ -16,7 +16,7 @@ import (
 // witnessLimit bounds the question to one API server.
 const witnessLimit = 5 * time.Second
 
-// hear asks whoever can say something of each instance that lacks something. A member of which nothing is heard, and
+// hear asks the witnesses about each instance that lacks something. A member of which nothing is heard, and
 // that no other witness finds broken, is unknown from here on: our own way to it may be cut.
 func (o Observer) hear(ctx context.Context, s Status) {
 	for i := range s.Nodes {
@@ -31,7 +31,7 @@ func (o Observer) hear(ctx context.Context, s Status) {
 	}
 }
 
-// witnesses begins with who costs nothing. Once one calls the instance healthy, nobody else can change what follows.
+// witnesses begins with those that cost nothing. Once one calls the instance healthy, no other can change what follows.
 func (o Observer) witnesses(ctx context.Context, s Status, n Node) []repair.Witness {
 	all := []repair.Witness{s.membersSay(n), s.balancersSay(n), s.kubeletSays(n)}
 	for _, ask := range []func(context.Context, Status, Node) repair.Witness{o.serverSays, o.cloudSays} {
@@ -90,7 +90,7 @@ func (s Status) balancersSay(n Node) repair.Witness {
 	return w
 }
 
-// kubeletSays is the word of the instance's kubelet, as Kubernetes passes it on.
+// kubeletSays is the word of the instance's kubelet, as Kubernetes reports it.
 func (s Status) kubeletSays(n Node) repair.Witness {
 	w := repair.Witness{Name: "node"}
 	switch {

@@ -130,10 +130,10 @@ func (c Cluster) SetAside(ctx context.Context, node Node) error {
 	return c.giveBack(ctx, node, c.now().UTC().Format(time.RFC3339))
 }
 
-// Release takes back what [Cluster.Empty] wrote on a node that is to stay. What others wrote stays.
+// Release takes back what [Cluster.Drain] wrote on a node that is to stay. What others wrote stays.
 func (c Cluster) Release(ctx context.Context, node Node) error {
 	if node.Draining.IsZero() && !node.SetAside {
-		return nil // somebody else's cordon is theirs
+		return nil // a cordon that Quorate did not set stays
 	}
 	return c.giveBack(ctx, node, nil)
 }
@@ -217,7 +217,7 @@ func finished(pod corev1.Pod) bool {
 
 func nameOf(pod corev1.Pod) string { return pod.Namespace + "/" + pod.Name }
 
-// ownerOf names what people know: the Deployment rather than its ReplicaSet.
+// ownerOf names what users know: the Deployment rather than its ReplicaSet.
 func (c Cluster) ownerOf(ctx context.Context, pod corev1.Pod) string {
 	owner := metav1.GetControllerOf(&pod)
 	if owner == nil {

@@ -21,7 +21,7 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 )
 
-// errForward is what people are told whose access ends before etcd.
+// errForward is the error for credentials that do not reach etcd.
 var errForward = errors.New("Kubernetes does not allow it: in kube-system it takes list on pods, and create and get on pods/portforward") //nolint:staticcheck // a name
 
 // Ports leads to the ports of the instances of a control plane as their own programs reach them, at 127.0.0.1:
@@ -153,7 +153,7 @@ func (f *forwarded) Read(b []byte) (int, error) {
 func (f *forwarded) Write(b []byte) (int, error) { return f.data.Write(b) }
 func (f *forwarded) Close() error                { return f.through.Close() }
 
-// The streams have no deadlines. Whoever has waited long enough closes the connection.
+// The streams have no deadlines. A caller that times out closes the connection.
 func (f *forwarded) SetDeadline(time.Time) error      { return nil }
 func (f *forwarded) SetReadDeadline(time.Time) error  { return nil }
 func (f *forwarded) SetWriteDeadline(time.Time) error { return nil }

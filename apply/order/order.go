@@ -104,7 +104,7 @@ func moving(moves []diff.Change, earlier []Step) []Step {
 	return steps
 }
 
-// clearing removes what nobody wants any more. A Classic load balancer goes when the one of its name does its
+// clearing removes what is no longer wanted. A Classic load balancer goes when the one of its name does its
 // work.
 func clearing(removals []diff.Change, earlier []Step) []Step {
 	steps := removing(removals, earlier, "removals come last")
@@ -167,7 +167,7 @@ func holdsNewInstances(c diff.Change) bool {
 // unnamed are needs that AWS has and that no field of the resource tells: what faces
 // the internet is refused by AWS until the VPC has its gateway attached, and holds
 // the gateway until it is gone; a subnet lies in one of the VPC's ranges. What feeds the
-// queue goes before it, for it is only looked for while the queue is there. Instances find the files of the state
+// queue goes before it, for it is only observed while the queue is there. Instances find the files of the state
 // store that they share: etcd-manager reads how many members there shall be when it meets an instance that it has
 // never seen, and if it reads too early it does not read again.
 var unnamed = map[topology.Kind]topology.Kind{

@@ -53,7 +53,7 @@ func (m Node) because() string {
 }
 
 // roles follow the control plane in this order. kops replaces bastions first; here they go
-// last, for they are how people get at instances that do not come back.
+// last, for they are how operators reach instances that do not become ready.
 var roles = []topology.Role{topology.APIServer, topology.Worker, topology.Bastion}
 
 // followers are the words for what follows what.
@@ -69,7 +69,7 @@ func rolling(rolls []diff.Change, earlier []Step, now Status) []Step {
 	byRole := map[topology.Role][]diff.Change{}
 	for _, c := range rolls {
 		role := roleOf(c)
-		if role == "" { // nobody says what its instances are for
+		if role == "" { // the role of its instances is unknown
 			role = topology.Worker
 		}
 		byRole[role] = append(byRole[role], c)

@@ -29,7 +29,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Nothing more happens to {{ $labels.cluster }} before somebody acts"
+          summary: "Nothing more happens to {{ $labels.cluster }} until an operator acts"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quorateneedsaction
       - alert: QuorateFailing
         expr: quorate_trouble{kind="failed"} == 1

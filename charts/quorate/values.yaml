@@ -74,7 +74,7 @@ persistence:
 # Health, metrics and the pages. Without sign-in the pages answer to the pod itself only: kubectl port-forward.
 web:
   port: 8081
-  # Where people find it; statuses link there.
+  # Its URL for users; statuses link there.
   publicURL: ""
   # By OpenID Connect: docs/pages.md.
   signIn:
@@ -119,8 +119,8 @@ grafanaDashboard:
 
 networkPolicy:
   enabled: true
-  # Who may ask the web port and the webhook port: lists of NetworkPolicyPeers, of which none is everybody
-  # in the namespace, and everybody.
+  # Who may reach the web port and the webhook port: lists of NetworkPolicyPeers. An empty list opens the web port
+  # to the namespace, and the webhook port to all sources.
   webFrom: []
   webhookFrom: []
   # Ports that the service may reach, anywhere: https, ssh, and etcd's client ports of kops.
@@ -138,7 +138,7 @@ resources:
   requests: {cpu: 100m, memory: 256Mi}
   limits: {memory: 1Gi}
 
-# Steps under way are finished when the pod is told to end; one takes two minutes at most.
+# Steps in progress are finished when the pod is told to end; one takes two minutes at most.
 terminationGracePeriodSeconds: 180
 
 podAnnotations: {}

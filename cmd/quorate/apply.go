@@ -28,7 +28,7 @@ func applyCommand() *cobra.Command {
 		Example: `  quorate apply clusters/ha.example.com
   quorate apply clusters --cluster ha.example.com --yes`,
 		Long: `Plan, ask, and apply, again and again, until AWS is what the manifest says and works. When a
-reconcile has to wait (for AWS to settle, for a zone to come back, for etcd to catch up) it
+reconcile has to wait (for AWS to settle, for a zone to recover, for etcd to catch up) it
 says why. Exits 0 when converged, and 1 when something failed, is forbidden, or has not
 moved for --stuck. Stopping it at any point loses nothing: run it again. Of several clusters, the next one
 begins when the one before has converged.`,
@@ -112,7 +112,7 @@ func (a *application) run(ctx context.Context) error {
 }
 
 // agreed shows the plan and asks, unless there is nothing to change or --yes was given. A
-// plan with a forbidden change is not applied, so nobody is asked about it.
+// plan with a forbidden change is not applied, so the user is not asked about it.
 func (a *application) agreed(ctx context.Context, p reconcile.Planned) (bool, error) {
 	if err := render.Text(a.c.OutOrStdout(), p.Render(a.warnings...), painter(a.c)); err != nil {
 		return false, err
@@ -126,8 +126,8 @@ func (a *application) agreed(ctx context.Context, p reconcile.Planned) (bool, er
 	return a.ask(ctx)
 }
 
-// ask takes yes for yes. Whoever presses Ctrl-C instead of answering has answered; where nobody is there to answer,
-// whoever started this did not mean that nothing happens.
+// ask takes yes for yes. Ctrl-C counts as an answer. Missing input does not:
+// a script that runs this command expects it to apply.
 func (a *application) ask(ctx context.Context) (bool, error) {
 	out := a.c.OutOrStdout()
 	fmt.Fprint(out, "Apply? Only 'yes' is taken as yes: ")

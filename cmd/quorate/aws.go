@@ -47,12 +47,12 @@ type reach struct {
 	open map[string]*access
 	// kept is what was read from state stores.
 	kept map[string]kept
-	// kops is nil until it was looked for.
+	// kops is nil until the first search for it.
 	kops *rendering.Renderer
 }
 
 // reachFlags are for commands that go to AWS. Those that wait for a cluster, or judge it, open its keys unless they are
-// told not to: nobody else can ask etcd.
+// told not to: there is no other way to reach etcd.
 func reachFlags(c *cobra.Command, opensKeys bool) *reach {
 	r := &reach{calls: &awsapi.Calls{}, insists: func() bool { return c.Flags().Changed("keys-from-state") }}
 	c.Flags().StringVar(&r.role, "role-arn", "", "IAM role to assume for the cluster's account")
@@ -71,8 +71,8 @@ func (r *reach) options(cluster desired.Cluster) awsapi.Options {
 	return awsapi.Options{Region: cluster.Region, RoleARN: r.role, SessionName: "quorate", Calls: r.calls, OnAnswer: r.onAnswer}
 }
 
-// access is the SDK clients for one cluster. They are kept from pass to pass, with the
-// credentials that they fetched: a reconcile that waits comes back every few seconds.
+// access is the SDK clients for one cluster. They are kept between reconciles, with the
+// credentials that they fetched: a reconcile that waits runs again every few seconds.
 type access struct {
 	reader, writer awsapi.Clients
 	stores         *kopsstore.Buckets

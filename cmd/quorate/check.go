@@ -102,7 +102,7 @@ func (x *checking) run(ctx context.Context, c *cobra.Command, cluster desired.Cl
 	return nil
 }
 
-// patiently looks until the cluster is healthy or the time is over, and gives what was seen last.
+// patiently checks until the cluster is healthy or the time is over, and gives what was seen last.
 func (x *checking) patiently(ctx context.Context, c *cobra.Command, cluster desired.Cluster) (checkup.Report, error) {
 	end, said := time.Now().Add(x.wait), ""
 	for {

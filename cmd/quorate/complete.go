@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
-// kopsReads are the variables that kops takes into what instances boot from, as it does when people run it: where
+// kopsReads are the variables that kops takes into what instances boot from, as it does when a user runs it: where
 // programs are downloaded from, and where a state store is that is not in S3 itself.
 var kopsReads = []string{"KOPS_BASE_URL", "KOPS_FEATURE_FLAGS", "S3_ENDPOINT", "S3_REGION", "S3_ACCESS_KEY_ID", "S3_SECRET_ACCESS_KEY"}
 
@@ -99,7 +99,7 @@ func (r *reach) account(ctx context.Context, cluster desired.Cluster) (bootfiles
 	})
 }
 
-// errNoKops keeps a new Kubernetes version from being taken for carried out by somebody who cannot tell.
+// errNoKops keeps a new Kubernetes version from being reported as applied by a process that cannot tell.
 var errNoKops = errors.New("only quorate-kops knows what instances boot from, and it is not in the folder of quorate; install both there (make build makes both)")
 
 // sayer is the kops that plans ask; none can go without.

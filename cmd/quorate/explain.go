@@ -19,7 +19,7 @@ func explainCommand() *cobra.Command {
 		Short:   "Say what clusters are waiting for, since when, and who can unblock them",
 		Example: "  quorate explain clusters --cluster ha.example.com",
 		Long: `Say in sentences what keeps a cluster from being what its manifest says, and
-working: a pause, a change that is not allowed, a control-plane node that is not back, a drain that a
+working: a pause, a change that is not allowed, a control-plane node that is not ready, a drain that a
 PodDisruptionBudget blocks, instances that are still to be replaced; since when, until when
 no action is needed, and who can unblock it. Nothing is changed.
 

@@ -15,13 +15,13 @@ import (
 )
 
 // front is what this service shows or hears at one address. While another one leads, it is passed on to that, so that
-// nobody who asks has to know who leads.
+// no client has to know which service leads.
 type front struct {
 	mu  sync.RWMutex
 	own http.Handler
 	// leader is the address of the one that leads; empty if it is this service, or cannot be reached.
 	leader string
-	// secret is by what this service knows others that pass something on, and leaderSecret by what the leader does.
+	// secret authenticates requests forwarded to this service, and leaderSecret those that it forwards to the leader.
 	secret, leaderSecret string
 }
 
@@ -37,10 +37,10 @@ func (f *front) follow(leader, secret string) {
 	f.leader, f.leaderSecret = leader, secret
 }
 
-// aboutProcess are the pages that are about this process, whoever leads.
+// aboutProcess are the pages that are about this process, leader or not.
 var aboutProcess = []string{"/healthz", "/readyz", "/metrics"}
 
-// passedOn marks what another service has passed on: nobody passes it on again. With the leader's pass, it was asked from
+// passedOn marks what another service has forwarded, so that it is not forwarded again. With the leader's secret, it was asked from
 // that service's own host, and counts as asked from the leader's.
 const passedOn = "X-Quorate-Passed-On"
 

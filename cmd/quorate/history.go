@@ -138,7 +138,7 @@ func moment(text string, now time.Time) (time.Time, error) {
 	return t, nil
 }
 
-// tell is one record for people. Whoever may push notes may have written it.
+// tell formats one record. Any user who may push notes may have written it.
 func tell(w io.Writer, r audit.Record, steps bool) {
 	author := ""
 	if r.Author != "" {

@@ -94,7 +94,7 @@ func (r *reach) take(ctx context.Context, cluster desired.Cluster, commit string
 	return held, nil
 }
 
-// holder says who holds the lease of a cluster; nobody if it is empty.
+// holder says who holds the lease of a cluster; empty if it is free.
 func (r *reach) holder(ctx context.Context, cluster desired.Cluster) (string, error) {
 	notes, err := r.notes(ctx, cluster)
 	if err != nil {
@@ -134,7 +134,7 @@ func (l leased) Release(ctx context.Context, node kube.Node) error {
 	return l.Cluster.Release(ctx, node)
 }
 
-// holds are the leases that a service keeps from pass to pass while something is in progress, by cluster.
+// holds are the leases that a service keeps between reconciles while something is in progress, by cluster.
 type holds struct {
 	mu sync.Mutex
 	of map[string]*hold

@@ -79,7 +79,7 @@ func (s serving) listenTo(ctx context.Context, handler http.Handler) (wait func(
 	return serve(ctx, listener, handler), nil
 }
 
-// serve answers until ctx ends. Whoever is slow is let go: the handlers behind it take milliseconds.
+// serve answers until ctx ends. Slow clients are dropped: the handlers behind it take milliseconds.
 func serve(ctx context.Context, listener net.Listener, handler http.Handler) (wait func()) {
 	server := &http.Server{
 		Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second, WriteTimeout: 15 * time.Second,
@@ -93,7 +93,7 @@ func serve(ctx context.Context, listener net.Listener, handler http.Handler) (wa
 		bye, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
 		if server.Shutdown(bye) != nil {
-			_ = server.Close() // whoever is still there was given time
+			_ = server.Close() // the remaining clients have had their time
 		}
 	})
 	return tasks.Wait

@@ -38,7 +38,7 @@ func (r *reach) kubernetes(ctx context.Context, cluster desired.Cluster) (*kube.
 		case errors.Is(err, fs.ErrNotExist):
 			return nil, nil // no authority is made yet, and so no instance
 		case awsapi.NotFound(err):
-			administrator.config.Host = "https://api." + cluster.Name // nobody answers until the load balancer is made
+			administrator.config.Host = "https://api." + cluster.Name // nothing answers until the load balancer is made
 		case err != nil:
 			return nil, r.noKeys(err)
 		}
@@ -57,7 +57,7 @@ func (r *reach) kubernetes(ctx context.Context, cluster desired.Cluster) (*kube.
 	return &k, nil
 }
 
-// noKeys is nil for a role that may not open keys and whom nobody told to: whoever needs them says what they are for. Else it
+// noKeys is nil for a role that may not open keys and was not told to: the caller that needs them says what they are for. Else it
 // names the flag that asked for them, unless AWS would have answered nothing else either.
 func (r *reach) noKeys(err error) error {
 	if _, denied := awsapi.Denied(err); denied && r.insists != nil && !r.insists() {
@@ -146,8 +146,8 @@ func (r *reach) streams(ctx context.Context, cluster desired.Cluster) (*rest.Con
 	return config, err
 }
 
-// portDirect is where kops lets a load balancer pass TLS through that ends it at 443 itself: a client
-// certificate gets no further than whoever ends TLS.
+// portDirect is where kops has TLS passthrough on a load balancer that terminates TLS at 443: a client
+// certificate gets no further than where TLS is terminated.
 const portDirect = 8443
 
 // apiServer is the URL of the API servers, as kops puts it into a kubeconfig: by name, or by the load

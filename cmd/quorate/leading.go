@@ -47,7 +47,7 @@ type leading struct {
 
 	mu    sync.Mutex
 	rooms []*watched
-	// held is nil in a term in which nobody can tell who leads, and doubt says why: then this service may look and
+	// held is nil in a term whose leader is unknown, and doubt says why: then this service may observe and
 	// speak, and change nothing.
 	held  *lease.Lease
 	doubt error
@@ -78,13 +78,13 @@ func (l *leading) check(cluster, by string) {
 // errNoStore says that no cluster is described yet, and so no state store beside which a leader could be named.
 var errNoStore = errors.New("no repository describes a cluster yet")
 
-// await waits until this service leads, or nobody can tell who does. The term lasts until another one leads; resign
+// await waits until this service leads, or the leader cannot be determined. The term lasts until another one leads; resign
 // ends it.
 func (l *leading) await(ctx context.Context, rooms []*watched) (term context.Context, resign func(), err error) {
 	l.mu.Lock()
 	l.rooms, l.over, l.doubt = rooms, false, nil
 	l.mu.Unlock()
-	if l.service.planOnly { // who only looks is in nobody's way
+	if l.service.planOnly { // a read-only service disturbs no other
 		term, l.end = context.WithCancel(ctx)
 		return term, l.end, nil
 	}
@@ -140,7 +140,7 @@ func (l *leading) say(why, more string) {
 	}
 }
 
-// attempt takes the leader's lease if nobody has it; waits hears whose it is meanwhile.
+// attempt takes the leader's lease if it is free; waits hears whose it is meanwhile.
 func (l *leading) attempt(ctx context.Context, waits func(lease.Paper, time.Time)) (*lease.Lease, error) {
 	if won := l.won; won != nil {
 		l.won = nil
@@ -156,7 +156,7 @@ func (l *leading) attempt(ctx context.Context, waits func(lease.Paper, time.Time
 	return lease.Take(ctx, kopsstore.Note{Notes: l.notes, Key: l.folder() + "leader.json"}, lease.Claim{Of: "the leader", Holder: by, Time: leaseTime(), Now: leaseClock, Waits: waits})
 }
 
-// begin begins a term with what the last leader knew. What this one knows is newer if nobody has led since.
+// begin begins a term with what the last leader knew. What this one knows is newer if no other has led since.
 func (l *leading) begin(ctx context.Context, held *lease.Lease) (context.Context, func(), error) {
 	last := filepath.Join(l.service.state, "led")
 	m := &memory.Memory{Folder: l.service.state, Notes: l.notes, Prefix: l.folder() + "memory/", Until: held.Until, Log: l.service.log}
@@ -212,7 +212,7 @@ func (l *leading) finish(won *lease.Lease) {
 	l.end()
 }
 
-// leads reports whether this service may look and speak. As long as nobody can tell who leads, it asks again.
+// leads reports whether this service may observe and post. As long as the leader is unknown, it asks again.
 func (l *leading) leads(ctx context.Context) bool {
 	l.asking.Lock()
 	defer l.asking.Unlock()
@@ -276,7 +276,7 @@ func (l *leading) folder() string {
 func (l *leading) place(ctx context.Context) (kopsstore.Notes, error) {
 	stores, failed := l.stores(ctx)
 	if len(stores) > 0 {
-		failed = nil // a repository that cannot be read keeps nobody from working on the others
+		failed = nil // a repository that cannot be read does not stop work on the others
 	}
 	var first kopsstore.Notes
 	for _, store := range slices.Sorted(maps.Keys(stores)) {
@@ -302,7 +302,7 @@ func (l *leading) place(ctx context.Context) (kopsstore.Notes, error) {
 	return nil, failed
 }
 
-// lasting reports that trying again would not show more, as there is no error, or no right to look.
+// lasting reports that trying again would not show more, as there is no error, or no permission to read.
 func lasting(err error) bool {
 	_, denied := awsapi.Denied(err)
 	return err == nil || denied || awsapi.Code(err) == "NoSuchBucket"
@@ -418,7 +418,7 @@ func (w *watched) hold(ctx context.Context, c desired.Cluster, commit string) (*
 	return held, nil
 }
 
-// leave gives a lease back after a reconcile, or keeps it for the next where something is in progress: nobody else is to come in
+// leave gives a lease back after a reconcile, or keeps it for the next where something is in progress: no other process may come in
 // between.
 func (l *leading) leave(ctx context.Context, cluster string, held *lease.Lease, inProgress bool) {
 	if inProgress && ctx.Err() == nil {

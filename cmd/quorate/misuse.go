@@ -39,7 +39,7 @@ func refuseAlike(c *cobra.Command) {
 	}
 }
 
-// tooLittle refuses lengths of time and numbers below 0, and 0 where something is the default: nothing would pass, or happen.
+// tooLittle refuses lengths of time and numbers below 0, and 0 where something is the default: nothing would succeed, or happen.
 func tooLittle(f *pflag.Flag) error {
 	switch given := amount(f, f.Value.String()); {
 	case given < 0 && amount(f, f.DefValue) == 0:

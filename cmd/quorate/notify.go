@@ -13,7 +13,7 @@ import (
 // notifying is whom the service tells that a cluster needs action.
 type notifying struct {
 	file string
-	// notifier is nil if nobody is told.
+	// notifier is nil if there are no receivers.
 	notifier *notify.Notifier
 }
 
@@ -29,7 +29,7 @@ func (n *notifying) receivers() ([]notify.Receiver, error) {
 	return notify.ParseReceivers(os.Getenv("QUORATE_NOTIFY"))
 }
 
-// notify begins to tell people. The returned function tells what is left, and ends.
+// notify starts the notifier. The returned function sends what is left, and ends.
 func (s *serving) notify() (end func(), err error) {
 	receivers, err := s.notifying.receivers()
 	if err != nil || len(receivers) == 0 {

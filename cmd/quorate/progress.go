@@ -18,7 +18,7 @@ import (
 // from several goroutines at once.
 type progress struct {
 	w io.Writer
-	// screen and bar are nil where nobody sits at a terminal.
+	// screen and bar are nil without a terminal.
 	screen *mpb.Progress
 	bar    *mpb.Bar
 
@@ -63,7 +63,7 @@ func (p *progress) why(s decor.Statistics) string {
 }
 
 // change changes the numbers, and shows them and the line that there is to tell. The bar may be asking for its words at
-// the same time, and answers to nothing until it has them: nobody who holds the lock calls it.
+// the same time, and answers to nothing until it has them: never call it under the lock.
 func (p *progress) change(change func() (line string)) {
 	p.mu.Lock()
 	line := change()

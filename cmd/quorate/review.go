@@ -108,7 +108,7 @@ func (s serving) plansApart() (func(ctx context.Context, c desired.Cluster, stor
 	}, nil
 }
 
-// unread is kops for a state store that only a proposal names: whoever proposes could name any.
+// unread is kops for a state store that only a proposal names: its author could name any.
 type unread struct{ reconcile.Kops }
 
 func (unread) Complete(_ context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error) {
@@ -130,7 +130,7 @@ func rulesProblems(repo *gitrepo.Repo, commit string) []desired.Problem {
 	return append(problems, more...)
 }
 
-// recordOrder puts what somebody ordered in a comment on record, at the commit of the branch: that of the pull
+// recordOrder puts what a user ordered in a comment on record, at the commit of the branch: that of the pull
 // request may be gone one day.
 func (w *watched) recordOrder(ctx context.Context, o review.Order) error {
 	now := time.Now()

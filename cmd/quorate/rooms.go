@@ -67,7 +67,7 @@ func listed(file string) ([]repository, error) {
 	return all, nil
 }
 
-// claim lets several repositories know of each other's clusters; the only one has nobody to know of.
+// claim lets several repositories know of each other's clusters; the only one needs no claims.
 func (s serving) claim(rooms []*watched) error {
 	if s.list == "" {
 		return nil
@@ -90,7 +90,7 @@ func (s serving) claim(rooms []*watched) error {
 	return nil
 }
 
-// hooks is where the Git hosts tell that something happened, if anybody listens: anywhere for the only
+// hooks is where the Git hosts tell that something happened, if the service listens: anywhere for the only
 // repository, and at its name for each of several that says how its webhooks are signed.
 func (s serving) hooks(rooms []*watched) (http.Handler, error) {
 	mux := http.NewServeMux()

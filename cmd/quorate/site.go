@@ -67,7 +67,7 @@ func (s *site) flags(c *cobra.Command) {
 	})
 }
 
-// unsigned is what is missing for people to sign in, if they are to.
+// unsigned is what is missing for users to sign in, if they are to.
 func (s *site) unsigned() error {
 	in, groups := s.signIn, len(s.signIn.Viewers)+len(s.signIn.Operators)
 	switch {
@@ -142,7 +142,7 @@ func publicURL(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// hear puts the site behind whoever listens already.
+// hear puts the site behind the existing listener.
 func (s *serving) hear() {
 	onPlan, progress, onResult, site := s.onPlan, s.progress, s.onResult, s.site
 	s.onPlan = func(p reconcile.Planned) {
@@ -225,7 +225,7 @@ func (w *watched) auditor() audit.Recorder {
 	return w.service.site.board.Trail(w.trail, func(commit string) string { return w.about(commit).Subject })
 }
 
-// linked is the poster, with links to pages if people can follow them.
+// linked is the poster, with links to pages if users can follow them.
 func (s site) linked(next commitstatus.Poster) commitstatus.Poster {
 	if s.base == nil {
 		return next
@@ -233,7 +233,7 @@ func (s site) linked(next commitstatus.Poster) commitstatus.Poster {
 	return web.Linked{Next: next, Public: s.base}
 }
 
-// planned keeps the page of a plan, and tells where people find it, if they can.
+// planned keeps the page of a plan, and returns its public URL, if there is one.
 func (s site) planned(p review.Page) (one, all string) {
 	if s.plans == nil {
 		return "", ""
@@ -245,7 +245,7 @@ func (s site) planned(p review.Page) (one, all string) {
 	return web.PlanPages(s.base, p.Head, p.Cluster)
 }
 
-// pageOf finds pages for those who are told of them; nil if people cannot follow.
+// pageOf finds pages for those who are told of them; nil if there is no public URL.
 func (s site) pageOf() func(cluster, commit string) string {
 	if s.base == nil {
 		return nil
@@ -267,7 +267,7 @@ func (s site) polled(repository string, err error) {
 	}
 }
 
-// about is a commit as the pages tell it; nothing is held up by its words.
+// about is a commit as the pages tell it; an unreadable message blocks nothing.
 func (w *watched) about(commit string) web.Commit {
 	author, subject, _ := w.repo.About(commit)
 	return web.Commit{Hash: commit, Subject: subject, Author: author}

@@ -20,7 +20,7 @@ func stateStore(flag, manifests string) string {
 	return cmp.Or(flag, storeAbove(manifests), os.Getenv("KOPS_STATE_STORE"))
 }
 
-// storeAbove looks for quorate.yaml in the folder of the manifests and in those above it, up to the root of the
+// storeAbove searches for quorate.yaml in the folder of the manifests and in those above it, up to the root of the
 // repository, where the file belongs.
 func storeAbove(manifests string) string {
 	folder, err := filepath.Abs(manifests)

@@ -70,7 +70,7 @@ func printTopology(w io.Writer, output string, cluster desired.Cluster) error {
 	return table.Flush()
 }
 
-// what tells the facts of a resource that people look for first.
+// what tells the facts of a resource that users need first.
 func what(r topology.Resource) string {
 	switch r := r.(type) {
 	case topology.VPC:

@@ -243,7 +243,7 @@ func (w *watched) reconcileAndTell(ctx context.Context, c desired.Cluster, commi
 	return r
 }
 
-// reconciler tells drift from what somebody committed.
+// reconciler tells drift from what an author committed.
 func (w *watched) reconciler(ctx context.Context, c desired.Cluster, commit string, held *lease.Lease) (reconcile.Reconciler, error) {
 	r, err := w.service.reach.reconciler(ctx, c, commit, held)
 	if err != nil {
@@ -254,7 +254,7 @@ func (w *watched) reconciler(ctx context.Context, c desired.Cluster, commit stri
 	return r, err
 }
 
-// compare is the reconcile of a service that only plans. Nobody corrects drift then, whatever the manifest says.
+// compare is the reconcile of a service that only plans. Drift is not corrected then, whatever the manifest says.
 func (w *watched) compare(ctx context.Context, c desired.Cluster, commit string) reconcile.Result {
 	c.Policy.Paused, c.Policy.Drift = "", desired.DriftPolicy(desired.ReportDrift)
 	reconciler, err := w.reconciler(ctx, c, commit, nil)
@@ -285,7 +285,7 @@ func (w *watched) reconcile(ctx context.Context, c desired.Cluster, commit strin
 	return reconciler.Run(ctx, c, commit)
 }
 
-// heard is a poster whose statuses somebody in this process hears, too.
+// heard is a poster whose statuses a listener in this process hears, too.
 type heard struct {
 	commitstatus.Poster
 	by func(commitstatus.Status)

@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// storeEncryption puts a stand-in where kops looks for the secret by which API servers encrypt what etcd keeps. kops tells
-// instances its digest, which the request has: nobody opens the secret for a rendering.
+// storeEncryption puts a stand-in where kops expects the secret by which API servers encrypt what etcd keeps. kops tells
+// instances its digest, which the request has: a rendering never opens the secret.
 func (w *world) storeEncryption() error {
 	if !w.encrypts() {
 		return nil

@@ -138,7 +138,7 @@ func keysetOf(bundle, primary string, stand *ecdsa.PrivateKey) (*fi.Keyset, erro
 	}
 }
 
-// publicKeyset makes a keyset of keys whose certificates nobody knows: each gets one that says nothing. Their
+// publicKeyset makes a keyset of keys whose certificates are unknown: each gets one that says nothing. Their
 // order is kept, and the last of them has the primary's id, as keys are added before they are promoted.
 func publicKeyset(keys, primary string, stand *ecdsa.PrivateKey) (*fi.Keyset, error) {
 	set := &fi.Keyset{Items: map[string]*fi.KeysetItem{}}

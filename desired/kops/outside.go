@@ -45,7 +45,7 @@ func (o *outside) replace() {
 	remote.DefaultTransport = o
 }
 
-// RoundTrip speaks as much of a registry as the look-up of a digest needs.
+// RoundTrip speaks as much of a registry as the lookup of a digest needs.
 func (o *outside) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer := &http.Response{StatusCode: http.StatusNotFound, Header: http.Header{}, Body: io.NopCloser(strings.NewReader("")), Request: r}
 	if r.URL.Path == "/v2/" {
@@ -93,7 +93,7 @@ func (o *outside) textAt(url string) (text string, known bool) {
 	return text, known
 }
 
-// stand is read as a checksum by whoever asks for one that the request lacks, so that kops goes on and asks for the
+// stand is a placeholder for a checksum that the request lacks, so that kops continues and asks for the
 // others, too.
 var stand = strings.Repeat("0", 2*sha256.Size)
 

@@ -117,7 +117,7 @@ func (w *world) assign(fs *vfs.VFSContext) {
 	}
 }
 
-// storeLogins puts the public keys of people where kops looks for them.
+// storeLogins puts users' public keys where kops expects them.
 func (w *world) storeLogins(ctx context.Context) error {
 	store, err := w.clientset.SSHCredentialStore(w.cluster)
 	if err != nil {
@@ -158,10 +158,10 @@ func (w *world) decode(manifests []string) error {
 }
 
 // objectsFile has the objects of other APIs. Where the manifests have none kops takes those that are there, as it does
-// when somebody replaces manifests without them.
+// when a user replaces manifests without them.
 const objectsFile = "clusteraddons/default"
 
-// storeObjects puts those of the manifests where all parts of kops look for them.
+// storeObjects puts those of the manifests where all parts of kops expect them.
 func (w *world) storeObjects() error {
 	if len(w.objects) == 0 {
 		return nil
@@ -184,7 +184,7 @@ func (w *world) copies() []*kops.InstanceGroup {
 	return groups
 }
 
-// ours begins the annotations by which people tell Quorate something. They are none of kops's business.
+// ours begins the annotations by which authors configure Quorate. They are none of kops's business.
 const ours = "quorate.dev/"
 
 func withoutOurs(o metav1.Object) {
@@ -195,7 +195,7 @@ func withoutOurs(o metav1.Object) {
 	}
 }
 
-// keepOurs takes over those that the store has, where somebody gave kops the whole document: they are no difference.
+// keepOurs takes over those that the store has, where a user gave kops the whole document: they are no difference.
 func keepOurs(o *metav1.ObjectMeta, stored metav1.ObjectMeta) {
 	for name, value := range stored.Annotations {
 		if strings.HasPrefix(name, ours) {
@@ -258,7 +258,7 @@ func (c *collection) keepManifests() error {
 	return err
 }
 
-// keepLogins adds the public keys of people. One that is there stays as it was written: with the end of its line, or without.
+// keepLogins adds users' public keys. One that is there stays as it was written: with the end of its line, or without.
 func (c *collection) keepLogins() error {
 	for _, k := range c.keys {
 		text := strings.TrimSpace(k.Spec.PublicKey)

@@ -91,7 +91,7 @@ func (c *checker) checkObject(v *value, s *schema, path string) any {
 			continue
 		}
 		if !f.value.isNull() {
-			// A list or mapping starts on the line after its key; the key is what people look for.
+			// A list or mapping starts on the line after its key; the key is what authors search for.
 			c.at[at] = Position{c.file, f.line, f.column}
 		}
 		if got := c.check(f.value, known, at); got != nil {

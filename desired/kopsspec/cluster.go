@@ -60,7 +60,7 @@ type ClusterSpec struct {
 	RollingUpdate                 RollingUpdate       `json:"rollingUpdate"`
 	SecretStore                   string              `json:"secretStore"`
 	ServiceAccountIssuerDiscovery struct {
-		DiscoveryStore        string `json:"discoveryStore"` // a bucket that everybody can read
+		DiscoveryStore        string `json:"discoveryStore"` // a publicly readable bucket
 		EnableAWSOIDCProvider bool   `json:"enableAWSOIDCProvider"`
 	} `json:"serviceAccountIssuerDiscovery"`
 	ServiceClusterIPRange string   `json:"serviceClusterIPRange"`

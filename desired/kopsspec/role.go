@@ -11,7 +11,7 @@ const (
 	APIServer    Role = "APIServer"
 )
 
-// roleSpellings are the words for a role in files. kops writes Master and reads ControlPlane;
+// roleSpellings are the words for a role in files. kops writes "Master" and reads "ControlPlane";
 // control-plane is the spelling of its command line and of newer manifests.
 var roleSpellings = map[string]Role{
 	"Master":        ControlPlane,

@@ -39,7 +39,7 @@ const Published = "/_published/"
 var checksum = regexp.MustCompile(`^[0-9a-f]{64}\b`)
 
 // Checksums fetches the checksums of published programs, from kops's and Kubernetes's own hosts and from those
-// that are named besides. Nothing else is fetched: manifests are anybody's input. A region with an address of its own
+// that are named besides. Nothing else is fetched: manifests are untrusted input. A region with an address of its own
 // is asked first.
 func Checksums(region string, others ...string) Fetch {
 	allowed := map[string]bool{}

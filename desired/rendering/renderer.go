@@ -23,7 +23,7 @@ import (
 // program is the name of the one that renders; older versions of kops have theirs behind a dash.
 const program = "quorate-kops"
 
-// limit bounds one rendering, which takes some seconds of CPU. Manifests are anybody's input.
+// limit bounds one rendering, which takes some seconds of CPU. Manifests are untrusted input.
 const limit = 2 * time.Minute
 
 // A Renderer runs the programs that render, one for each version of kops.
@@ -138,7 +138,7 @@ func first(builds []Build) Build {
 }
 
 // Render asks the build for a version of kops what it would make; an empty version means the newest. The same
-// request to the same build is answered from memory or from disk: nobody may change an answer.
+// request to the same build is answered from memory or from disk: callers must not change an answer.
 func (r *Renderer) Render(ctx context.Context, version string, request Request) (Result, error) {
 	build, err := r.build(ctx, version)
 	if err != nil {
@@ -226,7 +226,7 @@ func (r *Renderer) remember(key string, result Result) {
 	r.recent[key] = result
 }
 
-// forgotten is how long an answer is kept that nobody asks for: longer than any roll, and any wait for people.
+// forgotten is how long an unused answer is kept: longer than any roll, and any wait for approval.
 const forgotten = 30 * 24 * time.Hour
 
 // prune removes answers that were not asked for lately.

@@ -1,7 +1,7 @@
 // Package strictyaml answers one question: what does one of Quorate's own YAML files say, and where does each value
 // stand?
 //
-// Start with [Parse]. Everybody who may push can change such a file (quorate.yaml, for one). So a misspelt field, a
+// Start with [Parse]. Any user who may push can change such a file (quorate.yaml, for one). So a misspelt field, a
 // repeated key or a second document is a problem with its place, and limits bound the cost of any input. The YAML
 // reader is that of kopsspec.
 package strictyaml
@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-// Limits on one file. They are far above any agreement that people can keep in mind.
+// Limits on one file. They are far above any file written by hand.
 const (
 	MaxBytes = kopsspec.MaxBytes
 	// MaxValues counts values, keys among them, after aliases are expanded. Decoding compares each key of a mapping

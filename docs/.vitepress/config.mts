@@ -1,4 +1,4 @@
-// The documentation as a site: make site. Pages are the Markdown files of docs/, as people read them in the repository.
+// The documentation as a site: make site. Pages are the Markdown files of docs/, as they appear in the repository.
 import {readdirSync, readFileSync} from 'node:fs'
 import {posix} from 'node:path'
 import {defineConfig} from 'vitepress'

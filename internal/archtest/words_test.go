@@ -1,92 +1,168 @@
 package archtest
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
+	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
+	"unicode"
+
+	"github.com/google/go-cmp/cmp"
 )
 
-// dialect has the words that a user of Quorate would have to learn, and those that they know already. docs/glossary.md
-// says what the latter mean here.
-var dialect = map[string]string{
-	`machines?`: "instance (EC2) or node (Kubernetes)",
-	`masters?`:  "control-plane node",
-	`(the|a|each|every|next|last|this|one) pass(es)?`: "reconcile",
-	`look(s|ed|ing)? (at|again|for)`:                  "poll (Git), observe (AWS) or check",
-	`empt(ied|ying)`:                                  "drained, draining",
-	`(is|are) back`:                                   "ready, recovered",
-	`under way`:                                       "in progress",
-	`hops?`:                                           "upgrade step",
-	`mend(s|ed|ing)?`:                                 "repair",
-	`sick`:                                            "unhealthy",
-	`remarks?`:                                        "comment",
-	`(some|no|any|every)body|people|whoever`:          "the actor: user, author, reviewer, operator",
+// wordExceptions are the legitimate uses of words that the glossary rejects: a text, in the files whose paths match.
+var wordExceptions = []struct{ path, text *regexp.Regexp }{
+	// Names that kops, Kubernetes, Git and AWS chose.
+	{anyPath, regexp.MustCompile("[mM]achineType|[mM]asterPublicName|RoleMaster|role:.*Master|[\"`][mM]asters?[\"`]|[.:]masters|master-us-|HopLimit|PassRole")},
+	// Ordinary English, and the field's own expressions.
+	{anyPath, regexp.MustCompile(`\blooks? (like|up)\b|(tests?|checks?) (that )?pass(es)?\b|virtual machine|standing by`)},
+	// A lease is held. Variables that have one are named so.
+	{anyPath, regexp.MustCompile(`lease (is|that was) (not )?held|held the lease|ErrHeld|HeldError|LeaseHeld`)},
+	{regexp.MustCompile(`^(cmd/quorate|sync/reconcile/lease)/`), regexp.MustCompile(`\bheld\b`)},
+	// Keys of what Quorate has stored in its state folder, in leases, in tags and on nodes.
+	{regexp.MustCompile(`^sync/(approval/promotion|reconcile/(drift|lease))/`), regexp.MustCompile(`json:"(standing|deed|pass)\b`)},
+	{regexp.MustCompile(`^apply/(controlplane/repair|kube)/`), regexp.MustCompile(`"machine"|quorate\.dev/emptying-`)},
+	// Former names of annotations, which are still accepted.
+	{regexp.MustCompile(`^(desired|docs)/annotation`), regexp.MustCompile(`max-machine-age|hop-versions`)},
+	// These pages quote the words to say what replaces them.
+	{regexp.MustCompile(`^(CHANGELOG|docs/glossary)\.md$`), backquoted},
+	// The test suite that boots virtual machines.
+	{anyPath, regexp.MustCompile(`real-machines`)},
 }
 
-// quoted are places where such a word is somebody else's: a role, a group or a file of kops, a flag, an annotation.
-var quoted = regexp.MustCompile(`system:masters|masters?[-.]|[-./]masters?|role: *\(?Master|quorate\.dev/[a-z-]+|machineType|hop limit|json:"`)
+var (
+	anyPath    = regexp.MustCompile(``)
+	backquoted = regexp.MustCompile("`[^`]+`")
+	// notLinted are tests, the simulator, tools, and what is built, downloaded or generated from kops.
+	notLinted = regexp.MustCompile(`^(\.[^/]+|bin|tools|sim/[^/]+)$|(^|/)(testdata|node_modules|dist|cache)$|_test\.go$|-lock\.json$|kopsspec/fields\.txt$`)
+	linted    = regexp.MustCompile(`\.(go|md|html|css|js|mts|json|ya?ml|tpl|txt|service)$`)
+)
 
-func TestUsersReadTheWordsOfTheirField(t *testing.T) {
-	var words []*regexp.Regexp
-	var instead []string
-	for word, known := range dialect {
-		words, instead = append(words, regexp.MustCompile(`(?i)\b(`+word+`)\b`)), append(instead, known)
-	}
-	judge := func(at, text string) {
-		for i, word := range words {
-			if found := word.FindString(quoted.ReplaceAllString(text, "")); found != "" {
-				t.Errorf("%s: %q: say %s", at, found, instead[i])
-			}
-		}
-	}
-	for path := range texts(t) {
-		data, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !strings.HasSuffix(path, ".go") {
-			for i, line := range strings.Split(string(data), "\n") {
-				judge(path+":"+strconv.Itoa(i+1), line)
-			}
-			continue
-		}
-		files := token.NewFileSet()
-		parsed, err := parser.ParseFile(files, path, data, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ast.Inspect(parsed, func(n ast.Node) bool {
-			// One word alone is a key, a state or a name for programs; a sentence has a space.
-			if lit, is := n.(*ast.BasicLit); is && lit.Kind == token.STRING && strings.Contains(lit.Value, " ") {
-				judge(files.Position(lit.Pos()).String(), lit.Value)
-			}
-			return true
-		})
+func TestTheProductUsesTheWordsOfItsField(t *testing.T) {
+	for _, finding := range lintWords(t, os.DirFS("../..")) {
+		t.Error(finding)
 	}
 }
 
-// texts are the files with what users read: the program's own code, without tests and simulators, and its pages.
-func texts(t *testing.T) func(yield func(string) bool) {
+func TestTheLintFindsAPlantedWord(t *testing.T) {
+	const glossary = "## Words to avoid\n| `gizmo`, `held`, `is back` | this |\n"
+	for _, c := range []struct{ name, path, text, want string }{
+		{"a string of one word", "apply/a.go", "package a\nvar s = \"gizmo\"", `apply/a.go:2: "gizmo"`},
+		{"after an escape", "apply/a.go", `"\ngizmo"`, `apply/a.go:1: "gizmo"`},
+		{"a comment", "internal/a/a.go", "// The node is back.", `internal/a/a.go:1: "is back"`},
+		{"an identifier", "diff/a.go", "func newAWSGizmoID()", `diff/a.go:1: "gizmo"`},
+		{"a file name", "sync/gizmo.go", "", `sync/gizmo.go:0: "gizmo"`},
+		{"documentation", "README.md", "Gizmo", `README.md:1: "gizmo"`},
+		{"a metric in the chart", "charts/a/rules.yaml", "quorate_gizmo_total", `charts/a/rules.yaml:1: "gizmo"`},
+		{"the demo", "sim/demo/a.go", "gizmo", `sim/demo/a.go:1: "gizmo"`},
+		{"beside an exception", "docs/a.md", "the lease is held, and the plan is held", `docs/a.md:1: "held"`},
+		{"not in an exception", "docs/a.md", "the lease is held", ""},
+		{"not in a longer word", "docs/a.md", "withheld", ""},
+		{"not in a test", "apply/a_test.go", "gizmo", ""},
+	} {
+		var want []string
+		if c.want != "" {
+			want = []string{c.want + ": write this"}
+		}
+		got := lintWords(t, fstest.MapFS{"docs/glossary.md": {Data: []byte(glossary)}, c.path: {Data: []byte(c.text)}})
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s:\n%s", c.name, diff)
+		}
+	}
+}
+
+// lintWords reads Go as plain text, which covers strings, tags, comments and identifiers alike. Line 0 is the file's name.
+func lintWords(t *testing.T, root fs.FS) (findings []string) {
 	t.Helper()
-	return func(yield func(string) bool) {
-		for _, room := range []string{"actual", "apply", "checkup", "cmd", "condition", "desired", "diff", "explain", "preflight", "render", "sync", "topology", "internal/awsapi", "sim/demo"} {
-			err := filepath.WalkDir(filepath.Join("..", "..", room), func(path string, _ fs.DirEntry, err error) error {
-				reads := strings.HasSuffix(path, ".html") || strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go")
-				if err == nil && reads && !yield(path) {
-					return fs.SkipAll
-				}
-				return err
-			})
-			if err != nil {
-				t.Fatal(err)
+	avoid := wordsToAvoid(t, root)
+	err := fs.WalkDir(root, ".", func(path string, entry fs.DirEntry, err error) error {
+		skip := notLinted.MatchString(path) && path != "sim/demo" // users read what the demo prints
+		switch {
+		case err != nil:
+			return err
+		case skip && entry.IsDir():
+			return fs.SkipDir
+		case skip || entry.IsDir() || !linted.MatchString(path):
+			return nil
+		}
+		data, err := fs.ReadFile(root, path)
+		for i, line := range strings.Split(path+"\n"+string(data), "\n") {
+			if firstOf(avoid, line) == "" {
+				continue // regular expressions are too slow for every line
+			}
+			if word := firstOf(avoid, withoutExceptions(path, line)); word != "" {
+				findings = append(findings, fmt.Sprintf("%s:%d: %q: write %s", path, i, word, avoid[word]))
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return findings
+}
+
+// wordsToAvoid maps each word or pair of words in the glossary's table to its replacement.
+func wordsToAvoid(t *testing.T, root fs.FS) map[string]string {
+	t.Helper()
+	page, err := fs.ReadFile(root, "docs/glossary.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, table, _ := strings.Cut(string(page), "## Words to avoid\n")
+	avoid := map[string]string{}
+	for row := range strings.Lines(table) {
+		if cells := strings.Split(row, "|"); len(cells) == 4 {
+			for _, word := range backquoted.FindAllString(cells[1], -1) {
+				avoid[strings.Trim(word, "`")] = strings.TrimSpace(cells[2])
 			}
 		}
 	}
+	if len(avoid) == 0 {
+		t.Fatal("docs/glossary.md has no table of words to avoid")
+	}
+	return avoid
+}
+
+func withoutExceptions(path, line string) string {
+	for _, e := range wordExceptions {
+		if e.path.MatchString(path) {
+			line = e.text.ReplaceAllString(line, " x ")
+		}
+	}
+	return line
+}
+
+func firstOf(avoid map[string]string, line string) string {
+	previous := ""
+	for word := range strings.FieldsSeq(lowerWords(line)) {
+		if avoid[word] != "" {
+			return word
+		}
+		if avoid[previous+" "+word] != "" {
+			return previous + " " + word
+		}
+		previous = word
+	}
+	return ""
+}
+
+// lowerWords separates words by spaces, also inside identifiers: newAWSClient becomes "new aws client".
+func lowerWords(line string) string {
+	var b strings.Builder
+	runes := []rune(" " + line + " ")
+	for i := 1; i < len(runes)-1; i++ {
+		r := runes[i]
+		switch {
+		case !unicode.IsLetter(r) || runes[i-1] == '\\':
+			r = ' '
+		case unicode.IsUpper(r) && (unicode.IsLower(runes[i-1]) || unicode.IsLower(runes[i+1])):
+			b.WriteByte(' ')
+		}
+		b.WriteRune(unicode.ToLower(r))
+	}
+	return b.String()
 }

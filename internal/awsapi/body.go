@@ -10,7 +10,7 @@ import (
 
 // plainBodies hides from net/http that request bodies can write themselves. smithy-go
 // (1.28.8) closes the body as soon as the answer begins; a body that can write itself
-// then ends in EOF if net/http still looks for its end, and net/http closes the
+// then ends in EOF if net/http still reads to its end, and net/http closes the
 // connection under the answer. It takes a server as near as loopback to see it, where
 // a few answers in a hundred are lost.
 func plainBodies(stack *middleware.Stack) error {

@@ -127,8 +127,8 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 	}, nil
 }
 
-// pathStyle keeps the names of buckets out of the host, where somebody named an endpoint: names with dots
-// make no host below it that anybody resolves.
+// pathStyle keeps the names of buckets out of the host, where the user set an endpoint: names with dots
+// make no host below it that DNS resolves.
 func pathStyle(o *s3.Options) { o.UsePathStyle = o.BaseEndpoint != nil }
 
 func (o Options) retryer() aws.Retryer {

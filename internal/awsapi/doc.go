@@ -1,7 +1,7 @@
-// Package awsapi answers: how do we talk to AWS, and what does an error of AWS mean?
+// Package awsapi answers: how does Quorate call AWS, and what does an AWS error mean?
 //
-// [Load] makes the clients of one region and account. They use the SDK's default credential chain and, if one is given,
-// an assumed role. They count every call, ask a [Guard] before every mutating call, retry with care, and return an
-// error where an answer lacks what it must have. errors.go is the only place that looks at AWS's error codes. The
-// package knows no kind of resource.
+// Start with [Load], which makes the clients of one region and account from the SDK's default credential chain and an
+// optional assumed role. They count calls, ask a [Guard] before every mutating call, retry where that is safe, and reject
+// incomplete responses. errors.go classifies common errors, such as [NotFound] and [Throttled]; callers use [Code] for
+// those specific to one operation.
 package awsapi

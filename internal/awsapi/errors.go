@@ -66,7 +66,7 @@ var existsCodes = codes("EntityAlreadyExists", "AlreadyExists", "InvalidGroup.Du
 	"ConflictingDomainExists", "QueueAlreadyExists", "QueueNameExists",
 	"PreconditionFailed") // S3's, where an object must not be there yet
 
-// AlreadyExists reports that what a call should create is there already: made by an earlier call, or by somebody else.
+// AlreadyExists reports that what a call should create is there already: made by an earlier call, or by another caller.
 func AlreadyExists(err error) bool {
 	return existsCodes[Code(err)] || refusedBatch(err, "but it already exists")
 }
@@ -81,7 +81,7 @@ var busyCodes = codes("DependencyViolation", "DeleteConflict", "ResourceInUse", 
 var otherwise = map[[2]string]bool{
 	// The address belongs to a NAT gateway, also while that is going.
 	{"ReleaseAddress", "AuthFailure"}: true,
-	// Somebody has protected the instance, and has to take that back.
+	// A user has protected the instance, and has to take that back.
 	{"TerminateInstances", "OperationNotPermitted"}: false,
 }
 
@@ -160,7 +160,7 @@ func Remedy(actions ...string) string {
 // BadCredentials reports that AWS does not accept who we say we are, or that no
 // credentials were found at all.
 func BadCredentials(err error) bool {
-	if Code(err) == "AuthFailure" { // EC2 says so, too, of things that are somebody else's
+	if Code(err) == "AuthFailure" { // EC2 says so, too, of things that belong to another owner
 		return !strings.Contains(err.Error(), "to access the specified resource")
 	}
 	return slices.Contains(credCodes, Code(err)) || strings.Contains(err.Error(), "get credentials") ||

@@ -11,7 +11,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
-// Explain turns the error of one or of many AWS calls into one sentence for people. What
+// Explain turns the error of one or of many AWS calls into one sentence for users. What
 // many calls met alike is said once, the gravest first, since it is the one to repair; all
 // actions that IAM denied are named together. Errors it knows nothing better about stay as
 // they are.
@@ -37,7 +37,7 @@ func Explain(err error) string {
 	return told[0].text
 }
 
-// rank orders what went wrong: what somebody must repair, before what may repair itself.
+// rank orders what went wrong: what an operator must repair, before what may repair itself.
 type rank int
 
 const (
@@ -108,7 +108,7 @@ func last(err error) string {
 	return err.Error()
 }
 
-// joined takes apart what [errors.Join] put together, however deep; an error that nobody
+// joined takes apart what [errors.Join] put together, however deep; an error that was not
 // joined is its only part, with all that was wrapped around it.
 func joined(err error) []error {
 	for e := err; e != nil; e = errors.Unwrap(e) {

@@ -38,8 +38,8 @@ func completeAnswers(stack *middleware.Stack) error {
 // <volumeSet/>. The others leave empty lists out, so that of theirs only an empty body tells.
 var listing = map[string]bool{"EC2": true, "Auto Scaling": true, "Elastic Load Balancing": true, "Elastic Load Balancing v2": true, "IAM": true, "Route 53": true}
 
-// incomplete judges calls that look, and those that make something, whose answer has its id. What others answer is
-// believed by nobody: who changed something checks again.
+// incomplete judges calls that read, and those that make something, whose answer has its id. What others answer is
+// not relied on: a caller that changed something checks again.
 func incomplete(service, operation string, out middleware.DeserializeOutput) bool {
 	readOnly := !Mutating(operation)
 	if !listing[service] {

@@ -17,7 +17,7 @@ const maxRequests = 16
 // A Request is one request that could change something, as CloudTrail knows it.
 type Request struct {
 	Operation string
-	// ID is AWS's; empty if no answer came back.
+	// ID is AWS's; empty if no answer arrived.
 	ID string
 	// Failed reports that AWS refused it, or that no answer came.
 	Failed bool
@@ -54,7 +54,7 @@ func Collect(ctx context.Context, r *Requests) context.Context {
 	return context.WithValue(ctx, requestsKey{}, r)
 }
 
-// collect tells the request to whoever asked for it.
+// collect reports the request to the caller that asked for it.
 func collect(ctx context.Context, operation string, metadata middleware.Metadata, err error) {
 	r, asked := ctx.Value(requestsKey{}).(*Requests)
 	if !asked || !Mutating(operation) {

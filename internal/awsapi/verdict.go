@@ -11,9 +11,9 @@ import (
 // they were checked need not be true any more later.
 const VerdictHolds = 5 * time.Second
 
-// taking are the operations by which somebody may lose what he counts on now. They are sent once: the SDK would try
-// again after a minute, when nobody knows any more whether it may be. A test of
-// internal/archtest finds the calls of which nobody has said whether they belong here.
+// taking are the operations that can take away something in use. They are sent once: the SDK would try
+// again after a minute, when the verdict may be out of date. A test of
+// internal/archtest finds the calls that have not been classified.
 var taking = codes(
 	// instances, and room for them
 	"TerminateInstances", "TerminateInstanceInAutoScalingGroup", "StopInstances", "RebootInstances", "DetachInstances", "EnterStandby",

@@ -17,7 +17,7 @@ import (
 )
 
 // Mutating reports whether an operation can change anything: whatever does not say
-// in its name that it only looks.
+// in its name that it only reads.
 func Mutating(operation string) bool {
 	for _, prefix := range []string{"Describe", "Get", "Head", "List", "Lookup", "AssumeRole", "Simulate", dryRunPrefix} {
 		if strings.HasPrefix(operation, prefix) {
@@ -169,7 +169,7 @@ func (o Options) allow(ctx context.Context, operation string) error {
 }
 
 // unanswered reports whether AWS may have carried the call out although no proper
-// answer came back: no answer at all, or a server fault.
+// answer arrived: no answer at all, or a server fault.
 func unanswered(err error) bool {
 	if Throttled(err) {
 		return false

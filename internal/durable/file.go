@@ -12,11 +12,11 @@ import (
 )
 
 // Unfinished ends the name of a file that is being written. One that a crash left is overwritten by the next
-// write of the same file, and is nothing that anybody should read.
+// write of the same file, and should not be read.
 const Unfinished = ".new"
 
-// WriteFile leaves either what the file held or the data, whole, whenever the process or the power fails, and
-// the data once it has returned. Only the owner may read it. The folder must be there, and nobody else may
+// WriteFile leaves either the old content or the data, whole, whenever the process or the power fails, and
+// the data once it has returned. Only the owner may read it. The folder must be there, and no other writer may
 // write the same file at the same time.
 func WriteFile(file string, data []byte) error {
 	if err := writeSynced(file+Unfinished, data); err != nil {

@@ -12,7 +12,7 @@ import (
 // ErrLocked says that another process has the lock.
 var ErrLocked = errors.New("another process has it locked")
 
-// Lock locks a file, which is made if it must, against everybody else who does; [ErrLocked] if somebody has. The
+// Lock takes an exclusive lock on a file, creating it if needed; [ErrLocked] if it is taken. The
 // kernel takes the lock back the moment its holder dies, however it dies.
 func Lock(file string) (unlock func(), err error) {
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// What the image promises to whoever runs it.
+// What the image promises to its users.
 const (
 	// Program is the entry point, and Kops the program beside it that it asks what kops makes of a cluster.
 	Program = "/quorate"

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// certificates is the first place in which Go looks for the authorities that it trusts.
+// certificates is the first place in which Go searches for the authorities that it trusts.
 const certificates = "/etc/ssl/certs/ca-certificates.crt"
 
 // A file is one of the image; a folder if it has no data.

@@ -102,7 +102,7 @@ func authorityOf(data []byte, purpose Purpose) (Authority, error) {
 	return a, nil
 }
 
-// client signs a certificate for a new key, which nobody else sees.
+// client signs a certificate for a new key, which never leaves the process.
 func (a Authority) client(now time.Time) (tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -2,7 +2,7 @@
 //
 // [Open] reads a certificate authority with its private key from the cluster's state store: that of [Kubernetes], or of
 // [Etcd]. [TLS] signs short-lived client certificates with it in memory, and [Authority.Transport] talks to the API
-// servers with them, as `kops export kubeconfig --admin` lets people do. Nothing is written anywhere, and an
+// servers with them, as `kops export kubeconfig --admin` lets users do. Nothing is written anywhere, and an
 // [Authority] never prints its key. [Certificates] reads the half of an authority that is no secret, and [Public] makes
 // that half.
 //

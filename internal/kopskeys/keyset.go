@@ -109,7 +109,7 @@ func (k keyset) certificates() ([]Certificate, error) {
 	return all, nil
 }
 
-// signer is the primary key, in whatever form kops or people wrote it.
+// signer is the primary key, in whatever form kops or a user wrote it.
 func (k keyset) signer() (crypto.Signer, error) {
 	for _, i := range k.Spec.Keys {
 		if i.ID != k.Spec.PrimaryID || i.Private == "" {

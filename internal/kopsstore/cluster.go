@@ -68,7 +68,7 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 			if len(bytes.TrimSpace(data)) > 0 { // kops writes it also where there are no objects of other APIs
 				others = append(others, File{"additional-objects.yaml", data})
 			}
-		default: // a cluster has one public key; where the store has more, all are written, for somebody to choose
+		default: // a cluster has one public key; where the store has more, all are written, for the user to choose
 			file := "sshcredential-admin.yaml"
 			if keysFound++; keysFound > 1 {
 				file = fmt.Sprintf("sshcredential-admin-%d.yaml", keysFound)

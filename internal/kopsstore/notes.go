@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// Notes are small objects of our own, in the folder .quorate beside those of the clusters: kops never looks there,
+// Notes are small objects of our own, in the folder .quorate beside those of the clusters: kops never reads there,
 // and deletes no cluster in whose own folder there is a file that it does not know.
 type Notes interface {
 	// List gives what is below a prefix, sorted by key.
@@ -81,7 +81,7 @@ func (n bucketNotes) Put(ctx context.Context, key string, data []byte, tag strin
 	}
 	out, err := n.client.PutObject(ctx, in)
 	if err != nil {
-		// 412 says that it is another, 409 that somebody writes it at this moment, and 404 that it is gone.
+		// 412 says that it is another, 409 that it is being written at this moment, and 404 that it is gone.
 		if slices.Contains([]string{"PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey"}, awsapi.Code(err)) {
 			err = errors.Join(fs.ErrExist, err)
 		}

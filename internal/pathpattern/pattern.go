@@ -1,6 +1,6 @@
 // Package pathpattern answers: does a path pattern cover a file of the repository, at a bounded cost?
 //
-// Everybody who may push can write such patterns, and the time that doublestar takes doubles with each group of
+// Any user who may push can write such patterns, and the time that doublestar takes doubles with each group of
 // alternatives. [Check] refuses patterns that would cost too much.
 package pathpattern
 

@@ -136,7 +136,7 @@ var changing = []grant{
 		ec2:CreateSubnet ec2:CreateVolume ec2:CreateVpc ec2:ImportKeyPair ec2:RunInstances
 		elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:CreateTargetGroup`},
 	{id: "TagWhatIsMade", on: ofEC2, when: onCreation("ec2:CreateAction"), actions: "ec2:CreateTags"},
-	// A new security group comes with a rule that has no tags. To tag somebody else's allows nothing: rules go by their group.
+	// A new security group comes with a rule that has no tags. Tagging a foreign rule allows nothing: rules go by their group.
 	{id: "TagRules", on: within("ec2", fixed("security-group-rule/*")), when: tagged("aws:RequestTag"), actions: "ec2:CreateTags"},
 	{id: "TagBalancers", on: within("elasticloadbalancing", fixed("*")), when: onCreation("elasticloadbalancing:CreateAction"), actions: "elasticloadbalancing:AddTags"},
 	{id: "Change", on: regional, when: tagged("aws:ResourceTag"), actions: `
@@ -174,7 +174,7 @@ var changing = []grant{
 		}
 		return names
 	})},
-	// Auto Scaling looks whether who makes a group may start its instances.
+	// Auto Scaling checks that the creator of a group may start its instances.
 	{id: "StartInstances", actions: "ec2:RunInstances", on: within("ec2",
 		fixed("image/*", "key-pair/*", "network-interface/*", "snapshot/*", "spot-instances-request/*"))},
 	{id: "StartInWhatIsGiven", actions: "ec2:RunInstances", on: within("ec2", func(c Cluster) []string {

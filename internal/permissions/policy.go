@@ -29,7 +29,7 @@ type Statement struct {
 // Conditions are values by operator and key.
 type Conditions map[string]map[string]List
 
-// List is written without brackets where it has one element, as IAM lets people do.
+// List is written without brackets where it has one element, as IAM allows.
 type List []string
 
 // MarshalJSON writes a text or a list of texts.
@@ -40,7 +40,7 @@ func (l List) MarshalJSON() ([]byte, error) {
 	return json.Marshal([]string(l))
 }
 
-// Plan is what a role needs that looks and plans, and can change nothing.
+// Plan is what a role needs to observe and plan; it allows no change.
 func Plan(s Scope) ([]Document, error) { return pack(s, observing) }
 
 // Apply is what a role needs that carries plans out. It begins with what [Plan] gives.

@@ -1,6 +1,5 @@
-// Package pricelist answers: what does AWS ask today?
+// Package pricelist answers: what are AWS's list prices today?
 //
-// [Fetch] reads AWS's price list (the pricing API) for one region and makes the form of
-// it that bills are reckoned from. It knows where in the list a price stands; what the
-// prices are for is the prices package's.
+// Start with [Fetch]. It reads the prices of one region from the AWS Price List API and converts them for package
+// prices, which estimates what a plan costs.
 package pricelist

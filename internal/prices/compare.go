@@ -22,7 +22,7 @@ type Comparison struct {
 }
 
 // Compare prices both sides of a plan. What is kept is paid for afterwards too, although
-// nobody wants it.
+// it is no longer wanted.
 func (t Table) Compare(region string, want, have topology.Topology, kept []topology.Ref, instances []topology.Instance) Comparison {
 	running := Running(instances)
 	var stays []topology.Resource

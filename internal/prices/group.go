@@ -105,7 +105,7 @@ func market(g topology.AutoScalingGroup, t topology.LaunchTemplate, n int) (spot
 
 // instances are some of a group's instances, all of one type.
 type instances struct {
-	instanceType string // empty if nobody can tell
+	instanceType string // empty if unknown
 	fixed, spot  int
 	ceiling      float64
 }

@@ -19,7 +19,7 @@ type invoice struct {
 }
 
 // Monthly prices the cluster's own resources in a month in which nothing changes, and others that are paid for, too; what
-// is shared is paid by whoever owns it. It holds no data that leaves the region or passes a NAT gateway, and nothing that
+// is shared is paid by its owner. It holds no data that leaves the region or crosses a NAT gateway, and nothing that
 // is billed by request.
 func (t Table) Monthly(region string, what topology.Topology, sizes Sizes, others ...topology.Resource) Bill {
 	in := &invoice{region: t.Regions[region], name: region, currency: currencyOf(region), topology: what, sizes: sizes}
@@ -48,7 +48,7 @@ func (in *invoice) resource(r topology.Resource) {
 	case topology.ClassicELB:
 		in.classicELB(r)
 	case topology.NATGateway:
-		in.add(r.Ref(), "NAT gateway, without the data that passes", in.region.hourly(NATGatewayHour), "")
+		in.add(r.Ref(), "NAT gateway, without data processing", in.region.hourly(NATGatewayHour), "")
 	case topology.ElasticIP:
 		in.addresses(r.Ref(), 1)
 	default:
@@ -90,7 +90,7 @@ func (in *invoice) loadBalancer(l topology.LoadBalancer) {
 // classicELB prices the hours, and an address in each zone of a public one; data is billed
 // by the byte.
 func (in *invoice) classicELB(l topology.ClassicELB) {
-	in.add(l.Ref(), "classic load balancer, without the data that passes", in.region.hourly(ClassicLBHour), "")
+	in.add(l.Ref(), "classic load balancer, without data processing", in.region.hourly(ClassicLBHour), "")
 	if !l.Internal {
 		in.addresses(l.Ref(), len(l.Subnets))
 	}

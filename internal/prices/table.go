@@ -84,7 +84,7 @@ func Bundled() (Table, error) {
 }
 
 // Parse reads a table and refuses one that could not be told from a good one later: without
-// a date, with a rate that nobody asks for, or with a price that is not positive.
+// a date, with an unknown rate, or with a price that is not positive.
 func Parse(data []byte) (Table, error) {
 	var t Table
 	if err := json.Unmarshal(data, &t); err != nil {

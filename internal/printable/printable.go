@@ -1,9 +1,8 @@
-// Package printable answers: what of a text that others wrote may be shown to people?
+// Package printable answers: how is untrusted text made safe to display?
 //
-// Names in a repository, commits, tags of AWS and answers of hosts can hold newlines that forge a line of a log, escape
-// sequences that write elsewhere on a terminal, and characters that are invisible or turn the direction of writing.
-// Whatever others wrote goes through here before it is shown anywhere: in a log, a status, a comment, a page, a
-// notification, a record or on a terminal.
+// File names, commit messages, AWS tags and responses of Git hosts can contain newlines that forge a log line, terminal
+// escape sequences, and invisible or bidirectional characters. Filter such text here before it reaches a log, a status, a
+// comment, a page or a terminal. Start with [Line].
 package printable
 
 import (

@@ -1,5 +1,5 @@
-// Package browsertest answers: what does somebody see who has this page open?
+// Package browsertest answers: what does a user see on this page?
 //
-// [Start] starts a real Chromium, in which [Browser.Open] opens a [Page]. That is visited, typed into and clicked, and tells
-// what it shows, to the eye and to a screen reader. Tests use it, and conversations with the service.
+// It drives a real Chromium for tests of the web pages. Begin with [Start], then [Browser.Open]. A test can navigate,
+// type and click in the resulting [Page], and read what it shows on screen and to a screen reader.
 package browsertest

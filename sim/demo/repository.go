@@ -14,7 +14,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// repository is a bare repository, as a Git host has it, and a clone that somebody
+// repository is a bare repository, as a Git host has it, and a clone that an author
 // works in.
 type repository struct {
 	origin, clone string
@@ -79,9 +79,9 @@ var (
 	machineType  = regexp.MustCompile(`(?m)^([ \t]*machineType:[ \t]*)\S+[ \t]*$`)
 )
 
-// withMasters edits the manifest as a person would: another instance type in every
+// withControlPlaneType edits the manifest as a person would: another instance type in every
 // instance group of the control plane.
-func withMasters(manifest, instance string) string {
+func withControlPlaneType(manifest, instance string) string {
 	documents := documentEnd.Split(manifest, -1)
 	for i, d := range documents {
 		if controlPlane.MatchString(d) {

@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// columns is the width of a terminal that nobody has widened.
+	// columns is the default width of a terminal.
 	columns = 80
 	// margin holds the time since the beginning, and what belongs to the same sentence is below it.
 	margin = 8
 )
 
 // screen is where the story is told, in lines that fit a terminal. What is waited for stands on one line at the foot,
-// and is written over; where nobody sits at a terminal it is left out. Its methods may be called from several goroutines.
+// and is written over; without a terminal it is left out. Its methods may be called from several goroutines.
 type screen struct {
 	out   io.Writer
 	live  bool

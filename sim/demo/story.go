@@ -23,7 +23,7 @@ import (
 
 // Config is what the story is played with.
 type Config struct {
-	// Out is where the story is told, and Live is set if it is somebody's terminal.
+	// Out is where the story is told, and Live is set if it is a terminal.
 	Out  io.Writer
 	Live bool
 	// Manifest is the cluster to build: an HA cluster in the kops form.
@@ -59,7 +59,7 @@ type story struct {
 
 	mu      sync.Mutex
 	rolled  []string
-	drifted map[string]bool // by reference; nil until somebody's hands are at work
+	drifted map[string]bool // by reference; nil until drift is expected
 	results chan result
 	planned map[string]bool               // what plans were told to change since the last time that nothing was left
 	fates   map[string]commitstatus.State // by commit and context
@@ -108,7 +108,7 @@ func Run(ctx context.Context, cfg Config) (Summary, error) {
 func (s *story) serving() Serving {
 	return Serving{
 		Repository: s.stage.repo.origin, Path: "clusters", State: s.stage.dir + "/state", Dial: s.stage.dial,
-		// Everything is quick here: AWS runs faster, so its clients look more often.
+		// Everything is quick here: AWS runs faster, so its clients poll more often.
 		Pace:     schedule.Config{Poll: 200 * time.Millisecond, Soon: 250 * time.Millisecond, Drift: "@every 2s", DriftJitter: time.Millisecond, FirstRetry: 500 * time.Millisecond},
 		OnPlan:   s.onPlan,
 		Progress: s.progress,
@@ -118,7 +118,7 @@ func (s *story) serving() Serving {
 	}
 }
 
-// restrict lets nobody do more in AWS than the policy for applying allows.
+// restrict lets no caller do more in AWS than the policy for applying allows.
 func (s *story) restrict() error {
 	clusters, _ := desired.Build([]desired.File{{Name: manifestPath, Data: s.cfg.Manifest}})
 	scope := permissions.Scope{Account: "123456789012"}
@@ -157,7 +157,7 @@ func (s *story) play(ctx context.Context) (Summary, error) {
 	defer witnesses.close()
 
 	s.chapter("Commit another instance type for them, while a client writes to etcd")
-	if err := s.stage.repo.push(manifestPath, withMasters(manifest, "m5.large"), "Give the control-plane nodes m5.large"); err != nil {
+	if err := s.stage.repo.push(manifestPath, withControlPlaneType(manifest, "m5.large"), "Give the control-plane nodes m5.large"); err != nil {
 		return Summary{}, err
 	}
 	if _, err := s.until(ctx, "the control-plane nodes are rolled", func(r result) bool { return r.Converged() && len(s.zones()) == 3 }); err != nil {
@@ -183,15 +183,15 @@ func (s *story) play(ctx context.Context) (Summary, error) {
 	return s.sum(ctx, built.cluster, witnesses)
 }
 
-// sum takes the last look and asks the witnesses.
+// sum observes once more and asks the witnesses.
 func (s *story) sum(ctx context.Context, c desired.Cluster, w *witnesses) (Summary, error) {
 	s.chapter("The last check")
 	written, watched, err := w.testify(ctx)
 	if err != nil {
 		return Summary{}, err
 	}
-	// The service has moved the manifest on; the last look is at what it says now.
-	files := []desired.File{{Name: manifestPath, Data: []byte(withMasters(string(s.cfg.Manifest), "m5.large"))}}
+	// The service has moved the manifest on; the last observation uses what it says now.
+	files := []desired.File{{Name: manifestPath, Data: []byte(withControlPlaneType(string(s.cfg.Manifest), "m5.large"))}}
 	clusters, _ := desired.Build(files)
 	planned, err := s.cfg.Plan(ctx, clusters[0])
 	if err != nil {
@@ -246,14 +246,14 @@ func (s *story) noteDrift(r result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.drifted == nil {
-		return // nobody has touched anything yet
+		return // nothing has been touched yet
 	}
 	for _, c := range r.Planned.Plan.Changes {
 		s.drifted[c.Ref.String()] = true
 	}
 }
 
-// expectDrift begins to count changes as drift: from here on nobody commits.
+// expectDrift begins to count changes as drift: from here on nothing is committed.
 func (s *story) expectDrift() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

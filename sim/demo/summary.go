@@ -21,7 +21,7 @@ type ClusterSummary struct {
 	Writes WriteSummary `json:"writes"`
 	Drift  DriftSummary `json:"drift"`
 	Calls  int          `json:"awsCalls"`
-	// FinalChanges is the number of changes that a last look found; it must be 0.
+	// FinalChanges is the number of changes that the last observation found; it must be 0.
 	FinalChanges int `json:"finalChanges"`
 }
 

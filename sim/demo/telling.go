@@ -72,11 +72,11 @@ func (s *story) tellSummary(sum Summary) {
 		s.tell("PROBLEM: %s.", p)
 	}
 	if sum.OK {
-		s.tell("Everything held.")
+		s.tell("Every check succeeded.")
 	}
 }
 
-// stay keeps the world up for whoever wants to try it, and tells what becomes of their commits.
+// stay keeps the world up for users who want to try it, and tells what becomes of their commits.
 func (s *story) stay(ctx context.Context) {
 	s.print(fmt.Sprintf(`
 ── It is yours now; Ctrl-C ends it

@@ -14,7 +14,7 @@ import (
 
 const (
 	watchPause = 100 * time.Millisecond
-	// connectLimit is when nobody is there: the kernel takes connections for a member however busy that is.
+	// connectLimit is when a member counts as absent: the kernel takes connections for a member however busy that is.
 	connectLimit = 300 * time.Millisecond
 	// askLimit is how late a member may answer on a busy computer.
 	askLimit = 3 * time.Second
@@ -39,7 +39,7 @@ func (w *watcher) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		healthy := w.ask(ctx)
 		if 2*healthy <= len(w.endpoints) {
-			// Members are asked side by side, and one may have come back when the next one went. A majority that is
+			// Members are asked side by side, and one may have recovered when the next one went. A majority that is
 			// lost is still lost a moment later.
 			healthy = max(healthy, w.ask(ctx))
 		}

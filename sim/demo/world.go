@@ -129,14 +129,14 @@ func (s *stage) calls() int {
 	return total
 }
 
-// somebody is an AWS user with a console and no respect for the manifest.
-func somebody(ctx context.Context, region string) (awsapi.Clients, error) {
+// consoleUser is an AWS user with a console and no respect for the manifest.
+func consoleUser(ctx context.Context, region string) (awsapi.Clients, error) {
 	return awsapi.Load(ctx, awsapi.Options{Region: region, Guard: func(context.Context, string) error { return nil }})
 }
 
 // vandalise deletes a rule of the control-plane nodes' security group and shrinks the workers.
 func (s *stage) vandalise(ctx context.Context, ids topology.Bindings, c desired.Cluster) ([]string, error) {
-	clients, err := somebody(ctx, c.Region)
+	clients, err := consoleUser(ctx, c.Region)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-// Package testprocess answers one question: how does a test run somebody else's server and leave nothing of it behind?
+// Package testprocess answers one question: how does a test run a third-party server and leave nothing of it behind?
 // Start with [Run].
 package testprocess
 

@@ -1,9 +1,9 @@
-// Package memory answers: what must the next leader know?
+// Package memory answers: what must a standby service know when it takes over?
 //
-// Several services can watch the same repositories. One of them leads, and each has a state folder of its own. Small
-// files there say what people ordered in comments, which commit is trusted, and what was posted to whom. [Memory.Keep]
-// copies each of them beside the leader's lease as soon as it changes, and [Memory.Recall] brings them into the folder
-// of the next leader. Mirrors of repositories and pages are not copied: they can be made again.
+// Of several Quorate services on the same repositories one is the leader; this has nothing to do with etcd's leader. Its
+// state folder records users' commands, the trusted commit and what was posted. Start with [Memory.Keep], which copies
+// those files beside the leader's lease when they change. [Memory.Recall] restores them in the next leader's folder.
+// Git mirrors and pages are not copied, because they can be rebuilt.
 package memory
 
 import (

@@ -72,7 +72,7 @@ var activities = map[string]func(d *day){
 			}))
 		}
 	},
-	"lost-master": func(d *day) {
+	"lost-control-plane": func(d *day) {
 		if d.whole() {
 			d.terminate(d.instanceOf(masterIn(string("abc"[d.rand.IntN(3)]))))
 		}
@@ -89,7 +89,7 @@ var activities = map[string]func(d *day){
 			d.did(d.SQS.DeleteMessage(d.Context(), &sqs.DeleteMessageInput{QueueUrl: d.queueURL(), ReceiptHandle: m.ReceiptHandle}))
 		}
 	},
-	"machine-tags": func(d *day) {
+	"instance-tags": func(d *day) {
 		for _, instance := range d.someWorker() {
 			d.tag(instance, topology.Tags{"node.k8s.amazonaws.com/instance_id": instance, d.name("note"): "x"})
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// judge takes out of the plan what is drift and waits for people.
+// judge takes out of the plan what is drift and waits for a decision.
 func (p Planner) judge(ctx context.Context, c desired.Cluster, planned *Planned) {
 	if p.Drift == nil {
 		return
@@ -21,7 +21,7 @@ func (p Planner) judge(ctx context.Context, c desired.Cluster, planned *Planned)
 	planned.Cluster.Topology = asFound(planned.Cluster.Topology, report)
 }
 
-// asFound is what is wanted, with what drifted and waits for people as it is: nobody waits for it.
+// asFound is what is wanted, with what drifted and waits for a decision as it is: no step waits for it.
 func asFound(want topology.Topology, report drift.Report) topology.Topology {
 	drifted := map[topology.Ref]topology.Resource{}
 	for _, c := range report.Blocked {
@@ -41,7 +41,7 @@ func asFound(want topology.Topology, report drift.Report) topology.Topology {
 	}
 	left, err := topology.New(resources...)
 	if err != nil {
-		return want // it leans on something that nobody wants; then that is waited for
+		return want // it depends on something unwanted; then that is waited for
 	}
 	return left
 }
@@ -108,7 +108,7 @@ func done(r apply.Report) []topology.Ref {
 	return refs
 }
 
-// blocked counts the fields that drifted and wait for people.
+// blocked counts the fields that drifted and wait for a decision.
 func (p Planned) blocked() int {
 	n := 0
 	if p.Drift != nil {

@@ -57,7 +57,7 @@ var meddlings = []meddling{
 		func(n *scenario) {
 			n.did(n.IAM.UntagRole(n.Context(), &iam.UntagRoleInput{RoleName: aws.String(itsRole), TagKeys: []string{"Name"}}))
 		}, roleTags},
-	{"a group no longer passes a tag on", "metadata", "autoscaling-group/nodes.ha.example.com tags[Name]",
+	{"a group no longer propagates a tag", "metadata", "autoscaling-group/nodes.ha.example.com tags[Name]",
 		func(n *scenario) {
 			tags := n.group(workers).Tags
 			for _, t := range tags {
@@ -159,7 +159,7 @@ var meddlings = []meddling{
 		func(n *scenario) {
 			n.did(n.IAM.AttachRolePolicy(n.Context(), &iam.AttachRolePolicyInput{RoleName: aws.String(itsRole), PolicyArn: aws.String("arn:aws:iam::aws:policy/AdministratorAccess")}))
 		}, rolePolicies},
-	{"somebody else may take a role", "in place", "iam-role/nodes.ha.example.com trustPolicy",
+	{"another principal may assume a role", "in place", "iam-role/nodes.ha.example.com trustPolicy",
 		func(n *scenario) {
 			n.did(n.IAM.UpdateAssumeRolePolicy(n.Context(), &iam.UpdateAssumeRolePolicyInput{RoleName: aws.String(itsRole), PolicyDocument: aws.String(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"*"},"Action":"sts:AssumeRole"}]}`)}))
 		},

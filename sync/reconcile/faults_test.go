@@ -104,7 +104,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.sim.region.KillInstance(n.instanceOf(masterIn("b")))
 			},
 			within: 90 * time.Minute,
-			says:   "two instances in us-east-1b did not come back one after the other, i-…and now i-…until a commit changes the cluster, or you end the instance",
+			says:   "two instances in us-east-1b did not recover one after the other, i-…and now i-…until a commit changes the cluster, or you end the instance",
 			mend: func(n *scenario) {
 				second := n.instanceOf(masterIn("b"))
 				for range 60 {

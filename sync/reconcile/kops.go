@@ -14,7 +14,7 @@ import (
 // Kops is asked what a cluster is; [bootfiles.Furnisher] answers.
 type Kops interface {
 	// Sketch gives a cluster its topology as far as its manifests tell it: AWS cannot be checked before it is known what
-	// to look for.
+	// to observe.
 	Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error)
 	// Complete gives it all that kops makes of it for AWS as it was just seen, and the state what the store has.
 	Complete(ctx context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error)

@@ -35,7 +35,7 @@ func (p Planner) order(ctx context.Context, planned *Planned) {
 	planned.Steps = order.Steps(planned.Plan, now)
 }
 
-// status says how the control-plane nodes are, or why nobody knows.
+// status says how the control-plane nodes are, or why that is unknown.
 func (p Planner) status(ctx context.Context, planned Planned) (seen controlplane.Status, doubt string) {
 	if p.Status == nil {
 		return seen, "there is no access to etcd"

@@ -162,7 +162,7 @@ func looks(t *testing.T, from time.Time, seed uint64) []time.Time {
 }
 
 // usual is how often in a day each activity happens; what is not named happens forty times.
-var usual = map[string]int{"lost-master": 3, "unhealthy": 6, "spot": 12, "bounds-by-schedule": 0, "service-linked-roles": 1, "service-balancers": 20}
+var usual = map[string]int{"lost-control-plane": 3, "unhealthy": 6, "spot": 12, "bounds-by-schedule": 0, "service-linked-roles": 1, "service-balancers": 20}
 
 // events are the activities of a day by the minute at which they happen.
 func (d *day) events() map[int][]string {

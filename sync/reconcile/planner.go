@@ -42,7 +42,7 @@ type Planner struct {
 	// Status is how the control plane is, by which its instances are ordered when several roll; nil
 	// without access to etcd.
 	Status Status
-	// Drift, if set, leaves out of plans what appeared after the manifests were applied and waits for people. Only the
+	// Drift, if set, leaves out of plans what appeared after the manifests were applied and waits for a decision. Only the
 	// service has one; for a command that plans, all differences are changes.
 	Drift *drift.Keeper
 	// Now is the clock by which the plan is carried out; nil means time.Now.
@@ -177,14 +177,14 @@ func kept(plan diff.Plan) []topology.Ref {
 
 // byName are the kinds that AWS does not search by tag: those of IAM, Classic load
 // balancers, and the additional ranges of a VPC; and egress-only internet gateways,
-// which are looked for only where one is wanted.
+// which are observed only where one is wanted.
 var byName = map[topology.Kind]bool{
 	topology.KindClassicELB: true, topology.KindIAMRole: true, topology.KindInstanceProfile: true, topology.KindOIDCProvider: true,
 	topology.KindVPCCIDR: true, topology.KindEgressOnlyGateway: true,
 }
 
-// ScopeOf says what to look for: the cluster's own resources, the ones its manifest
-// gives by id, those that can only be looked for by name, its names in the hosted
+// ScopeOf says what to observe: the cluster's own resources, the ones its manifest
+// gives by id, those that can only be found by name, its names in the hosted
 // zone, and the images that it names.
 func ScopeOf(c desired.Cluster) actual.Scope {
 	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Ends: c.Policy.Deletion, Spelled: map[topology.Ref]string{}}
@@ -211,7 +211,7 @@ func ScopeOf(c desired.Cluster) actual.Scope {
 	return scope
 }
 
-// Render is the plan as people and programs read it: steps in their order, then what
+// Render is the plan as users and programs read it: steps in their order, then what
 // is forbidden.
 func (p Planned) Render(warnings ...string) render.Plan {
 	out := render.Plan{Cluster: p.Plan.Cluster, Region: p.Plan.Region, Kept: p.Plan.Kept, Notes: p.Plan.Notes, Warnings: slices.Concat(warnings, p.Warnings), Cost: p.Cost, Rollout: p.Rollout, Instances: p.Plan.Instances, At: p.At}

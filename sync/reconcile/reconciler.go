@@ -25,7 +25,7 @@ type Reconciler struct {
 	Progress func(cluster string, o apply.Outcome)
 	// OnPlan, if set, hears the plan before anything of it happens.
 	OnPlan func(Planned)
-	// Decision, if set, decides whether a plan may be carried out now, as far as people have a say; one that may
+	// Decision, if set, decides whether a plan may be carried out now, as far as the approval rules go; one that may
 	// not comes to its next safe point. promotion.Promotion.Decide does.
 	Decision func(ctx context.Context, r promotion.Request) promotion.Decision
 	// Begin, if set, notes durably what is about to be done. Nothing happens if it cannot.

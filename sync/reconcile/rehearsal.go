@@ -23,7 +23,7 @@ type Kubernetes interface {
 // nodesLimit bounds the question for nodes: a Kubernetes that is down must not hold up its own repair.
 const nodesLimit = 20 * time.Second
 
-// nodes are what Kubernetes knows of the instances, or why nobody can tell.
+// nodes are what Kubernetes knows of the instances, or why that is unknown.
 type nodes struct {
 	known map[string]kube.Node
 	err   error
@@ -50,7 +50,7 @@ func (n nodes) versions(instances []topology.Instance) []topology.Instance {
 	return instances
 }
 
-// rehearse says what people should know before instances are replaced: which pods could not be moved from
+// rehearse says what reviewers should know before instances are replaced: which pods could not be moved from
 // them, or that none will be. A Kubernetes that does not answer is no reason to have no plan.
 func (p Planner) rehearse(ctx context.Context, planned Planned, n nodes) []string {
 	var notes []string

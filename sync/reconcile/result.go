@@ -44,7 +44,7 @@ func (r Result) InProgress() bool {
 	return !r.Idle() && !r.Failed() && !(r.BlockedByRules() && r.rests())
 }
 
-// rests reports that a reconcile of a plan that is held has nothing to come to an end any more: every zone that
+// rests reports that a reconcile of a blocked plan has nothing left to finish: every zone that
 // was taken out has recovered.
 func (r Result) rests() bool {
 	for _, m := range r.Report.Repairs {
@@ -60,10 +60,10 @@ func (r Result) rests() bool {
 	return !r.Report.Acted()
 }
 
-// Blocked reports that the end of a cluster waits until people have removed what Quorate did not make.
+// Blocked reports that the end of a cluster waits until an operator has removed what Quorate did not make.
 func (r Result) Blocked() bool { return len(r.blocks()) > 0 && !r.Report.Acted() }
 
-// NeedsAction reports that nothing more happens by itself: what people must remove is in the way of a
+// NeedsAction reports that nothing more happens by itself: what an operator must remove is in the way of a
 // cluster's end, or a roll halted and its group has recovered on the template that worked.
 func (r Result) NeedsAction() bool { return r.Blocked() || r.Report.Stopped() && !r.Report.Acted() }
 

@@ -18,7 +18,7 @@ import (
 // of what its alarms allow for a planned replacement.
 const unlearned = 5 * time.Minute
 
-// rollout tells how the instances of a plan are replaced. Without a standing of the control plane the members
+// rollout tells how the instances of a plan are replaced. Without a status of the control plane the members
 // of etcd are counted as the manifest wants them.
 func rollout(p Planned) render.Rollout {
 	seen := p.Status
@@ -104,7 +104,7 @@ func (p Planned) pace(c diff.Change, limits topology.RollingUpdate, going int) (
 	pace = &render.Pace{SurgeOnly: limits.SurgeOnly}
 	pace.Surge, pace.Unavailable = limits.Pace(size)
 	if pace.SurgeOnly {
-		return pace, 0 // whoever ends the instances decides how long that takes
+		return pace, 0 // the operator who ends the instances decides how long that takes
 	}
 	pace.Canary = !proven && going > 1
 	rest := going
@@ -177,7 +177,7 @@ func wantedMargins(want topology.Topology) margins {
 }
 
 // takeOut is what happens to the margins while the control-plane node of the group is replaced. The gate lets it go only
-// when every other one has recovered, and it comes back itself, or the next one is not touched.
+// when every other one has recovered, and it recovers itself, or the next one is not touched.
 func (m margins) takeOut(group topology.Ref) []render.Margin {
 	voters := map[string]int{}
 	for _, v := range m.voters {

@@ -46,7 +46,7 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 	return r.Planned.done()
 }
 
-// inStatus is a reason as a status shows it, with its code: whoever searches the documentation or the source for it finds
+// inStatus is a reason as a status shows it, with its code: a user who searches the documentation or the source for it finds
 // what to do, or the line where it arose. The code never costs words that would have had room without it.
 func inStatus(why condition.Condition) string {
 	const most = commitstatus.MaxDescription

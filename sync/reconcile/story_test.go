@@ -398,9 +398,9 @@ func BenchmarkGiteaPushToPlanStatus(b *testing.B) {
 	}
 }
 
-// BenchmarkGiteaPushToPass measures from a push to the branch until the reconcile for it is said to have begun at the
+// BenchmarkGiteaPushToReconcile measures from a push to the branch until the reconcile for it is said to have begun at the
 // host, with a webhook.
-func BenchmarkGiteaPushToPass(b *testing.B) {
+func BenchmarkGiteaPushToReconcile(b *testing.B) {
 	s := newStory(b)
 	s.push("main", small, false)
 	n := 0

@@ -42,7 +42,7 @@ type climb struct {
 
 // nextUpgradeStep finds the version that a cluster goes to now, which is the manifest's own as long as that is one minor
 // version away. It returns the cluster at that version, the upgrade step if the whole way has more than one, and
-// why which groups stay as they are meanwhile. Where nobody can tell the way the manifest's own version is
+// why which groups stay as they are meanwhile. Where the upgrade path is unknown the manifest's own version is
 // returned: the plan refuses what is not possible.
 func nextUpgradeStep(want desired.Cluster, have topology.Topology, instances []topology.Instance) (desired.Cluster, *diff.UpgradeStep, map[topology.Ref]string) {
 	c := climb{want: want, have: have, instances: instances, least: math.MaxInt, next: math.MaxInt}
@@ -52,7 +52,7 @@ func nextUpgradeStep(want desired.Cluster, have topology.Topology, instances []t
 	}
 	c.survey()
 	if c.least >= c.wanted {
-		return want, nil, nil // nobody knows where it is, or it is there
+		return want, nil, nil // its version is unknown, or already the wanted one
 	}
 	to := min(max(c.next, c.most), c.wanted)
 	if c.laggard(to) {
@@ -70,7 +70,7 @@ func nextUpgradeStep(want desired.Cluster, have topology.Topology, instances []t
 
 // survey checks the API servers. A group without an instance goes nowhere before it has one again: its
 // instance would be of the version after next, and no API server ever of the next. Nor does one with an instance of
-// which nobody knows what it runs: it may be the one before.
+// unknown version: it may be the one before.
 func (c *climb) survey() {
 	for _, group := range topology.Of[topology.AutoScalingGroup](c.have) {
 		if group.Role != topology.ControlPlane && group.Role != topology.APIServer {
@@ -109,7 +109,7 @@ func (c climb) laggard(minor int) bool {
 }
 
 // lags reports whether an instance of the group is too old for API servers of that minor version; one whose
-// version nobody knows counts as such.
+// version is unknown counts as such.
 func (c climb) lags(group topology.Ref, minor int) bool {
 	return slices.ContainsFunc(c.of(group), func(m topology.Instance) bool {
 		is, _ := topology.Minor(m.KubernetesVersion)
@@ -152,7 +152,7 @@ func (c climb) upgradeStep(to int) *diff.UpgradeStep {
 			}
 		}
 	}
-	from = min(from, to-1) // whoever is behind without anybody knowing how far
+	from = min(from, to-1) // behind by an unknown number of versions
 	if c.wanted-from < 2 && to == c.wanted {
 		return nil
 	}

@@ -262,7 +262,7 @@ func (s *Schedule) pop(now time.Time) (next Trigger, wait time.Duration) {
 	return next, 0
 }
 
-// urgency orders what is due at the same time, the most urgent first: somebody waits for a webhook.
+// urgency orders what is due at the same time, the most urgent first: after a webhook a user is waiting.
 func (t Trigger) urgency() int {
 	if t == (Trigger{Reason: Drift}) {
 		return 4 // a check of all comes after everything else

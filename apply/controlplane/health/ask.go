@@ -42,7 +42,7 @@ type listed struct {
 // round is one answer of every member that has an address, by name.
 type round map[string]answer
 
-// alarms are the alarms raised, by member id, or why nobody knows.
+// alarms are the alarms raised, by member id, or why they are unknown.
 type alarms struct {
 	err      error
 	byMember map[uint64]string
@@ -185,7 +185,7 @@ func firstOf(urls []string) string {
 }
 
 // alarms asks one voter after the other until one answers. The question goes through the log, so that the
-// answer also shows that a majority still writes; asking everybody would show nothing more.
+// answer also shows that a majority still writes; asking every member would show nothing more.
 func (s *session) alarms(ctx context.Context, r round) alarms {
 	last := errors.New("no voter to ask")
 	for _, name := range slices.Sorted(maps.Keys(s.clients)) {

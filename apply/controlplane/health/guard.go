@@ -17,7 +17,7 @@ type Guard func(ctx context.Context, operation string) error
 var errReadOnly = errors.New("it is read-only")
 
 // reading are the calls that change nothing. Whatever is not among them is asked about, so that no change
-// gets past the guard because somebody forgot it here.
+// gets past the guard because it is not listed here.
 var reading = map[string]bool{
 	etcdserverpb.Cluster_MemberList_FullMethodName: true,
 	etcdserverpb.Maintenance_Status_FullMethodName: true,

@@ -7,7 +7,7 @@ import (
 	"fmt"
 )
 
-// errNoSuccessor: taking the leader out would then start an election that nobody may win.
+// errNoSuccessor: taking the leader out would then start an election that may have no winner.
 var errNoSuccessor = errors.New("no other voter agrees with the majority and has caught up")
 
 // HandOver moves leadership away from the member, to the other voter that is furthest in the log. It does

@@ -93,7 +93,7 @@ type Size struct {
 }
 
 // Observe asks all members of all clusters side by side, and returns reports in the order of the clusters.
-// Whatever fails is in the reports; when ctx ends, everybody not yet heard of is unknown.
+// Whatever fails is in the reports; when ctx ends, every member that has not answered is unknown.
 func (p Prober) Observe(ctx context.Context, clusters []Cluster) []Report {
 	reports := make([]Report, len(clusters))
 	var wg sync.WaitGroup

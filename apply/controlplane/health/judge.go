@@ -129,7 +129,7 @@ func (v view) name(id uint64) string {
 	return ""
 }
 
-// unwanted are members of the list that nobody asked about. One that has never started has no name yet.
+// unwanted are members of the list that the caller did not ask about. One that has never started has no name yet.
 func (v view) unwanted(c Cluster) []listed {
 	var rest []listed
 	for _, l := range v.members {

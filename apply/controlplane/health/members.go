@@ -33,7 +33,7 @@ func (c Cluster) nameOf(peerURL string) string {
 	return ""
 }
 
-// called is what people are told that a member is called.
+// called is a member's name in messages.
 func (l listed) called() string {
 	if l.name == "" {
 		return fmt.Sprintf("%x", l.id)

@@ -16,7 +16,7 @@ import (
 // loopback is in the certificate of every member that etcd-manager runs.
 const loopback = "127.0.0.1"
 
-// What people are told who have to give access first.
+// Messages for an operator who has to grant access first.
 var (
 	errNoKey       = errors.New("it answers only those who have a certificate of etcd-clients-ca, and Quorate has none: allow it to open that key in the state store (--keys-from-state)")
 	errNoRoute     = errors.New("kops opens the ports of etcd to the control plane only: give access to Kubernetes and to the keys in the state store (--kubeconfig, --keys-from-state), or a way to the instances (--proxy)")
@@ -45,7 +45,7 @@ func (p Prober) ways(c Cluster, m Member) []way {
 }
 
 func (p Prober) direct(m Member) way {
-	host, _, _ := net.SplitHostPort(m.Peer) // nobody knows the name of a member without a peer address
+	host, _, _ := net.SplitHostPort(m.Peer) // a member without a peer address has no known name
 	return way{"directly", cmp.Or(host, loopback), func(ctx context.Context, port uint16) (net.Conn, error) {
 		dial := p.Dial
 		if dial == nil {

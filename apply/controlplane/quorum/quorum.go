@@ -22,7 +22,7 @@ const (
 	Unhealthy
 )
 
-// String is the word people read.
+// String is the word used in messages.
 func (h Health) String() string {
 	switch h {
 	case Healthy:
@@ -42,15 +42,15 @@ type Member struct {
 	Learner bool // receives the log but does not vote yet
 }
 
-// Cluster is one etcd cluster: all its members, and the zones somebody is still working on.
+// Cluster is one etcd cluster: all its members, and the zones where work is in progress.
 type Cluster struct {
 	Name       string // as in the manifest: "main", "events"
 	Members    []Member
-	InProgress []string // zones whose control plane was taken out and is not back yet
+	InProgress []string // zones whose control plane was taken out and has not recovered yet
 }
 
 // Answer is what a Verdict says. Stricter answers are smaller, and the zero value is the strictest, so
-// a verdict nobody filled in never lets anything proceed.
+// an unset verdict never lets anything proceed.
 type Answer int
 
 // The answers, the strictest first.
@@ -60,7 +60,7 @@ const (
 	Proceed               // now is safe
 )
 
-// String is the word people read.
+// String is the word used in messages.
 func (a Answer) String() string {
 	switch a {
 	case Wait:
@@ -88,7 +88,7 @@ type Verdict struct {
 	Margin  Margin
 }
 
-// Decide says whether the members that out selects may be down together, now. Selecting nobody asks
+// Decide says whether the members that out selects may be down together, now. Selecting no member asks
 // whether the cluster stands as it is.
 func Decide(c Cluster, out func(Member) bool) Verdict {
 	q := ask(c, out)
@@ -99,7 +99,7 @@ func Decide(c Cluster, out func(Member) bool) Verdict {
 }
 
 // All is the strictest of the verdicts, the first such one if several are equally strict: instances that
-// carry several etcd clusters may go only if every one of them agrees. Without a verdict nobody agreed,
+// carry several etcd clusters may go only if every one of them agrees. Without a verdict there is no agreement,
 // so it refuses.
 func All(vs ...Verdict) Verdict {
 	if len(vs) == 0 {

@@ -15,7 +15,7 @@ type rule struct {
 }
 
 // rules are asked in this order, and the first that objects gives the verdict. Doubt comes before
-// arithmetic: sums over members nobody can vouch for would only look precise.
+// arithmetic: sums over members of unknown health would only seem precise.
 var rules = []rule{
 	{"unknown", Wait, question.hasUnknown, question.unknownReason},
 	{"learner", Wait, question.hasLearner, question.learnerReason},

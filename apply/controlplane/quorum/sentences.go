@@ -55,7 +55,7 @@ func filter(ms []Member, keep func(Member) bool) []Member {
 	return slices.DeleteFunc(slices.Clone(ms), func(m Member) bool { return !keep(m) })
 }
 
-// list names members with their zones: "a (us-test-1a) and b (us-test-1b)". Those that nobody wanted have none.
+// list names members with their zones: "a (us-test-1a) and b (us-test-1b)". Unwanted members have none.
 func list(ms []Member) string {
 	names := make([]string, len(ms))
 	for i, m := range ms {

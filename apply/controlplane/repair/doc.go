@@ -4,7 +4,7 @@
 // facts to one [Advice]: the first rule of a table that has something to say decides. AWS repairs most faults itself,
 // so a group first gets time. Then comes the smallest remedy that can help: a volume is detached from a dead instance,
 // an instance is ended so that its group makes another, or a roll is halted and its group goes back to the template
-// version that worked. Each is tried once, or a few times. Then people are asked.
+// version that worked. Each is tried once, or a few times. Then an operator must act.
 //
 // No control-plane instance is ended on the word of one witness; see [Condemned]. Whether it may go now is not decided
 // here: apply/controlplane asks the gate first. What was done is written on the group as a [Mark], so that a service
@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// BackLimit is how long an instance may take to come back, unless the manifest says otherwise.
+	// BackLimit is how long an instance may take to become ready, unless the manifest says otherwise.
 	BackLimit = topology.DefaultBackWithin
 	// DetachAfter is how long an instance waits for a volume before a dead instance is told to give it up:
 	// AWS takes seconds, and a minute or two on a bad day.
@@ -28,7 +28,7 @@ const (
 	ForceAfter = 10 * time.Minute
 	// forgotten is how long AWS shows an instance after its end; see the EC2 guide on terminating.
 	forgotten = time.Hour
-	// endings is how many workers of a group are ended in a row before people are asked.
+	// endings is how many workers of a group are ended in a row before an operator must act.
 	endings = 3
 )
 

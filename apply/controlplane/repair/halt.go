@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// halt stops the roll: an instance of the new template did not come back.
+// halt stops the roll: an instance of the new template did not become ready.
 func (g Group) halt(instance Instance, where string, since time.Time, because string) Advice {
 	reason := condition.Of(condition.RollHalts, "where", where, "limit", g.limit(), "version", instance.Version, "image", g.image(instance.Image), "why", because)
 	return Advice{Verb: Halt, Instance: instance.ID, Reason: reason.Begun(since)}
@@ -36,7 +36,7 @@ func (g Group) EndMark(instance string) Mark {
 }
 
 // stepsBack brings a group that halted to the template version that worked before: first the group,
-// then its instance, unless it came back late. That one votes, and nobody gains by its end.
+// then its instance, unless it became ready late. That one votes, and terminating it would gain nothing.
 func (n Node) stepsBack() Advice {
 	if !n.Marks.Halt.Set() || n.Marks.Halt.Good == "" {
 		return Advice{}
@@ -74,7 +74,7 @@ func (n Node) halted() Advice {
 		}
 		return a
 	}
-	state := "it came back later, and stays on that version"
+	state := "it recovered later, and stays on that version"
 	if instance.Version == good {
 		state = "it runs version " + good + " again"
 	}
@@ -88,7 +88,7 @@ func (n Node) others() string {
 	return ", " + strings.Join(n.Others, ", ")
 }
 
-// haltAdvice is the sentence of a roll that only people let go on.
+// haltAdvice is the advice for a roll that only an author can resume.
 func (g Group) haltAdvice(where, state string) Advice {
 	reason := condition.Of(condition.RollHalted, "story", g.story(where), "state", state)
 	return Advice{Verb: Wait, Reason: reason.Begun(g.Marks.Halt.At)}
@@ -96,5 +96,5 @@ func (g Group) haltAdvice(where, state string) Advice {
 
 func (g Group) story(where string) string {
 	h := g.Marks.Halt
-	return fmt.Sprintf("halted: %s did not come back within %s with template version %s%s", where, g.limit(), h.Version, g.image(h.Image))
+	return fmt.Sprintf("halted: %s did not recover within %s with template version %s%s", where, g.limit(), h.Version, g.image(h.Image))
 }

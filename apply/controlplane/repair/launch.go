@@ -25,7 +25,7 @@ type Made struct {
 	InstanceGroup string
 }
 
-// A refusal is a reason of EC2's not to start an instance. Auto Scaling passes on the words and not the
+// A refusal is a reason of EC2's not to start an instance. Auto Scaling reports the message and not the
 // code, so it is known by its words.
 type refusal struct {
 	code  string
@@ -80,7 +80,7 @@ var refusals = []refusal{
 const failed = "Launching EC2 instance failed."
 
 // Explain turns AWS's words about a launch that failed into a sentence that begins with EC2's code, and
-// says who can repair it. Words that nobody knows are given as they are.
+// says who can repair it. Unknown messages are given as they are.
 func Explain(words string, m Made) (sentence string, who condition.Actor) {
 	for _, r := range refusals {
 		if named := r.words.FindStringSubmatch(words); named != nil {

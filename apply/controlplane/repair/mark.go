@@ -14,7 +14,7 @@ type Marks struct {
 	// Halt is zero unless the roll of this group halted the cluster.
 	Halt Mark
 	// From is the template version that the group made instances from before the roll that is under
-	// way; zero when its instance has come back since.
+	// way; zero when its instance has recovered since.
 	From Mark
 	// Ended is the instance that was ended last, and how many were in a row.
 	Ended Mark
@@ -60,7 +60,7 @@ func (m Mark) String() string {
 	return strings.Join(words, " ")
 }
 
-// parse reads what String wrote. What somebody else wrote is no mark.
+// parse reads what String wrote. Any other value is not a mark.
 func parse(value string) Mark {
 	var m Mark
 	fields := map[string]*string{"for": &m.Digest, "machine": &m.Instance, "version": &m.Version, "good": &m.Good, "image": &m.Image}

@@ -11,8 +11,8 @@ type Member struct {
 	Corrupt bool
 }
 
-// A member whose data is damaged does not come back with another instance, for its volume goes with it.
-// etcd-manager takes a member in anew that comes with an empty volume; whether the old one may go is for people
+// A member whose data is damaged does not recover with another instance, for its volume goes with it.
+// etcd-manager takes a member in anew that comes with an empty volume; whether the old one may go is for an operator
 // to say.
 
 // corrupt does not wait: etcd takes no writes while the alarm is raised.
@@ -38,7 +38,7 @@ func (n Node) oneIsLost() Advice {
 	if !n.Starts || len(n.Unhealthy) == 0 || len(n.Unhealthy) == n.Members {
 		return Advice{}
 	}
-	return n.damaged(n.Unhealthy[0], "it does not come back, though another member on its instance is well")
+	return n.damaged(n.Unhealthy[0], "it does not recover, though another member on its instance is well")
 }
 
 func (n Node) damaged(member Member, why string) Advice {

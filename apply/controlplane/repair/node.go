@@ -12,7 +12,7 @@ import (
 type Group struct {
 	Ref topology.Ref
 	Now time.Time
-	// Limit is how long an instance may take to come back; zero means [BackLimit].
+	// Limit is how long an instance may take to become ready; zero means [BackLimit].
 	Limit time.Duration
 	Made  Made
 	// Digest stands for what the manifests say.
@@ -20,7 +20,7 @@ type Group struct {
 	Marks  Marks
 	// Desired is the capacity that AWS is asked for.
 	Desired int
-	// Suspended reports that somebody suspended the process Launch.
+	// Suspended reports that the Launch process is suspended.
 	Suspended bool
 	// Deleting reports that AWS is deleting the group.
 	Deleting bool
@@ -189,7 +189,7 @@ func (g Group) limit() time.Duration {
 	return g.Limit
 }
 
-// unproven reports that the group rolls to a version that no instance of it has come back with.
+// unproven reports that the group rolls to a version that no instance of it has become ready with.
 func (g Group) unproven() bool {
 	return g.Marks.From.Set() && g.Marks.From.Version != g.Pinned
 }
@@ -211,7 +211,7 @@ func (n Node) boots() Advice {
 	return Advice{}
 }
 
-// unhealthy gives an instance that had been back the same time, from when it was first missed. That somebody could not
+// unhealthy gives an instance that had been ready the same time, from when it was first missed. That Quorate could not
 // reach it for long says nothing against it: the time begins anew when it is known to be broken.
 func (n Node) unhealthy() Advice {
 	instance, _ := n.instance()
@@ -227,7 +227,7 @@ func (n Node) unhealthy() Advice {
 	return Advice{}
 }
 
-// fresh reports that the instance has never been back as far as anybody knows: it is the first of a new
+// fresh reports that the instance was never seen ready: it is the first of a new
 // template, or the successor of one that was ended.
 func (n Node) fresh(instance Instance) bool {
 	return n.unproven() && instance.Version == n.Pinned || n.Marks.Ended.Set() && n.Marks.Ended.Instance != instance.ID

@@ -15,7 +15,7 @@ type Volume struct {
 	ID  string
 	// Holder is the instance that it is attached to, or empty.
 	Holder string
-	// HolderState is EC2's state of that instance; empty where nobody asked or nobody knows.
+	// HolderState is EC2's state of that instance; empty if it is unknown.
 	HolderState string
 	// HolderEnded is when that instance was told to end; zero where AWS does not say.
 	HolderEnded time.Time
@@ -28,7 +28,7 @@ type Volume struct {
 	Attached time.Time
 }
 
-// volumeInUse looks for a volume that another instance than the group's keeps. Only an instance that is no
+// volumeInUse finds a volume attached to an instance other than the group's. Only an instance that is no
 // longer running is made to give it up: what runs may write.
 func (n Node) volumeInUse() Advice {
 	instance, _ := n.instance()

@@ -15,7 +15,7 @@ type Witness struct {
 	Why string
 }
 
-// Word is what a witness says. Whoever was not asked, or does not know, says nothing.
+// Word is what a witness says. A witness that was not asked, or does not know, says nothing.
 type Word int
 
 // The words.
@@ -41,7 +41,7 @@ func Condemned(all []Witness) bool {
 	return against > 1
 }
 
-// unseen leaves an instance alone that lacks nothing but somebody who could ask how it is: that says nothing against it.
+// unseen leaves an instance alone whose only fault is that it cannot be observed: that says nothing against it.
 func (n Node) unseen() Advice {
 	known := func(c condition.Condition) bool { return !c.Unseen() }
 	against := func(w Witness) bool { return w.Says == Unhealthy }
@@ -52,7 +52,7 @@ func (n Node) unseen() Advice {
 	return Advice{Verb: Wait, Instance: instance.ID, Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", n.Missing[0])}
 }
 
-// doubtful leaves an instance alone whose time is over, and of which nobody knows that it is broken: our own way to it
+// doubtful leaves an instance alone whose time is over, and which is not known to be broken: our own way to it
 // may be cut.
 func (n Node) doubtful() Advice {
 	if Condemned(n.Witnesses) {

@@ -88,7 +88,7 @@ const (
 	TakeBackup Verb = "snapshot"
 	// Settle writes the settings of the group, and pins it to the template that is wanted.
 	Settle Verb = "settle"
-	// Begin marks the instance: from here on it counts as in progress, whoever comes next.
+	// Begin marks the instance: from here on it counts as in progress, also for another process.
 	Begin Verb = "begin"
 	// Deregister takes the instance out of its load balancers.
 	Deregister Verb = "deregister"
@@ -163,7 +163,7 @@ func (r Replacement) takeOut() Move {
 }
 
 // stranded reports that an instance on its way out is needed again: another control-plane node is broken, which is
-// repaired first and needs everybody else, or nobody else serves clients any more.
+// repaired first and needs all the others, or no other node serves clients any more.
 func (r Replacement) stranded() bool {
 	if !r.Open && r.OtherBroken != "" {
 		return true
@@ -187,7 +187,7 @@ func (r Replacement) SentClientsBy(b Balancer) bool {
 	return b.State == Registered && (b.Serves || !r.Unhealthy)
 }
 
-// lone is the load balancer that has nobody else to serve its clients.
+// lone is the load balancer that has no other node to serve its clients.
 func (r Replacement) lone() string {
 	for _, b := range r.Balancers {
 		if b.Serves && b.Others == 0 && !r.Downtime {

@@ -1,6 +1,6 @@
 {{- with .Values.webhook.ingress }}
 {{- if .enabled }}
-# For the webhooks alone: the pages are for people that a proxy knows.
+# For the webhooks alone: the pages are for users whom a proxy authenticates.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

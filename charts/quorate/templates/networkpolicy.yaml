@@ -30,7 +30,7 @@ spec:
         - {port: {{ . }}, protocol: TCP}
         {{- end }}
       to:
-        # Anywhere, but not at the machine's own credentials.
+        # Anywhere, except to the node's own credentials.
         - ipBlock: {cidr: 0.0.0.0/0, except: [169.254.169.254/32]}
         - ipBlock: {cidr: "::/0", except: ["fd00:ec2::254/128"]}
 {{- end }}

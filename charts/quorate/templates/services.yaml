@@ -5,7 +5,7 @@ metadata:
   labels: {{- include "quorate.labels" . | nindent 4 }}
 spec:
   selector: {{- include "quorate.selector" . | nindent 4 }}
-  # Whoever wants to know why it is not ready must be able to look.
+  # An operator must be able to ask the pod why it is not ready.
   publishNotReadyAddresses: true
   ports:
     - {name: web, port: {{ .Values.web.port }}, targetPort: web}

@@ -1,10 +1,10 @@
-// Package observer answers one question: what really happened to a cluster while others worked on it?
+// Package observer answers one question: what really happened to a cluster during a chaos test?
 //
-// An [Observer] asks etcd and AWS itself, past every fault that hinders the service. It imports nothing of the product,
-// which may not judge itself. Its [Watch] of a day hears of each changing call when it arrives ([Watch.Hear]), asks the
-// members again and again ([Watch.Sample]), and has clients that write and read (clients.go).
+// Start with [Observer]. It queries etcd and AWS directly, unaffected by the injected faults, and imports no product code.
+// A [Watch] covers one test run: it checks each mutating AWS call on arrival ([Watch.Hear]), polls the etcd members
+// ([Watch.Sample]), and runs clients whose reads and writes must be linearizable (clients.go).
 //
-// No verdict rests on how long something took, for a busy computer is slow everywhere. A member is down if its instance
-// is gone or refuses connections. A member that does not answer is unknown, which counts against nobody. When a service
-// asked etcd is known from the order of the connections that it opened.
+// No finding depends on elapsed time, because the host may be busy. A member is down if its instance is gone or refuses
+// connections. One that does not answer is unknown, which is not a violation. The order of a service's connections shows
+// when it queried etcd.
 package observer

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// A baseline is the last version of the rules that was approved (ADR 21). Without it, a refused change would pass with
+// A baseline is the last version of the rules that was approved (ADR 21). Without it, a refused change would get through with
 // the commit that deletes quorate.yaml. So the baseline applies beside the rules of the head, until it allows the commits
 // that changed them. It keeps texts and not only a commit, because a branch can be rewritten.
 type baseline struct {

@@ -22,10 +22,10 @@ type Rulebook struct {
 }
 
 // readRulebook reads the rules of a commit. A commit without them has none, and whatever is wrong with the
-// file itself is a problem; an error says that nobody could look.
+// file itself is a problem; an error says that it could not be read.
 func readRulebook(files History, commit string) (Rulebook, error) {
 	owners, err := readOwners(files, commit)
-	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) { // which names nobody
+	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) { // which names no owners
 		return Rulebook{}, err
 	}
 	data, err := files.File(commit, rules.File)

@@ -28,7 +28,7 @@ type Question struct {
 	Unknown string
 	// Override is the trailer's reason, and who wrote it; empty if there is none.
 	Override, OverriddenBy string
-	// Vouched says that the Git host, and not only the commit itself, says who wrote it: anybody can write any name
+	// Vouched says that the Git host, and not only the commit itself, says who wrote it: an author can write any name
 	// into a commit.
 	Vouched bool
 	// Others are the other clusters of the repository.
@@ -52,7 +52,7 @@ type Other struct {
 	// Busy says that a change of it is being carried out, and Risk what it can do.
 	Busy bool
 	Risk diff.Risk
-	// Halted says that its change is neither in progress nor done: it failed, or people must act.
+	// Halted says that its change is neither in progress nor done: it failed, or it needs action.
 	Halted bool
 	// Current says that it is as the commit in question wants it.
 	Current bool
@@ -91,8 +91,8 @@ func (r Rules) NeedsApproval(path string, risk diff.Risk) bool {
 	return slices.ContainsFunc(r.Of(path).Approvals, func(a Approval) bool { return slices.Contains(a.Risks, risk) })
 }
 
-// Named are the people and teams whose approval counts for a change with one of the risks: those that the rules name,
-// and the owners where the rules ask for owners. Where anybody may approve there are none.
+// Named are the users and teams whose approval counts for a change with one of the risks: those that the rules name,
+// and the owners where the rules ask for owners. Where any reviewer may approve there are none.
 func (r Rules) Named(path string, owners []string, risks ...diff.Risk) []string {
 	var names []string
 	for _, a := range r.Of(path).Approvals {

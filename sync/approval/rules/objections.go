@@ -14,13 +14,13 @@ import (
 // An objection is one reason not to go on.
 type objection struct {
 	name string
-	// yields says that an override passes it.
+	// yields says that an override lifts it.
 	yields bool
 	judge  func(hearing) Verdict
 }
 
-// objections are asked in this order: what only people can change comes first, so that
-// nobody waits for a window to hear then that an approval is missing.
+// objections are asked in this order: what only users can change comes first, so that
+// no author waits for a window to hear then that an approval is missing.
 var objections = []objection{
 	{"override", false, hearing.override},
 	{"destruction", false, hearing.destruction},
@@ -47,7 +47,7 @@ func (r Rules) hear(q Question) hearing {
 
 var proceed = Verdict{Answer: Proceed}
 
-// override refuses the trailer of somebody who may not write it, rather than to go on
+// override refuses the trailer of a user who may not write it, rather than to go on
 // without: its author believes that it counts.
 func (h hearing) override() Verdict {
 	if h.Override == "" || h.overridden {
@@ -83,7 +83,7 @@ func (h hearing) approvals() Verdict {
 	return proceed
 }
 
-// approved counts different people; the author's own approval is none.
+// approved counts distinct reviewers; the author's own approval is none.
 func (h hearing) approved(a Approval) int {
 	counted := map[string]bool{}
 	from := a.approvers(h.Owners)
@@ -185,13 +185,13 @@ func (h hearing) window() Verdict {
 	return Verdict{Answer: Wait, Until: next, Reason: condition.Of(condition.OutsideWindows, "how", how, "next", clock(next))}
 }
 
-// others bounds the work at once. Who has a place among those at work is never held up by who came later,
+// others bounds the work at once. A cluster that has a place is never blocked by a later one,
 // unless the change has come to touch a quorum only now.
 func (h hearing) others() Verdict {
 	if h.Place >= diff.RiskQuorum {
 		return proceed
 	}
-	// A change that touches no quorum is not held by those that do, and who has a place not by the others.
+	// A change that touches no quorum is not blocked by those that do, and one that has a place not by the others.
 	atOnce, atOnceHere, quorumAtOnce := h.rules.AtOnce, h.env.AtOnce, h.rules.QuorumAtOnce
 	if h.Place > diff.RiskNothing {
 		atOnce, atOnceHere = 0, 0
@@ -232,7 +232,7 @@ func several(n int, what string) string {
 	return strings.TrimSpace(fmt.Sprintf("%d %ss %s", n, noun, rest))
 }
 
-// clock writes a moment with its zone, so that nobody has to guess whose midnight it is.
+// clock writes a moment with its zone, so that it is clear whose midnight it is.
 func clock(t time.Time) string {
 	if t.IsZero() {
 		return "a time that the rules do not tell"

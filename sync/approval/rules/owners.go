@@ -8,7 +8,7 @@ import (
 	"github.com/hmarr/codeowners"
 )
 
-// OwnersFiles are where the Git hosts look for the file of owners, the first that is there.
+// OwnersFiles are where the Git hosts expect the file of owners, the first that is there.
 var OwnersFiles = []string{".github/CODEOWNERS", ".gitlab/CODEOWNERS", ".gitea/CODEOWNERS", "CODEOWNERS", "docs/CODEOWNERS"}
 
 // Owners are whom a CODEOWNERS file names for any of the paths, sorted. The last line that

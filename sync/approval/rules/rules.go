@@ -10,7 +10,7 @@ import (
 // File is where the rules stand, at the root of the repository.
 const File = "quorate.yaml"
 
-// Rules are what people agreed on. The zero value lets everything proceed.
+// Rules are a repository's approval rules. The zero value lets everything proceed.
 type Rules struct {
 	// Environments in the order of the file; a cluster belongs to the first whose paths
 	// match its manifest.
@@ -18,7 +18,7 @@ type Rules struct {
 	// AtOnce and QuorumAtOnce bound, over all environments, how many clusters are worked
 	// on at once, and how many of those with risk for their quorum; zero is no bound.
 	AtOnce, QuorumAtOnce int
-	// Overriders may write the trailer [OverrideTrailer]; empty lets anybody who may push.
+	// Overriders may write the trailer [OverrideTrailer]; empty allows any user who may push.
 	Overriders []string
 	// StateStore is where clusters are kept whose manifests do not say it: s3://BUCKET, as kops's --state.
 	StateStore string
@@ -49,7 +49,7 @@ type Environment struct {
 // Overrun is what becomes of a change when its window closes.
 type Overrun string
 
-// The overruns. Whatever they say, a zone that was taken out comes back first.
+// The overruns. Whatever they say, a zone that was taken out recovers first.
 const (
 	// StopAtSafePoint begins nothing more until the next window.
 	StopAtSafePoint Overrun = "stop"
@@ -57,13 +57,13 @@ const (
 	Finish Overrun = "finish"
 )
 
-// Approval asks for people.
+// Approval requires reviewers.
 type Approval struct {
 	// Risks are the classes that it applies to.
 	Risks []diff.Risk
-	// Count is how many different people must approve, the author not among them.
+	// Count is how many distinct reviewers must approve, the author not among them.
 	Count int
-	// From are who counts: names, teams as @org/team, or [CodeOwners]; empty is anybody
+	// From are who counts: names, teams as @org/team, or [CodeOwners]; empty is any user
 	// who may review.
 	From []string
 }
@@ -71,8 +71,8 @@ type Approval struct {
 // CodeOwners stands for those whom the CODEOWNERS file names for what the change touches.
 const CodeOwners = "codeowners"
 
-// OverrideTrailer in the message of the commit, with a reason, lets its change pass
-// windows, freezes and the order of environments. It passes no approval, no bound and no
+// OverrideTrailer in the message of the commit, with a reason, lets its change bypass
+// windows, freezes and the order of environments. It bypasses no approval, no bound and no
 // signature.
 const OverrideTrailer = "Quorate-Override"
 

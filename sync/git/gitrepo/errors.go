@@ -105,7 +105,7 @@ func withoutURL(err error) error {
 	return err
 }
 
-// missing lists what there is instead, since the usual cause is main against master.
+// missing lists what there is instead, since the usual cause is "main" against "master".
 func missing(want plumbing.ReferenceName, refs []*plumbing.Reference) error {
 	const most = 5
 	absent := ErrBranchMissing
@@ -140,5 +140,5 @@ func redact(raw string) string {
 // maxWords bounds what is repeated of a commit, in characters.
 const maxWords = 200
 
-// words are what somebody wrote into a commit, safe for terminals, logs and statuses.
+// words are what an author wrote into a commit, safe for terminals, logs and statuses.
 func words(s string) string { return printable.Shorten(s, maxWords) }

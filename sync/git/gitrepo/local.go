@@ -156,7 +156,7 @@ func (s localReceive) update(cmd *packp.Command) error {
 	return nil
 }
 
-// stands is an error if a ref is not where somebody saw it; zero is where there is none.
+// stands is an error if a ref is not where the caller saw it; zero is where there is none.
 func (s localReceive) stands(name plumbing.ReferenceName, seen plumbing.Hash) error {
 	ref, err := s.store.Reference(name)
 	if errors.Is(err, plumbing.ErrReferenceNotFound) {

@@ -21,7 +21,7 @@ const (
 	// objectCache bounds the memory one mirror keeps for decoded objects.
 	objectCache = 16 * cache.MiByte
 	// maxPacks is how many fetches a mirror collects before it is cloned anew: every fetch adds
-	// a pack, go-git cannot repack in place, and looking an object up asks each pack in turn.
+	// a pack, go-git cannot repack in place, and an object lookup asks each pack in turn.
 	maxPacks = 200
 )
 

@@ -122,7 +122,7 @@ func (d *delta) target() int64 {
 	_, n := binary.Uvarint(d.first[:d.n])
 	size, m := binary.Uvarint(d.first[max(n, 0):d.n])
 	if n <= 0 || m <= 0 || int64(size) < 0 {
-		return 1 << 62 // no delta that anybody should apply
+		return 1 << 62 // not a delta that is safe to apply
 	}
 	return int64(size)
 }

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// pullTimeout bounds the fetch of what somebody proposes; whoever has less to say is quicker.
+	// pullTimeout bounds the fetch of a pull request; one of ordinary size takes less.
 	pullTimeout = 2 * time.Minute
 	// maxPull is how many bytes one such fetch may bring.
 	maxPull = 256 << 20

@@ -14,7 +14,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/transport/client"
 )
 
-// errRaced says that somebody else moved the ref, or may have: check again and retry.
+// errRaced says that another writer moved the ref, or may have: check again and retry.
 var errRaced = errors.New("another writer was faster")
 
 // pushSession is one conversation with the remote's receive-pack. Remote.Push of go-git walks

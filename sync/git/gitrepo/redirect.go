@@ -31,7 +31,7 @@ func stay(next *http.Request, via []*http.Request) error {
 	return &elsewhere{from, to}
 }
 
-// place is scheme, name and port, as people write them.
+// place is scheme, name and port, in their usual form.
 func place(u *url.URL) string {
 	scheme, port := strings.ToLower(u.Scheme), u.Port()
 	if usual := map[string]string{"http": "80", "https": "443"}; port == usual[scheme] {

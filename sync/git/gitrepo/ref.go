@@ -14,7 +14,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// maxTagChain is how many tags of tags are followed; nobody means more than one by it.
+// maxTagChain is how many tags of tags are followed; more than one is rare.
 const maxTagChain = 5
 
 // pin is the whole name of a commit, as a person copies it.

@@ -53,7 +53,7 @@ type Commit struct {
 	// Previous is the head that the last poll saw, by this process or an earlier one with the same cache folder; empty
 	// if the branch has not moved since.
 	Previous string
-	// Rewritten says that Previous is no ancestor of Hash: somebody force-pushed.
+	// Rewritten says that Previous is no ancestor of Hash: the branch was force-pushed.
 	Rewritten bool
 }
 
@@ -66,7 +66,7 @@ type Repo struct {
 	mu      sync.Mutex
 	store   *filesystem.Storage
 	before  plumbing.Hash // the head as of a mirror that had to be renewed
-	corrupt bool          // a read failed: renew the mirror at the next look
+	corrupt bool          // a read failed: renew the mirror at the next poll
 }
 
 // Open prepares the mirror without contacting the remote. A mirror that cannot be opened is
@@ -152,7 +152,7 @@ func (r *Repo) tip(ctx context.Context, into plumbing.ReferenceName) (*object.Co
 	if err != nil {
 		return nil, err
 	}
-	return r.commitOf(r.local(into)) // which may have moved again since the look
+	return r.commitOf(r.local(into)) // which may have moved again since the poll
 }
 
 // poll asks the remote where the branch stands.
@@ -179,7 +179,7 @@ func (r *Repo) poll(ctx context.Context) (plumbing.Hash, error) {
 	return plumbing.ZeroHash, missing(want, refs)
 }
 
-// fetch brings the objects of refs, right after a look; "nothing new" is not an error.
+// fetch brings the objects of refs, right after a poll; "nothing new" is not an error.
 func (r *Repo) fetch(ctx context.Context, specs ...gitconfig.RefSpec) error {
 	err := r.fetchWithin(ctx, fetchTimeout, r.cfg.Limits, specs...)
 	if errors.Is(err, ErrUnreachable) && (!isNetwork(err) || !r.readable()) {

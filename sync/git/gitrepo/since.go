@@ -49,7 +49,7 @@ func (r *Repo) Since(older, newer string) (History, error) {
 	})
 }
 
-// Holds reports whether a commit was made on top of another one, or is it. What is not in the mirror is held by
+// Holds reports whether a commit was made on top of another one, or is it. What is not in the mirror is contained in
 // nothing that is.
 func (r *Repo) Holds(commit, older string) (bool, error) {
 	return reading(r, fmt.Sprintf("history of %.12s", commit), func() (bool, error) {

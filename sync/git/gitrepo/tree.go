@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Limits bound what one listing reads, because whoever can push can also push a bomb: a few
+// Limits bound what one listing reads, because any user who can push can also push a bomb: a few
 // kilobytes of Git trees that name each other can spell billions of paths.
 type Limits struct {
 	FileBytes  int64 // of one manifest file; 1 MiB if zero

@@ -19,9 +19,9 @@ type version struct {
 
 type change struct{ was, is version }
 
-// comparison looks for files that differ between trees. It opens only folders that differ, and
-// gives up beyond its budget: whoever can push can push trees that spell billions of paths. go-git's
-// own refuses trees with names that cannot be checked out, which somebody may have pushed all the same.
+// comparison finds files that differ between trees. It opens only folders that differ, and
+// gives up beyond its budget: a hostile author can push trees that spell billions of paths. go-git's
+// own refuses trees with names that cannot be checked out, which an author may have pushed all the same.
 type comparison struct {
 	store storer.EncodedObjectStorer
 	left  int // entries that may still be checked

@@ -24,7 +24,7 @@ import (
 //     them, so instance groups may have a folder of their own.
 //   - If several files belong together and each one holds a Cluster, they are one unit each: that
 //     is a folder of one-file clusters, and a mistake in one must not stop the others.
-//   - kops documents without any Cluster above them are a unit too, so that somebody is told.
+//   - kops documents without any Cluster above them are a unit too, so that the author is told.
 type Unit struct {
 	Path string // of the folder, or of the file for a one-file cluster, from the repository root
 	// TreeHash changes if and only if a file of the unit was added, removed, renamed or edited.
@@ -63,7 +63,7 @@ func (r *Repo) Units(commit, dir string) (Listing, error) {
 }
 
 // Manifests leaves out the files that belong to no unit, such as those of other tools. Paths are relative to where one
-// would begin to look.
+// would begin to search.
 func Manifests(files []File) []File {
 	var all []manifest
 	for _, f := range files {

@@ -51,7 +51,7 @@ type reader struct {
 }
 
 // Read decodes the file of that name. With any problem there are no repositories: one that is left out would
-// be one that nobody watches.
+// go unwatched.
 func Read(file string, data []byte) ([]Repository, []desired.Problem) {
 	r := &reader{}
 	var doc document

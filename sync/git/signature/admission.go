@@ -48,7 +48,7 @@ func (v Verifier) Admit(head string) (Admission, error) {
 			return Admission{}, err
 		}
 	}
-	// A policy that nobody can read must not become the one that everything later is judged by.
+	// An unreadable policy must not become the one that everything later is judged by.
 	if problem != "" && !a.Verdict.Refused {
 		a.Verdict = Verdict{Refused: true, Commit: head, Reason: fmt.Sprintf("commit %.10s: %s", head, problem)}
 	}

@@ -87,7 +87,7 @@ func (a *allowed) option(text string) error {
 }
 
 // moments are the forms of ssh-keygen, YYYYMMDD[HHMM[SS]][Z], by their length. Without the Z it means
-// the time zone of whoever reads, there; a policy must mean the same everywhere, so it is UTC here.
+// the time zone of the reader, there; a policy must mean the same everywhere, so it is UTC here.
 var moments = map[int]string{8: "20060102", 12: "200601021504", 14: "20060102150405"}
 
 func parseMoment(text string) (time.Time, error) {

@@ -7,7 +7,7 @@ import (
 )
 
 // An Anchor is where trust stands: the last applied commit of one branch, on this disk. It is not kept
-// in the repository, where whoever can push could move it.
+// in the repository, where any user who can push could move it.
 type Anchor struct {
 	path string
 	// Commit is the last applied one; empty before the first.

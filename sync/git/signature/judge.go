@@ -1,4 +1,4 @@
-// Package signature answers one question: was every commit of a push signed by somebody who may change what it changes?
+// Package signature answers one question: was every commit of a push signed by an author who may change what it changes?
 //
 // Start with [Policy.Judge], a pure function: commits come in as values, with the time at which they are judged. [Read]
 // (policy.go) makes the policy from quorate.yaml; ssh.go and openpgp.go know the two kinds of signatures. No key server
@@ -27,7 +27,7 @@ type Verdict struct {
 }
 
 // Judge decides about the history from the last applied commit to the head of a push, under the policy of the last
-// applied commit: so nobody can give himself rights. Keys that next, the policy at the head, revokes or no longer has
+// applied commit: so authors cannot grant themselves rights. Keys that next, the policy at the head, revokes or no longer has
 // are revoked at once. A policy that is not in force refuses nothing.
 func (p Policy) Judge(applied, head string, history gitrepo.History, next Policy, now time.Time) Verdict {
 	if !p.InForce() {
@@ -68,7 +68,7 @@ func (p Policy) judge(c gitrepo.Addition, next Policy, now time.Time) string {
 			return "is signed with a revoked key of " + who.String()
 		}
 	}
-	// Whoever finds a stolen key may as well take its line away as list it.
+	// An operator who finds a stolen key may as well take its line away as list it.
 	if _, err := next.verify(c, now); next.InForce() && err != nil {
 		return fmt.Sprintf("is signed with a key of %s that the push itself takes away", who)
 	}
@@ -84,7 +84,7 @@ func (p Policy) judge(c gitrepo.Addition, next Policy, now time.Time) string {
 }
 
 // verify finds out whose signature it is. The key must be good when the commit says it was made,
-// and still be good now: whoever stole an expired key can write any time into a commit.
+// and still be good now: the thief of an expired key can write any time into a commit.
 func (p Policy) verify(c gitrepo.Addition, now time.Time) (identity, error) {
 	switch {
 	case strings.HasPrefix(c.Signature, sshArmorBegin):
@@ -125,7 +125,7 @@ func (p Policy) ruleFor(path string) (rule, bool) {
 }
 
 // guards reports whether the path is one from which the policy is read and no rule names it outright:
-// a rule for ** must not let everybody grant himself the rest.
+// a rule for ** must not let signers grant themselves the rest.
 func (p Policy) guards(path string) bool {
 	named := slices.ContainsFunc(p.rules, func(r rule) bool { return r.path == path })
 	return slices.Contains(p.sources, path) && !named

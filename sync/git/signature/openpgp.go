@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// pgpSigner is somebody's OpenPGP key with all its subkeys.
+// pgpSigner is a signer's OpenPGP key with all its subkeys.
 type pgpSigner struct {
 	name   string
 	entity *openpgp.Entity

@@ -165,7 +165,7 @@ func (r *reader) rule(path string, a allowDocument, p *Policy) {
 	p.rules = append(p.rules, rule{a.Path, a.Signers})
 }
 
-// knows reports whether a rule's signer can be anybody: a name or a pattern of names, or somebody for
+// knows reports whether a rule's signer can ever match: a name or a pattern of names, or a user for
 // whom an authority vouches.
 func (p Policy) knows(signer string) bool {
 	for _, a := range p.ssh {

@@ -100,7 +100,7 @@ func weak(key ssh.PublicKey) bool {
 	return false
 }
 
-// present holds security keys to the proof that somebody touched them: the first bit of the flags
+// present requires of security keys the proof that the user touched them: the first bit of the flags
 // that follow the signature (OpenSSH's PROTOCOL.u2f).
 func present(key ssh.PublicKey, sig ssh.Signature) bool {
 	if !strings.HasPrefix(key.Type(), "sk-") {

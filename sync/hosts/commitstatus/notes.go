@@ -59,7 +59,7 @@ func setLine(note string, s Status) string {
 	return strings.Join(append(lines, s.line()), "\n") + "\n"
 }
 
-// line is for people first: context, state, sentence, then when and where to read more.
+// line is meant to be read: context, state, sentence, then when and where to read more.
 func (s Status) line() string {
 	at := s.At.Format(time.RFC3339)
 	if s.URL != "" {

@@ -48,7 +48,7 @@ const (
 	// keptFor is how long a commit is remembered after its last status. Forgetting means only that the same is posted
 	// once more.
 	keptFor = 30 * 24 * time.Hour
-	// maxDeferred is how long a status is tried: nobody waits for one of last week, and a host that does not know its
+	// maxDeferred is how long a status is tried: no author waits for one of last week, and a host that does not know its
 	// commit any more never takes it.
 	maxDeferred = 7 * 24 * time.Hour
 	// maxFailures is after how many statuses in a row that could not be posted the others wait as well.

@@ -59,7 +59,7 @@ type key struct{ commit, context string }
 
 func (s Status) key() key { return key{s.Commit, s.Context} }
 
-// same says that nobody would see a difference between the two.
+// same says that the two would be displayed alike.
 func (s Status) same(other Status) bool {
 	s.At, other.At = time.Time{}, time.Time{}
 	s.First, other.First = false, false

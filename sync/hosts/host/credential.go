@@ -72,7 +72,7 @@ type tokenFile string
 func (t tokenFile) token(context.Context) (string, error) { return ReadSecret(string(t)) }
 
 // App is a GitHub App that is installed where the repository is: its comments and statuses bear its name,
-// its tokens live for an hour, and nobody's personal account is needed.
+// its tokens live for an hour, and no personal account is needed.
 type App struct {
 	ID           int64  `yaml:"id"`
 	Installation int64  `yaml:"installation"`

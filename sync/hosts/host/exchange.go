@@ -36,7 +36,7 @@ const (
 	minSilence = time.Minute
 )
 
-// userAgent is required by GitHub, and tells the people of a host whom to ask.
+// userAgent is required by GitHub, and tells the host's administrators whom to ask.
 const userAgent = "quorate"
 
 // credential is a token that is asked for before each request.
@@ -70,7 +70,7 @@ func (a address) client(as credential) *http.Client {
 }
 
 // checkRedirect follows a renamed repository. Where Go would make a POST a GET, it is an error: nothing
-// would be posted, and nobody told.
+// would be posted, and no error reported.
 func checkRedirect(req *http.Request, via []*http.Request) error {
 	if len(via) > maxRedirects || req.Method != via[0].Method {
 		return &Error{Class: ErrNotFound, Detail: "it has moved; give its new address"}

@@ -168,7 +168,7 @@ func (h *giteaHost) remove(ctx context.Context, _ int, id int64) error {
 	return err
 }
 
-// role needs a token of somebody who administers the repository; Gitea refuses others.
+// role needs a token of a user who administers the repository; Gitea refuses others.
 func (h *giteaHost) role(ctx context.Context, user string) (Role, error) {
 	result, _, err := h.client(ctx).CollaboratorPermission(h.owner, h.name, user)
 	if err != nil || result == nil {

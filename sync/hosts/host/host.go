@@ -20,7 +20,7 @@ import (
 // Host is a repository's Git host. Its methods may be called side by side. Their errors are of one of the
 // classes of this package, or the context's.
 type Host interface {
-	// String names the host for people: "GitHub at github.com".
+	// String names the host in messages: "GitHub at github.com".
 	String() string
 
 	// Post replaces the status of a commit in a context. A status that will never be accepted is
@@ -37,10 +37,10 @@ type Host interface {
 	// StickyComments are those of ours on a pull request, by name.
 	StickyComments(ctx context.Context, number int) (map[string]Comment, error)
 
-	// Comments lists what people wrote on a pull request and was made or edited since, oldest first.
+	// Comments lists what users wrote on a pull request and was made or edited since, oldest first.
 	Comments(ctx context.Context, number int, since time.Time) ([]Comment, error)
 
-	// Role says what a user may do in the repository. Whoever the host does not know may do nothing.
+	// Role says what a user may do in the repository. A user whom the host does not know may do nothing.
 	Role(ctx context.Context, user string) (Role, error)
 
 	// Reviews lists each reviewer's last word, by name.
@@ -60,18 +60,18 @@ type PullRequest struct {
 	MergedBy   string // empty while it is open
 	Fork       bool   // the head comes from another repository
 	Draft      bool
-	URL        string // where people read it
+	URL        string // its web page
 	// Updated moves with every change, comments and reviews among them; hosts count in seconds.
 	Updated time.Time
 }
 
-// Comment is what somebody wrote on a pull request.
+// Comment is what a user wrote on a pull request.
 type Comment struct {
 	ID     int64
 	Author string
 	Body   string
 	At     time.Time // when it was made or last edited
-	// Edited says that the text may be somebody else's: hosts let those who may write to a repository
+	// Edited says that the text may be another user's: hosts let those who may write to a repository
 	// edit the comments of those who administer it.
 	Edited bool
 }

@@ -110,7 +110,7 @@ func (h hosted) Reviews(ctx context.Context, number int) ([]Review, error) {
 	return lastWords(all), h.failed(ctx, fmt.Sprintf("read the reviews of %s %d", h.proposal(), number), err)
 }
 
-// Role takes whom the host does not know for nobody, and so does InTeam.
+// Role gives an unknown user no rights, and neither does InTeam.
 func (h hosted) Role(ctx context.Context, user string) (Role, error) {
 	if !userName.MatchString(user) {
 		return None, nil

@@ -5,7 +5,7 @@ import (
 	"net/url"
 )
 
-// makes are all makes of Git host, in the order in which people are told of them. A new one is a file like gitea.go, and
+// makes are all makes of Git host, in the order in which messages list them. A new one is a file like gitea.go, and
 // a line here.
 var makes = []maker{gitHubMake{}, gitLabMake{}, giteaMake{}}
 
@@ -26,7 +26,7 @@ type maker interface {
 // about is what there is to know of a make before anything is asked.
 type about struct {
 	kind     Kind
-	name     string   // for people
+	name     string   // for messages
 	proposal string   // what it calls a pull request
 	domains  []string // that are told by their name alone
 	nested   bool     // whether there are groups within groups

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// How much is read of what people can make as long as they like.
+// How much is read of what users can make as long as they like.
 const (
 	maxPullRequests = 1000
 	maxComments     = 2000

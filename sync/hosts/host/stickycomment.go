@@ -29,8 +29,8 @@ type commenter interface {
 	remove(ctx context.Context, number int, id int64) error
 }
 
-// keep looks for the comment each time, since others may have removed it. A comment counts as ours only if
-// we wrote it: anybody can copy the marker. Should there be several, after two of us wrote at once, the
+// keep searches for the comment each time, since others may have removed it. A comment counts as ours only if
+// we wrote it: any user can copy the marker. Should there be several, after two of us wrote at once, the
 // oldest stays.
 func keep(ctx context.Context, host commenter, number int, r StickyComment, limit int) error {
 	body, err := r.text(limit)

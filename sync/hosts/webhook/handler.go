@@ -1,7 +1,7 @@
 // Package webhook answers: what does the Git host say has just happened, and is it really the host that says so?
 //
 // Start with [Handler]. It checks a delivery in this order: its method, type and size; who sent it (host.Proof);
-// whether it came before; and what it says. An event is only a hint to poll now: whoever acts on it asks the
+// whether it came before; and what it says. An event is only a hint to poll now: the service asks the
 // host or the repository again. So a lost delivery costs time, and a forged one nothing. What is special about each
 // host is in package host.
 package webhook
@@ -56,7 +56,7 @@ func New(cfg Config) *Handler {
 // refusal is an answer that is not a success.
 type refusal struct {
 	status int
-	reason string // for the people who check the host's list of deliveries
+	reason string // for the administrators who check the host's list of deliveries
 }
 
 func (r *refusal) Error() string { return r.reason }
@@ -117,7 +117,7 @@ func (h *Handler) take(w http.ResponseWriter, r *http.Request) (none host.Heard,
 // can take.
 const maxAtOnce = 16
 
-// begin lets a delivery be read until as many others have come. Nobody is turned away: the newcomer may be the host, which
+// begin lets a delivery be read until as many others have come. No delivery is turned away: the newcomer may be the host, which
 // sends a delivery within moments, and a stranger may be as slow as he likes.
 func (h *Handler) begin(end func()) (done func()) {
 	h.mu.Lock()
@@ -183,8 +183,8 @@ var (
 const remembered = 10_000
 
 // memory knows the bodies of the latest deliveries: not every host signs the id, and hosts put times into the bodies of
-// events, so that two that happened do not look the same; where they do, the next poll finds out. Only what has proved
-// itself is put into it, so that nobody else can push something out. A restart forgets, and makes us look once more.
+// events, so that two that happened differ; where they do, the next poll finds out. Only what has proved
+// itself is put into it, so that an attacker cannot push something out. A restart forgets, and makes us poll once more.
 type memory struct {
 	mu    sync.Mutex
 	known map[[sha256.Size]byte]bool

@@ -72,7 +72,7 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 	if err := f.notAgain(ctx, c, state); err != nil {
 		return c, state, err
 	}
-	// A keyset that is there and whose certificates nobody knows counts as not made: who makes it publishes them.
+	// A keyset that is there and whose certificates are unknown counts as not made: making it publishes them.
 	seen, err := without(c.Topology, result.Unseen)
 	if err == nil {
 		state, err = actual.Store(ctx, f.Stores, c.ConfigBase, seen, state)
@@ -192,7 +192,7 @@ func (f Furnisher) known(ctx context.Context, c desired.Cluster) (map[string]str
 // digest of the secret by which API servers encrypt, where instances are told of it.
 var digest = regexp.MustCompile(`(?m)^\s+EncryptionConfigSecretHash: (\S+)$`)
 
-// addPublic adds what everybody may know of keysets and secrets: the certificates that the nodeup configuration does not show
+// addPublic adds the public parts of keysets and secrets: the certificates that the nodeup configuration does not show
 // yet, and the digest of the secret by which API servers encrypt. That is empty if it was replaced since instances were told.
 func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []kopsstore.Object, nodeupConfig string, told time.Time, files map[string]string) error {
 	folder := strings.TrimRight(c.ConfigBase, "/")

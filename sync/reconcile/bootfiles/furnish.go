@@ -59,7 +59,7 @@ func furnished(c desired.Cluster, made rendering.Result, zone string) (desired.C
 	return c, err
 }
 
-// maxUserData is EC2's limit in bytes, before it is encoded. kops does not look.
+// maxUserData is EC2's limit in bytes, before it is encoded. kops does not check it.
 const maxUserData = 16384
 
 func tooMuch(groups map[string]rendering.Group) error {

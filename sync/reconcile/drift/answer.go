@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/diff"
 )
 
-// Answer is the number of what waits for people: 12 hexadecimal digits that stand for each field with both its
+// Answer is the number of what waits for a decision: 12 hexadecimal digits that stand for each field with both its
 // values and when it was first seen; empty if nothing waits that may be put back. quorate.dev/correct-drift
 // with the number releases just this, once: what drifts again later, be it the same, has another number.
 func (r Report) Answer() string {
@@ -42,7 +42,7 @@ func (m Memory) release(findings []Finding) Memory {
 	return m
 }
 
-// released reports that somebody answered a finding. The instances of a group that are to be made anew come with
+// released reports that a user answered a finding. The instances of a group that are to be made anew come with
 // the template that was put back.
 func (m Memory) released(f Finding) bool {
 	if m.Seen[f.key()].Released {

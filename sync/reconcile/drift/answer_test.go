@@ -62,7 +62,7 @@ func TestAFightIsTakenUpAgainWhenPeopleAnswer(t *testing.T) {
 		t.Fatal("nobody can answer")
 	}
 	plan, report := Judge(planOf(raised), "", m.release(report.Findings), noon)
-	if word, text := report.Say("ha.example.com", noon); len(plan.Changes) != 1 || word != Asks || strings.Contains(text, "came back") {
+	if word, text := report.Say("ha.example.com", noon); len(plan.Changes) != 1 || word != Asks || strings.Contains(text, "returned after") {
 		t.Errorf("left %q; %s: %s", refs(plan.Changes), word, text)
 	}
 }

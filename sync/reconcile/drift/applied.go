@@ -54,7 +54,7 @@ func Before(marks map[topology.Ref]topology.Tags, key string) string {
 	if slices.ContainsFunc(said(marks), func(v string) bool { return v != Begun(key) }) {
 		return Begun(key)
 	}
-	return "" // what nobody remembers need not be taken back
+	return "" // what was not recorded need not be taken back
 }
 
 // After is what is to be written on the groups when the manifests of the key are applied to their end; empty

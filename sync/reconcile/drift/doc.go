@@ -2,6 +2,6 @@
 //
 // Drift is a difference that a reconcile finds although the same manifests had been applied to their end before. A tag
 // on the cluster's security groups remembers that ([Applied]). [Judge] is a pure function: it splits a plan into what
-// is corrected now and what waits for people, by the cluster's policy and by earlier corrections ([Memory]). A [Keeper]
+// is corrected now and what waits for a decision, by the cluster's policy and by earlier corrections ([Memory]). A [Keeper]
 // does so for the service, and keeps the memory in a folder. Start with judge.go.
 package drift

@@ -176,7 +176,7 @@ func TestAFightIsNotTakenUpAgainByTimeAlone(t *testing.T) {
 	now := noon
 	for range 5 {
 		plan, report := Judge(planOf(raised), "", m, now)
-		if word, text := report.Say("ha.example.com", now); !plan.Empty() || word != Drifted || !strings.Contains(text, "came back after 2 corrections") {
+		if word, text := report.Say("ha.example.com", now); !plan.Empty() || word != Drifted || !strings.Contains(text, "returned after 2 corrections") {
 			t.Fatalf("at %s: %s: %s", now, word, text)
 		}
 		m, now = m.saw(report.Findings, now), now.Add(24*time.Hour)

@@ -21,9 +21,9 @@ type Finding struct {
 	Mode desired.DriftMode
 	// Since is when it was first seen.
 	Since time.Time
-	// Fought reports that it was corrected and came back too often.
+	// Fought reports that it was corrected and returned too often.
 	Fought bool
-	// Released reports that people answered that it is to be put back, whatever is done with its class.
+	// Released reports that a user answered that it is to be put back, whatever is done with its class.
 	Released bool
 	// Event is what made it; nil as long as that is not known.
 	Event *Event
@@ -32,7 +32,7 @@ type Finding struct {
 // key is what a finding is remembered by.
 func (f Finding) key() string { return f.Ref.String() + " " + f.Path }
 
-// Blocked reports that the finding waits for people.
+// Blocked reports that the finding waits for a decision.
 func (f Finding) Blocked() bool { return f.Mode != desired.FixDrift }
 
 // missing is what a finding has that is a whole resource which is not there.
@@ -100,7 +100,7 @@ func Judge(plan diff.Plan, policy desired.DriftPolicy, memory Memory, now time.T
 
 // riskOf is the risk of a change with that of what it is made for: a launch template is corrected for the
 // instances of its groups, and what belongs to something goes when that goes. A control-plane node's group that is gone is
-// made anew in place, for its member comes back on its volumes; but not if a volume of etcd is gone, too: the
+// made anew in place, for its member recovers on its volumes; but not if a volume of etcd is gone, too: the
 // member that was on it leaves etcd, and another one joins.
 func riskOf(plan diff.Plan, c diff.Change) diff.Risk {
 	risk := plan.RiskOf(c)
@@ -132,7 +132,7 @@ func etcd(r topology.Resource) bool {
 	return false
 }
 
-// findings are what is drift of a change. A group whose instances are due, because a time has come or somebody
+// findings are what is drift of a change. A group whose instances are due, because a time has come or a user
 // marked them, has not drifted: its manifest asks for that.
 func findings(c diff.Change) []Finding {
 	switch {
@@ -172,7 +172,7 @@ func without(plan diff.Plan, blocked map[topology.Ref]bool) (diff.Plan, []diff.C
 	return plan, out
 }
 
-// leans reports whether a change cannot be made as long as one of those that are held is not.
+// leans reports whether a change cannot be made as long as one of the blocked ones is not.
 func leans(c diff.Change, all []diff.Change, blocked map[topology.Ref]bool) bool {
 	return slices.ContainsFunc(all, func(other diff.Change) bool {
 		switch {

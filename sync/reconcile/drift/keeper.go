@@ -31,7 +31,7 @@ type Keeper struct {
 }
 
 // Judge parts a plan as [Judge] does, if the marks of the groups say that the cluster's manifests were applied
-// to their end before; otherwise, and when the cluster ends, all of the plan is what somebody committed.
+// to their end before; otherwise, and when the cluster ends, all of the plan is what an author committed.
 func (k *Keeper) Judge(c desired.Cluster, marks map[topology.Ref]topology.Tags, plan diff.Plan, now time.Time) (diff.Plan, Report) {
 	key, err := Key(c)
 	if err != nil || plan.EndsCluster() || !k.applied(c.Name, key, marks, plan) {

@@ -52,7 +52,7 @@ func (r Report) Oldest() time.Time {
 	return slices.MinFunc(r.Findings, func(a, b Finding) int { return a.Since.Compare(b.Since) }).Since
 }
 
-// summary is the worst of what there is: what nobody will change by itself before what is about to be.
+// summary is the worst of what there is: what will not be corrected before what is about to be.
 func (r Report) summary() (Word, string) {
 	count := map[desired.DriftMode]int{}
 	fought := 0
@@ -68,7 +68,7 @@ func (r Report) summary() (Word, string) {
 	case r.Refused:
 		return Drifted, "cannot be corrected, drifted"
 	case fought > 0:
-		return Drifted, fmt.Sprintf("%d came back after %d corrections and need your decision,", fought, corrections)
+		return Drifted, fmt.Sprintf("%d returned after %d corrections and need your decision,", fought, corrections)
 	case count[desired.ReportDrift] > 0:
 		return Drifted, fmt.Sprintf("%d drifted", len(r.Findings))
 	case count[desired.AskDrift] > 0:
@@ -77,13 +77,13 @@ func (r Report) summary() (Word, string) {
 	return Asks, fmt.Sprintf("correcting %d, drifted", len(r.Findings))
 }
 
-// telling are the findings with those first that somebody must do something about.
+// telling are the findings with those first that need action.
 func (r Report) telling() []Finding {
 	rank := func(f Finding) int { return slices.Index([]bool{f.Fought, f.Blocked(), true}, true) }
 	return slices.SortedStableFunc(slices.Values(r.Findings), func(a, b Finding) int { return rank(a) - rank(b) })
 }
 
-// name is the field as people find it, short enough for a status.
+// name is the field as users know it, short enough for a status.
 func (f Finding) name(cluster string) string {
 	ref := string(f.Ref.Kind) + "/" + strings.TrimSuffix(f.Ref.Name, "."+cluster)
 	if f.Path == "" {

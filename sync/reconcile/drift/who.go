@@ -24,15 +24,15 @@ type Event struct {
 type Events func(ctx context.Context, id string, since time.Time) ([]Event, error)
 
 const (
-	// maxLookups bounds the requests of one look: CloudTrail answers two a second for the whole account.
+	// maxLookups bounds the requests of one check: CloudTrail answers two a second for the whole account.
 	maxLookups = 8
 	// maxAsks is how often it is asked who made a finding, with askPause between: calls show up in
 	// CloudTrail some minutes late (https://docs.aws.amazon.com/awscloudtrail/latest/userguide/how-cloudtrail-works.html).
 	maxAsks  = 4
 	askPause = 5 * time.Minute
-	// askLimit bounds the time of one look for all of them.
+	// askLimit bounds the time of one check for all of them.
 	askLimit = 20 * time.Second
-	// reach is how long before a finding was first seen it may have been made: looks may be rare, and the
+	// reach is how long before a finding was first seen it may have been made: checks may be rare, and the
 	// service may have been away.
 	reach = 48 * time.Hour
 )
@@ -99,7 +99,7 @@ func (t Trace) open() bool { return t.Event == nil && t.Asked < maxAsks && len(t
 func (t Trace) due(now time.Time) bool { return t.open() && now.Sub(t.Last) >= askPause }
 
 // Attribute finds out who made the findings of a report, as far as CloudTrail tells. It asks only while there is
-// a finding, or was one a moment ago, and nobody is known. Not to know is no failure: it is said once in the log.
+// a finding, or was one a moment ago, and its cause is unknown. Not to know is no failure: it is said once in the log.
 func (k *Keeper) Attribute(ctx context.Context, c desired.Cluster, plan diff.Plan, ids topology.Bindings, report *Report, now time.Time) {
 	key, err := Key(c)
 	if err != nil || k.Events == nil || !report.Known {

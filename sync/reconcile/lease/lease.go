@@ -1,7 +1,7 @@
 // Package lease answers: who may change this cluster now?
 //
 // A lease is one small object that every process that could change the cluster can see, wherever it runs. [Take] writes
-// its holder's name into it, on the condition that nobody else has written meanwhile, and renews it until
+// its holder's name into it, on the condition that no other process has written meanwhile, and renews it until
 // [Lease.Release]. A process that finds it unchanged for its whole time, by its own clock, may take it over; so no
 // clocks are compared. The holder stops well before that moment: [Lease.Guard] and [Lease.Until] stand before every
 // call that changes something.
@@ -24,7 +24,7 @@ const Time = 20 * time.Second
 
 // The parts of a lease's time.
 const (
-	// settling is how long before its end the holder stops, so that whoever takes it over sees all that was done:
+	// settling is how long before its end the holder stops, so that the next holder sees all that was done:
 	// AWS's reads lag behind its writes for seconds, and what was made a moment ago would otherwise be made again.
 	// It is 2/5: 8 s.
 	settlingOf5 = 2
@@ -54,7 +54,7 @@ type Claim struct {
 	// Commit is the one that is to be applied.
 	Commit string
 	// Under, if set, is a lease without which this one counts for nothing: that of the leader among several
-	// services. Whoever has taken that one over may have this one at once.
+	// services. A service that has taken that one over may have this one at once.
 	Under *Lease
 	// Time is how long it holds unrenewed; zero means [Time]. Only simulated regions, where time runs faster, take less.
 	Time time.Duration
@@ -70,8 +70,8 @@ type Lease struct {
 	id     string
 	before Paper
 	end    context.CancelFunc
-	ended  chan struct{} // closed when nobody renews it any more
-	lost   chan struct{} // closed when it is somebody else's
+	ended  chan struct{} // closed when renewal has stopped
+	lost   chan struct{} // closed when another process has it
 
 	writing sync.Mutex // one write at a time; guards count
 	count   int
@@ -87,7 +87,7 @@ type Lease struct {
 	doubt, gone error
 }
 
-// Take takes a lease that nobody has. If somebody has it, it waits until they renew it, which is [ErrHeld], or have not
+// Take takes a free lease. If others have it, it waits until they renew it, which is [ErrHeld], or have not
 // done so for its whole time: then it is ours. So it does also if the holder is known to be dead, such as this process in
 // an earlier life: a call that it sent may still be on its way to AWS.
 func Take(ctx context.Context, at Object, c Claim) (*Lease, error) {
@@ -128,7 +128,7 @@ func (l *Lease) take(ctx context.Context) error {
 		case there.Free, l.inherits(there), now.Sub(since) >= there.time():
 			if err := l.follow(ctx, there, tag); !errors.Is(err, ErrHeld) {
 				return err
-			} // somebody was quicker
+			} // another process was quicker
 		case renewed:
 			return held(there)
 		default:
@@ -307,7 +307,7 @@ func (l *Lease) ID() string { return l.id }
 // Before is what the lease said before it was ours.
 func (l *Lease) Before() Paper { return l.before }
 
-// For says which commit it is held for from now on. It is written with the next renewal.
+// For says which commit the lease is held for from now on. It is written with the next renewal.
 func (l *Lease) For(commit string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Holder is who holds a lease, for people, and to know ourselves by.
+// Holder is who holds a lease, for messages and so that a process recognises its own.
 type Holder struct {
 	// Service is what it does, as "quorate run".
 	Service string `json:"service"`
@@ -26,7 +26,7 @@ func (h Holder) String() string {
 	return fmt.Sprintf("%s on %s (process %d)", h.Service, h.Host, h.Process)
 }
 
-// Paper is what a lease says. Its times are by the holder's clock, and for people.
+// Paper is what a lease says. Its times are by the holder's clock, and only for display.
 type Paper struct {
 	// ID is of one holding; Count goes up with each write.
 	ID      string    `json:"id"`
@@ -44,7 +44,7 @@ type Paper struct {
 	Settled bool `json:"settled,omitempty"`
 }
 
-// String says who has held it since when, and for what.
+// String says who has held the lease since when, and for what.
 func (p Paper) String() string {
 	text := fmt.Sprintf("%s holds the lease since %s", p.Holder, p.Since.Format(time.RFC3339))
 	if p.Commit != "" {

@@ -92,7 +92,7 @@ func readRecord(t Tree, name string) (written, error) {
 	text := strings.TrimSuffix(string(data), "\n")
 	var r Record
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
-		// What somebody broke is said by Verify; the chain goes on behind it.
+		// Verify reports the damage; the chain goes on behind it.
 		r = Record{}
 	}
 	cluster, sequence, _ := place(name)
@@ -140,7 +140,7 @@ func appendRecord(t Tree, r Record, known *Link) (written, error) {
 	}
 	r.Sequence, r.Previous = newest0.Sequence+1, newest0.SHA256
 	if known != nil && known.Sequence > newest0.Sequence {
-		// Somebody dropped what we wrote. The gap stays to be seen.
+		// Our records were removed. The gap stays to be seen.
 		r.Sequence, r.Previous = known.Sequence+1, known.SHA256
 	}
 	data, err := r.encode()
@@ -157,7 +157,7 @@ func appendRecord(t Tree, r Record, known *Link) (written, error) {
 	)
 }
 
-// The line of a cluster in the note of a commit names its newest record about that commit: whoever
+// The line of a cluster in the note of a commit names its newest record about that commit: an attacker who
 // drops this record must edit the note, too.
 func line(l Link) string {
 	return fmt.Sprintf("audit: %s record %d sha256:%s", l.Cluster, l.Sequence, l.SHA256)

@@ -189,7 +189,7 @@ func (l *Log) keep(r Record) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if begun, err := l.spool.list(filepath.Base(l.spool.open(r.Cluster))); err == nil && len(begun) > 0 {
-		r.ID = begun[0].ID // whoever finds both after a crash knows them for one
+		r.ID = begun[0].ID // after a crash both are recognised as one record
 	}
 	r = l.complete(r)
 	if err := r.addressed(); err != nil {

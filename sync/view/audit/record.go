@@ -39,7 +39,7 @@ const (
 	Refused Result = "refused"
 	// Changed reconciles did something, and nothing of the above happened.
 	Changed Result = "changed"
-	// Noticed is no reconcile: something became of the branch that people should be able to look up.
+	// Noticed is no reconcile: something became of the branch that operators should be able to look up.
 	Noticed Result = "noticed"
 	// Ordered is no reconcile either: a person ordered something in a comment.
 	Ordered Result = "ordered"
@@ -91,7 +91,7 @@ type Record struct {
 	Holder  string `json:"holder,omitempty"`  // of the cluster's lease
 }
 
-// A Home is where a cluster lives; empty after somebody ordered its end.
+// A Home is where a cluster lives; empty after its deletion was ordered.
 type Home struct {
 	Account string `json:"account,omitempty"`
 	Region  string `json:"region,omitempty"`

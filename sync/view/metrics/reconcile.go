@@ -18,7 +18,7 @@ import (
 
 // outcomes of a reconcile, the one that it is counted under being the first that fits.
 const (
-	locked     = "locked"    // somebody else was at work on the cluster
+	locked     = "locked"    // another process had the cluster's lease
 	unobserved = "error"     // the reconcile could not observe or plan, and changed nothing
 	refused    = "refused"   // the manifest asks for what must not be done
 	failed     = "failed"    // AWS refused a step, or answered nothing
@@ -61,7 +61,7 @@ func (m *Metrics) Reconciler(cluster string, r reconcile.Result, took time.Durat
 	}
 }
 
-// drifted keeps how much is not as it was applied, whether it is corrected or left to people. On the way to another
+// drifted keeps how much is not as it was applied, whether it is corrected or left to an operator. On the way to another
 // commit nothing is drift.
 func (m *Metrics) drifted(cluster string, p reconcile.Planned) {
 	var found diff.Plan

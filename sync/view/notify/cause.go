@@ -18,14 +18,14 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
 
-// Kind is why people are told.
+// Kind is why a notification is sent.
 type Kind string
 
 // The kinds, the one that a reconcile is filed under being the first that fits.
 const (
 	// NeedsAction means that nothing more happens until a person changes a manifest, or removes something.
 	NeedsAction Kind = "needs action"
-	// Halted means that a roll stopped, and goes on when people let it.
+	// Halted means that a roll stopped, and continues when an author resumes it.
 	Halted Kind = "halted"
 	// Failed means that AWS or the service itself does not do what it should.
 	Failed Kind = "failed"

@@ -8,11 +8,11 @@ import (
 	"github.com/quorate/quorate/internal/durable"
 )
 
-// patience is how many reconciles in a row must fail before people are told: one that fails is weather, and the
+// patience is how many reconciles in a row must fail before a notification: one failure may be transient, and the
 // next one is soon.
 const patience = 2
 
-// A Notice is what people are told.
+// A Notice is the content of a notification.
 type Notice struct {
 	Cluster, Commit string
 	Kind            Kind

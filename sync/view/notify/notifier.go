@@ -51,7 +51,7 @@ type Config struct {
 	Log  *slog.Logger
 }
 
-// A Notifier tells people. Its methods may be called from many goroutines at once; only one [Notifier.Run] may
+// A Notifier sends notifications. Its methods may be called from many goroutines at once; only one [Notifier.Run] may
 // run.
 type Notifier struct {
 	cfg  Config
@@ -75,7 +75,7 @@ func New(c Config) *Notifier {
 	return &Notifier{cfg: c, wake: make(chan struct{}, 1), kept: k}
 }
 
-// Reconciled hears how a reconcile ended. It does not wait until people are told, but what they are to be told is on disk
+// Reconciled hears how a reconcile ended. It does not wait for delivery, but the notification is on disk
 // when it returns.
 func (n *Notifier) Reconciled(cluster, commit string, r reconcile.Result) {
 	cause, ok := CauseOf(r)

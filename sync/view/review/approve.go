@@ -12,7 +12,7 @@ import (
 // program matches the accounts of programs, which say what others let them say.
 var program = regexp.MustCompile(`\[bot\]$|^(project|group)_\d+_bot(_|$)`)
 
-// mayApprove says why somebody's word is none for this pull request, whatever they may do at the host.
+// mayApprove says why a user's approval does not count for this pull request, whatever they may do at the host.
 func (h hearing) mayApprove(who string) string {
 	switch {
 	case strings.EqualFold(who, h.pr.Author):
@@ -55,7 +55,7 @@ func (s *Service) note(h hearing, a Approval, saw shown) error {
 	return nil
 }
 
-// takeApprovals keeps approvals that were given in the host's own way, for just this head, by people who may
+// takeApprovals keeps approvals that were given in the host's own way, for just this head, by reviewers who may
 // write; and takes back what no longer stands, whichever way it was given.
 func (s *Service) takeApprovals(ctx context.Context, h hearing, comments []host.Comment) error {
 	reviews, err := s.cfg.Host.Reviews(ctx, h.pr.Number)
@@ -132,7 +132,7 @@ func (a Approval) stands(comments []host.Comment, reviews []host.Review) bool {
 }
 
 // edited says that our comment is not as we wrote it last. What an earlier process wrote, and what a host had no
-// room for, nobody here can tell.
+// room for, this process cannot tell.
 func (p *pull) edited(plan host.Comment) bool {
 	const roomOfAll = 60_000
 	if p.told == "" || len(p.told) > roomOfAll {

@@ -15,7 +15,7 @@ import (
 const maxGoodbyes = 20
 
 // endClosed ends what was begun on pull requests that are no longer open, also those that were closed while no
-// service ran: what people said until then is heard, and no status stays pending.
+// service ran: earlier comments are still read, and no status stays pending.
 func (s *Service) endClosed(ctx context.Context, open map[int]host.PullRequest) {
 	for number, pr := range s.cfg.Orders.followed() {
 		if _, still := open[number]; still {
@@ -62,7 +62,7 @@ func (s *Service) goodbye(ctx context.Context, pr host.PullRequest) error {
 	return s.obey(ctx, pr, p)
 }
 
-// endPending gives a last word to plans that nobody makes any more.
+// endPending gives a final status to abandoned plans.
 func (s *Service) endPending(ctx context.Context, open map[int]host.PullRequest) {
 	heads := map[string]bool{}
 	for _, pr := range open {

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// command is what somebody orders in a comment.
+// command is what a user orders in a comment.
 type command struct {
 	verb     string
 	argument string
@@ -31,7 +31,7 @@ var verbs = map[string]struct {
 
 var groupName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9.-]{0,254}$`)
 
-// parse finds the command on the first line of a comment, where nobody quotes. complaint is the sentence for
+// parse finds the command on the first line of a comment, which is never a quotation. complaint is the sentence for
 // a line that is addressed to us and says nothing that we know.
 func parse(body string) (c command, complaint string, addressed bool) {
 	line, _, _ := strings.Cut(strings.TrimSpace(body), "\n")

@@ -29,7 +29,7 @@ const (
 
 // comment is the one that is kept on the pull request, in markdown. It begins with hidden lines by which
 // [showing] finds what it shows. Text that is not ours stands in code spans or was escaped by the renderer, so
-// that it links to nothing, calls nobody and begins nothing.
+// that it links to nothing, mentions no user and begins nothing.
 func (f finding) comment() string {
 	var b strings.Builder
 	state, text := f.verdict()
@@ -171,7 +171,7 @@ func span(text string) string {
 	return "`" + code(text) + "`"
 }
 
-// clip makes one printable line of what somebody wrote.
+// clip makes one printable line of what a user wrote.
 func clip(text string) string { return printable.Shorten(text, maxSpan) }
 
 // code is for the inside of a span of code, in a table too: a backslash before a pipe would end the cell.

@@ -92,7 +92,7 @@ func compare(fork, head, branch map[string]manifests.Unit) touched {
 }
 
 // trust marks the clusters in state stores that the branch names: the given one, and those of its clusters. A
-// manifest of anybody could name any other to have it read.
+// hostile manifest could name any other to have it read.
 func (t touched) trust(store string) {
 	stores := map[string]bool{strings.TrimSuffix(store, "/"): true}
 	for _, c := range t.branch {
@@ -135,7 +135,7 @@ func filesOf(units map[string]manifests.Unit) map[string]string {
 	return files
 }
 
-// twins refuses a name that several units have: nobody could tell which of them is meant.
+// twins refuses a name that several units have: it is unclear which of them is meant.
 func twins(name string, paths []string) []desired.Problem {
 	if len(paths) < 2 {
 		return nil

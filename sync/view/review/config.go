@@ -30,7 +30,7 @@ type Config struct {
 	Path string
 	// Branch is the one that is applied; pull requests into others are left alone.
 	Branch string
-	// Plan plans a cluster as somebody proposes it. It changes nothing, and asks no address that the
+	// Plan plans a cluster as a pull request proposes it. It changes nothing, and asks no address that the
 	// manifest names; the cluster's state store may be read only if the branch names it as well.
 	Plan   func(ctx context.Context, c desired.Cluster, store bool) (reconcile.Planned, error)
 	Poster commitstatus.Poster
@@ -42,13 +42,13 @@ type Config struct {
 	Rules func(commit string) []desired.Problem
 	// RulesChange tells what the rules of another commit mean to clusters, whose manifests are named by cluster.
 	RulesChange func(before, after string, manifests map[string]string) []rules.Change
-	// Orders is where what people order in comments is kept.
+	// Orders stores the commands that users give in comments.
 	Orders *Orders
 	// Ordered hears that a cluster has new orders.
 	Ordered func(cluster string)
 	// Record puts an order on record before it is answered; an order that cannot be kept is tried again.
 	Record func(ctx context.Context, o Order) error
-	// Show keeps the whole of a plan for people, and tells where they find it, and where all plans of
+	// Show keeps the whole of a plan for reviewers, and tells where they find it, and where all plans of
 	// the commit; empty if they cannot.
 	Show func(p Page) (one, all string)
 	// Pending are the statuses that were posted and never ended.

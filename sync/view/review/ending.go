@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// inventory says in sentences what dies with a cluster, what is kept of it, and what people must see to.
+// inventory says in sentences what dies with a cluster, what is kept of it, and what an operator must see to.
 func inventory(p reconcile.Planned) []string {
 	dies := map[topology.Kind]int{}
 	for _, c := range p.Plan.Changes {

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Orders are what people said in comments that holds beyond the moment: pauses, rolls and approvals. They
+// Orders are what users said in comments that holds beyond the moment: pauses, rolls and approvals. They
 // lie in one file of the service, since they are about when and not about what: what a cluster is stands in
 // Git alone. It may be used from several goroutines.
 type Orders struct {
@@ -40,7 +40,7 @@ type Pause struct {
 	At     time.Time `json:"at"`
 }
 
-// Approval is somebody's word for what a pull request makes of one cluster. It is bound to the manifests by
+// Approval is a reviewer's consent to what a pull request makes of one cluster. It is bound to the manifests by
 // their digest, so that it counts for the very same after a merge, in whatever way that is done, and for
 // nothing else.
 type Approval struct {
@@ -48,7 +48,7 @@ type Approval struct {
 	Manifest string `json:"manifest"` // desired.Cluster.Digest
 	Pull     int    `json:"pull"`
 	Head     string `json:"head"` // commit that was checked
-	// Plan is the digest of the plan that whoever approved had before their eyes; empty if they may have seen
+	// Plan is the digest of the plan that the reviewer saw; empty if they may have seen
 	// only files. AWS may have moved since.
 	Plan   string    `json:"plan,omitempty"`
 	Author string    `json:"author"`
@@ -71,7 +71,7 @@ func OpenOrders(file string) (*Orders, error) {
 	return o, nil
 }
 
-// Obey is the cluster with what people ordered: paused if its manifest does not say so itself, and rolled
+// Obey is the cluster with what users ordered: paused if its manifest does not say so itself, and rolled
 // once from the moments that were ordered on.
 func (o *Orders) Obey(c desired.Cluster) desired.Cluster {
 	o.mu.Lock()

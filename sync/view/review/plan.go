@@ -105,7 +105,7 @@ func (s *Service) planOne(ctx context.Context, c change) (made row) {
 	return plannedRow(c, planned)
 }
 
-// failedRow is of a cluster that could not be planned, which is nobody's leave to go on.
+// failedRow is of a cluster that could not be planned, which must never count as success.
 func failedRow(c change, why string) row {
 	return row{name: c.name, path: c.path, state: commitstatus.Error, text: why, word: "no plan", notes: []string{why}, again: true}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// maxCommandAge is how old a command may be: what was said while nobody listened is not done later.
+	// maxCommandAge is how old a command may be: what was said while no service ran is not done later.
 	maxCommandAge = time.Hour
 	// maxAnswers bounds what is answered on one pull request.
 	maxAnswers = 100
@@ -23,7 +23,7 @@ const (
 	explainLimit = 10_000
 )
 
-// hearing is one check of what people said on a pull request.
+// hearing is one check of what users said on a pull request.
 type hearing struct {
 	pr   host.PullRequest
 	p    *pull
@@ -117,7 +117,7 @@ func (h hearing) shownTo(c host.Comment) (saw shown, why string) {
 
 var permitted = regexp.MustCompile(`(?m)^<!-- plans ([0-9a-f]{40}) -->\s*$`)
 
-// permit lets a fork be planned if somebody asked for that before, as our answer tells.
+// permit lets a fork be planned if a reviewer asked for that before, as our answer tells.
 func (h hearing) permit() {
 	for name, c := range h.ours {
 		if m := permitted.FindStringSubmatch(c.Body); m != nil && m[1] == h.pr.Head && strings.HasPrefix(name, "answer-") {
@@ -133,7 +133,7 @@ func (s *Service) replan(_ context.Context, h hearing, c host.Comment, _ command
 		}
 		h.p.permitted = h.pr.Head
 	}
-	h.p.rows, h.p.told = nil, "" // also if somebody edited what stands there
+	h.p.rows, h.p.told = nil, "" // also if the comment was edited
 	return fmt.Sprintf("`%.12s` is planned; see the comment above.\n<!-- plans %s -->", h.pr.Head, h.pr.Head), nil
 }
 
@@ -188,7 +188,7 @@ func (s *Service) resume(ctx context.Context, h hearing, c host.Comment, order c
 			others = append(others, name)
 			continue
 		}
-		// On record first: afterwards nobody could tell that there was something to end.
+		// On record first: afterwards nothing would show that there was something to end.
 		if err := s.record(ctx, h, c, order, name); err != nil {
 			return "", err
 		}
@@ -248,7 +248,7 @@ type Order struct {
 	// Verb is pause, resume, roll or approve, and Argument what was written behind it.
 	Verb, Argument string
 	By             string
-	// Pull is where people find the pull request, Head its commit, and Commit that of the branch.
+	// Pull is the URL of the pull request, Head its commit, and Commit that of the branch.
 	Pull, Head, Commit string
 }
 

@@ -41,13 +41,13 @@ type pull struct {
 	rows    map[string]row
 	told    string // the comment as it was kept last
 	at      time.Time
-	// permitted is the head of a fork that somebody asked to plan.
+	// permitted is the head of a fork that a reviewer asked to plan.
 	permitted string
 	// closed says that it is heard for the last time.
 	closed bool
 	// goodbyes counts the tries to hear what was said before the pull request was closed.
 	goodbyes int
-	// unsettled says that the last look found it changed: it is checked once more, for hosts count in
+	// unsettled says that the last poll found it changed: it is checked once more, for hosts count in
 	// seconds.
 	unsettled bool
 }
@@ -191,7 +191,7 @@ func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (
 		p = fresh
 		s.pulls[pr.Number] = p
 	}
-	var unheard error // a plan is not held up by it
+	var unheard error // it does not block a plan
 	if moved || heard || p.unsettled || !p.seen.Updated.Equal(pr.Updated) {
 		unheard = s.obey(ctx, pr, p)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// shown is what whoever reads our comment has before their eyes: a commit, and plans of it that may be
+// shown is what a reviewer sees in our comment: a commit, and plans of it that may be
 // carried out, their digests by cluster.
 type shown struct {
 	head  string
@@ -27,7 +27,7 @@ func (f finding) showing() shown {
 	return s
 }
 
-// mark writes it where nobody sees it, for [readShown].
+// mark writes it as hidden text, for [readShown].
 func (s shown) mark(b *strings.Builder) {
 	fmt.Fprintf(b, "<!-- head %s -->\n", s.head)
 	for _, name := range slices.Sorted(maps.Keys(s.plans)) {
@@ -59,7 +59,7 @@ func readShown(body string) shown {
 	return s
 }
 
-// lacks names the clusters whose plan nobody saw, sorted.
+// lacks names the clusters whose plan was not shown, sorted.
 func (s shown) lacks(clusters []string) []string {
 	return slices.DeleteFunc(slices.Clone(clusters), func(name string) bool { return s.plans[name] != "" })
 }

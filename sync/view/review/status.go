@@ -22,7 +22,7 @@ const rollUp = "quorate/plan"
 type finding struct {
 	*pull
 	pr host.PullRequest
-	// blocked says why it is not planned until somebody of the repository asks for it.
+	// blocked says why it is not planned until a user with write access asks for it.
 	blocked string
 	// all is where the pages of the plans are; empty if nowhere.
 	all string

@@ -76,7 +76,7 @@ func (b *Board) Progress(cluster string, o apply.Outcome) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if run, on := b.running[cluster]; on {
-		run.Record.Steps = slices.Clone(run.Record.Steps) // somebody may be reading the old ones
+		run.Record.Steps = slices.Clone(run.Record.Steps) // a request may be reading the old ones
 		run.take(o)
 		b.running[cluster] = run
 		b.change()

@@ -52,7 +52,7 @@ func (c Cluster) Why() *condition.Condition {
 // Fresh reports that the control plane was asked when the rest was observed.
 func (c Cluster) Fresh() bool { return c.Asked.Equal(c.Observed) }
 
-// A Commit is one as people know it.
+// A Commit is a commit as the pages show it.
 type Commit struct {
 	Hash    string `json:"hash"`
 	Subject string `json:"subject,omitempty"`

@@ -20,13 +20,13 @@ import (
 type Config struct {
 	Health  *Health
 	Board   *Board
-	Plans   *Plans // nil if nobody plans what is proposed
+	Plans   *Plans // nil if pull requests are not planned
 	Metrics http.Handler
 	// SignIn says who may see the pages; nil shows them to this host only.
 	SignIn *SignIn
 	// Check, if set, has a cluster reconciled now, because a person asked for that.
 	Check func(cluster, by string)
-	// Public is where people find the pages; empty if only by the address that is listened at. A path in
+	// Public is the public URL of the pages; empty if only by the address that is listened at. A path in
 	// it is that of a proxy, which takes it away.
 	Public *url.URL
 	// Names are further ones that the service is asked by; one that begins with a dot stands for all that end so.
@@ -114,7 +114,7 @@ func careful(next http.Handler) http.Handler {
 		h := w.Header()
 		h.Set("Content-Security-Policy", policy)
 		h.Set("X-Content-Type-Options", "nosniff")
-		h.Set("Referrer-Policy", "same-origin") // that of nobody would keep browsers from saying whose page a form is on
+		h.Set("Referrer-Policy", "same-origin") // no-referrer would keep browsers from saying whose page a form is on
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
 		next.ServeHTTP(w, r)
@@ -177,12 +177,12 @@ func shown(c rune) rune {
 	return -1
 }
 
-// Page is where people find the page about a commit of a cluster.
+// Page is the URL of the page about a commit of a cluster.
 func Page(public *url.URL, cluster, commit string) string {
 	return linksOf(public).to("runs", cluster, commit)
 }
 
-// PlanPages are where people find the page about the plan of a cluster at a proposed commit, and the list of all
+// PlanPages are the URLs of the page about the plan of a cluster at a proposed commit, and the list of all
 // plans of that commit.
 func PlanPages(public *url.URL, head, cluster string) (one, all string) {
 	l := linksOf(public)
@@ -190,13 +190,13 @@ func PlanPages(public *url.URL, head, cluster string) (one, all string) {
 }
 
 // Linked posts statuses with the address of the page that tells more. It is the same for a cluster and a
-// commit, whatever pass is the last, so that a status does not look new because its page is.
+// commit, whichever reconcile is the last, so that a status does not seem new because its page is.
 type Linked struct {
 	Next   commitstatus.Poster
 	Public *url.URL
 }
 
-// linkedContexts are those of statuses about passes, before the name of the cluster.
+// linkedContexts are those of statuses about reconciles, before the name of the cluster.
 var linkedContexts = []string{"quorate/apply/", "quorate/drift/"}
 
 // Post fills in the address where there is none.

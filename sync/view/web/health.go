@@ -99,8 +99,8 @@ func (h *Health) Alive() error {
 
 func (h *Health) overdue(turn time.Time) bool { return h.now().Sub(turn) > max(stalled, 5*h.poll) }
 
-// Ready is an error if the service cannot do its work now. Its sentences name no error of others: whoever
-// asks here need not be anybody who may read them; they are in the log.
+// Ready is an error if the service cannot do its work now. Its sentences name no error of others: a client that
+// asks here may not be allowed to read them; they are in the log.
 func (h *Health) Ready() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()

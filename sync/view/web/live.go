@@ -13,7 +13,7 @@ const (
 )
 
 // events tells a browser that something has changed, and it asks for its page again. All of them are told of the same
-// change, and what they see is what reconciles have left here: nobody asks AWS for them.
+// change, and what they see is what reconciles have left here: a page never calls AWS.
 func (b *Board) events(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would keep it back

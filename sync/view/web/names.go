@@ -8,12 +8,12 @@ import (
 )
 
 // harmless are the paths that answer whatever they are asked as: load balancers probe by names of their own, and the
-// answers tell nothing of anybody's clusters.
+// answers tell nothing of any cluster.
 var harmless = map[string]bool{"/healthz": true, "/readyz": true}
 
 // asked lets only those in who ask for this service by a name of it. The page of a stranger can have its own name lead
 // to this address, and its visitor's browser would then read all pages here for it (DNS rebinding); but it asks by that
-// name. With an address for a name nobody can do so, which is how kubelet and Prometheus ask.
+// name. With an address for a name no attacker can do so, which is how kubelet and Prometheus ask.
 func (c Config) asked(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if name := hostname(r.Host); !harmless[r.URL.Path] && !c.known(name) {

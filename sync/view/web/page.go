@@ -44,7 +44,7 @@ func lasting(d time.Duration) string {
 	return d.Round(time.Second).String()
 }
 
-// outcome of a step: what nobody knows of a reconcile that goes on has not happened yet, as far as it is told.
+// outcome of a step: what is not known of a reconcile that goes on has not happened yet, as far as it is told.
 func outcome(s audit.Step, running bool) string {
 	if running && s.State == "unknown" {
 		return "not ended yet"

@@ -26,7 +26,7 @@ type SignIn struct {
 	Secret func() (string, error)
 	// GroupsClaim is the claim with the groups of a person; empty means "groups".
 	GroupsClaim string
-	// Viewers and Operators are groups. "*" is everybody whom the provider lets in. Operators are viewers, too.
+	// Viewers and Operators are groups. "*" is every user whom the provider lets in. Operators are viewers, too.
 	Viewers, Operators []string
 }
 
@@ -51,7 +51,7 @@ const (
 	attemptCookie = "quorate-signin-"
 )
 
-// free are the paths that tell nothing of anybody's clusters, or only numbers to whoever the network lets ask.
+// free are the paths that tell nothing of any cluster, or only numbers to clients that the network admits.
 var free = []string{"/healthz", "/readyz", "/metrics", "/assets/style.css", "/assets/live.js", "/assets/icon.svg"}
 
 // personKey is where a request has the person who makes it.
@@ -66,7 +66,7 @@ func askedBy(r *http.Request, p person) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), personKey{}, p))
 }
 
-// local lets only those in who ask from this host: they may do everything, and nobody else is known.
+// local lets only those in who ask from this host: they may do everything, and no other user is known.
 func local(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, err := netip.ParseAddrPort(r.RemoteAddr)
@@ -133,7 +133,7 @@ func (d *door) known(r *http.Request) (person, error) {
 func (d *door) begin(w http.ResponseWriter, r *http.Request) {
 	client, err := d.client(r.Context())
 	if err != nil {
-		w.Header().Set("Refresh", "30") // a page that is kept open comes back by itself
+		w.Header().Set("Refresh", "30") // a page that is kept open retries by itself
 		d.say(w, http.StatusBadGateway, "You cannot sign in now", err.Error())
 		return
 	}
@@ -142,7 +142,7 @@ func (d *door) begin(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, client.AuthCodeURL(state, oidc.Nonce(state), oauth2.S256ChallengeOption(verifier)), http.StatusFound)
 }
 
-// end takes up a browser that comes back from the provider.
+// end takes up a browser that returns from the provider.
 func (d *door) end(w http.ResponseWriter, r *http.Request) {
 	p, back, err := d.finishSignIn(r)
 	if err != nil {

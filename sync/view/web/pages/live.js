@@ -21,7 +21,7 @@ function times() {
   }
 }
 
-// become makes something what the service says it is now, and touches nothing that is so already: what somebody has
+// become makes something what the service says it is now, and touches nothing that is so already: what the user has
 // selected, opened or scrolled stays.
 function become(old, fresh) {
   if (old.nodeName !== fresh.nodeName) return old.replaceWith(fresh);
@@ -61,8 +61,8 @@ async function refresh() {
   asking = true;
   try {
     const answer = await fetch(location.href);
-    if (answer.status === 401) return location.reload(); // which leads to where people sign in
-    if (!answer.ok && answer.status !== 404) return; // somebody answers for it
+    if (answer.status === 401) return location.reload(); // which leads to the sign-in page
+    if (!answer.ok && answer.status !== 404) return; // a proxy answers for it
     const page = new DOMParser().parseFromString(await answer.text(), "text/html");
     // A service that begins again has yet to find out what was known before.
     known = answer.ok && (!page.querySelector(".unseen") || document.querySelector(".unseen") !== null);
@@ -94,7 +94,7 @@ function listen() {
   };
 }
 
-// tell says it if the page is older than it looks.
+// tell warns if the page is out of date.
 function tell() {
   if (document.hidden) return;
   const news = document.getElementById("news");
