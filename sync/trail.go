@@ -69,7 +69,7 @@ func about(r reconcile.Result, record *audit.Record, c desired.Cluster, commit s
 func homeOf(p reconcile.Planned) *audit.Home {
 	h := p.Home.Home
 	switch {
-	case h.Ending:
+	case h.Deleting:
 		return &audit.Home{}
 	case h.Account == "" || len(p.Home.Refused) > 0:
 		return nil
