@@ -78,6 +78,9 @@ func (s *story) tellSummary(sum Summary) {
 
 // stay keeps the world up for users who want to try it, and tells what becomes of their commits.
 func (s *story) stay(ctx context.Context) {
+	s.mu.Lock()
+	s.yours = true
+	s.mu.Unlock()
 	s.print(fmt.Sprintf(`
 ── It is yours now; Ctrl-C ends it
   cd %s
@@ -92,9 +95,6 @@ func (s *story) stay(ctx context.Context) {
     export AWS_ACCESS_KEY_ID=demo AWS_SECRET_ACCESS_KEY=demo
     aws autoscaling describe-auto-scaling-groups
 `, s.stage.repo.clone, filepath.FromSlash(manifestPath), s.stage.url))
-	s.mu.Lock()
-	s.yours = true
-	s.mu.Unlock()
 	for {
 		select {
 		case <-ctx.Done():

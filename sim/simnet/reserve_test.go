@@ -1,0 +1,22 @@
+package simnet_test
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/sim/simnet"
+)
+
+func TestTwoDemosAndTwoRegionsShareNoNetwork(t *testing.T) {
+	taken := map[byte]bool{}
+	for _, reserve := range []func() (simnet.Network, func(), error){simnet.Reserve, simnet.Reserve, simnet.ReserveUsual, simnet.ReserveUsual} {
+		network, release, err := reserve()
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(release)
+		if taken[network.Octet] {
+			t.Errorf("network %d was reserved twice", network.Octet)
+		}
+		taken[network.Octet] = true
+	}
+}
