@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -109,15 +110,19 @@ func TestARollIsWatchedLive(t *testing.T) {
 func TestEverybodyCanReadThePages(t *testing.T) {
 	axe, err := os.ReadFile(testprocess.Built(t, "axe/axe.min.js", "bin/axe/axe.min.js"))
 	must(t, err)
-	b, url := open(t), site(t, Config{Board: busy(t)})
+	b, url := open(t), site(t, Config{Board: busy(t), Plans: plans(t, proposal())})
+	pages := map[string]string{
+		"board": url + "/", "cluster": url + "/clusters/" + ha, "history": url + "/runs/" + ha + "/" + commit, "plan": url + "/plans/" + commit + "/" + ha,
+		"refused": site(t, Config{Board: board(t), SignIn: &SignIn{}}) + "/signin",
+	}
 	for _, at := range []struct {
 		width int
 		dark  bool
-	}{{360, false}, {820, false}, {1440, false}, {1440, true}} {
+	}{{360, false}, {360, true}, {820, false}, {1440, false}, {1440, true}} {
 		b.Dark(at.dark)
 		b.Size(at.width)
-		for name, path := range map[string]string{"board": "/", "cluster": "/clusters/" + ha, "history": "/runs/" + ha + "/" + commit} {
-			b.Visit(url + path)
+		for name, page := range pages {
+			b.Visit(page)
 			name = fmt.Sprintf("%s-%d-%v", name, at.width, at.dark)
 			b.Shoot(name)
 			if got := b.Eval("document.documentElement.scrollWidth"); got != float64(at.width) {
@@ -136,6 +141,7 @@ func TestEverybodyCanReadThePages(t *testing.T) {
 	if light := b.Eval("getComputedStyle(document.body).backgroundColor"); light == "rgb(246, 247, 248)" {
 		t.Error("dark is light")
 	}
+	b.Errors = slices.DeleteFunc(b.Errors, func(text string) bool { return strings.Contains(text, "status of 403") }) // the refused sign-in
 	if len(b.Errors) > 0 {
 		t.Errorf("the console shows errors: %s", b.Errors)
 	}

@@ -8,7 +8,7 @@ let events, heard = Date.now(), known = true, asking = false, again = false;
 function span(seconds) {
   const units = [[86400, "d"], [3600, "h"], [60, "min"], [1, "s"]];
   const [size, unit] = units.find(([size]) => seconds >= 2 * size) || units[3];
-  return `${Math.floor(seconds / size)} ${unit}`;
+  return `${Math.round(seconds / size)} ${unit}`;
 }
 
 // times says how long ago or from now they are; the moment itself is the title.
@@ -16,7 +16,7 @@ function times() {
   for (const time of document.querySelectorAll("time")) {
     const from = (Date.now() - Date.parse(time.dateTime)) / 1000;
     time.title ||= time.textContent;
-    const text = Math.abs(from) < 5 ? "now" : from < 0 ? `in ${span(-from)}` : `${span(from)} ago`;
+    const text = Math.abs(from) < 5 ? "just now" : from < 0 ? `in ${span(-from)}` : `${span(from)} ago`;
     if (time.textContent !== text) time.textContent = text;
   }
 }
