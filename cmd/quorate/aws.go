@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -29,6 +30,7 @@ type dialer = func(ctx context.Context, network, address string) (net.Conn, erro
 // reach is how a command gets to AWS and to the instances of a cluster.
 type reach struct {
 	role       string
+	roles      map[string]string // by cluster name, in place of role
 	proxy      string
 	kubeconfig string
 	// keys lets the certificate authorities in the cluster's state store sign for us, as far as our role may open
@@ -56,6 +58,7 @@ type reach struct {
 func reachFlags(c *cobra.Command, opensKeys bool) *reach {
 	r := &reach{calls: &awsapi.Calls{}, insists: func() bool { return c.Flags().Changed("keys-from-state") }}
 	c.Flags().StringVar(&r.role, "role-arn", "", "IAM role to assume for the cluster's account")
+	c.Flags().StringToStringVar(&r.roles, "cluster-role-arn", nil, "IAM role to assume for one cluster in place of --role-arn, as `CLUSTER=ARN`; may be repeated")
 	c.Flags().StringVar(&r.kubeconfig, "kubeconfig", "", "reach Kubernetes through this file's context of the cluster's name, as kops export kubeconfig writes it; or through a folder with a file for each cluster, named after it")
 	c.Flags().BoolVar(&r.keys, "keys-from-state", opensKeys, "open private keys in the cluster's kops state store, if the role may, and sign certificates with them in memory: to ask the members of etcd, and to reach Kubernetes as an administrator where --kubeconfig does not")
 	return r
@@ -67,8 +70,8 @@ func (r *reach) proxyFlag(c *cobra.Command) {
 	r.proxy = os.Getenv("QUORATE_PROXY")
 }
 
-func (r *reach) options(cluster desired.Cluster) awsapi.Options {
-	return awsapi.Options{Region: cluster.Region, RoleARN: r.role, SessionName: "quorate", Calls: r.calls, OnAnswer: r.onAnswer}
+func (r *reach) options(cluster, region string) awsapi.Options {
+	return awsapi.Options{Region: region, RoleARN: cmp.Or(r.roles[cluster], r.role), SessionName: "quorate", Calls: r.calls, OnAnswer: r.onAnswer}
 }
 
 // access is the SDK clients for one cluster. They are kept between reconciles, with the
@@ -107,7 +110,7 @@ func (r *reach) to(ctx context.Context, cluster desired.Cluster) (*access, error
 	if a := r.open[key]; a != nil {
 		return a, nil
 	}
-	a, o := &access{stores: r.buckets(cluster.Region), notes: r.notebooks(cluster.Region)}, r.options(cluster)
+	a, o := &access{stores: r.buckets(cluster), notes: r.notebooks(cluster)}, r.options(cluster.Name, cluster.Region)
 	var err error
 	if a.reader, err = awsapi.Load(ctx, o); err != nil {
 		return nil, err

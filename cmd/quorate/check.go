@@ -19,7 +19,6 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
-	"github.com/quorate/quorate/internal/kopsstore"
 )
 
 func checkCommand() *cobra.Command {
@@ -204,7 +203,7 @@ func (r *reach) sources(ctx context.Context, cluster desired.Cluster) (checkup.S
 			return vitals.Snapshots(ctx, c.reader.EC2, volumes)
 		},
 		List: func(ctx context.Context, url string) ([]string, error) {
-			store, err := r.store(ctx, url, cluster.Region)
+			store, err := r.buckets(cluster).Open(ctx, url)
 			if err != nil {
 				return nil, err
 			}
@@ -220,14 +219,9 @@ func (r *reach) sources(ctx context.Context, cluster desired.Cluster) (checkup.S
 
 // authority is public: no key is opened.
 func (r *reach) authority(ctx context.Context, cluster desired.Cluster) ([]*x509.Certificate, error) {
-	store, err := r.store(ctx, cluster.ConfigBase, cluster.Region)
+	store, err := r.buckets(cluster).Open(ctx, cluster.ConfigBase)
 	if err != nil {
 		return nil, err
 	}
 	return kopskeys.Certificates(ctx, store)
-}
-
-// store opens a folder in a bucket, of which keys and secrets stay closed.
-func (r *reach) store(ctx context.Context, url, region string) (kopsstore.Store, error) {
-	return r.buckets(region).Open(ctx, url)
 }

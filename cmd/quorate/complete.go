@@ -138,8 +138,8 @@ func built(ctx context.Context, store string, files []desired.File, all bool) (c
 }
 
 // buckets opens state stores with the clients of the cluster, and asks once where each bucket is.
-func (r *reach) buckets(region string) *kopsstore.Buckets {
-	return kopsstore.NewBuckets(region, func(ctx context.Context, region string) (awsapi.Clients, error) {
-		return awsapi.Load(ctx, r.options(desired.Cluster{Region: region}))
+func (r *reach) buckets(cluster desired.Cluster) *kopsstore.Buckets {
+	return kopsstore.NewBuckets(cluster.Region, func(ctx context.Context, region string) (awsapi.Clients, error) {
+		return awsapi.Load(ctx, r.options(cluster.Name, region))
 	})
 }

@@ -20,8 +20,9 @@ func demoCommand() *cobra.Command {
 	var exit bool
 	var output string
 	c := &cobra.Command{
-		Use:   "demo",
-		Short: "Play the whole story on a simulated AWS region with real etcd members",
+		Use:     "demo",
+		Short:   "Play the whole story on a simulated AWS region with real etcd members",
+		Example: "  quorate demo --exit",
 		Long: `Start a simulated AWS region, a Git repository and the service, and play the main job:
 commit a cluster and build it, roll its control-plane nodes while a client writes to etcd, drift it by
 hand and correct it. Then everything stays up for you to try, until Ctrl-C; with --exit the

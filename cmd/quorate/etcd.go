@@ -59,7 +59,7 @@ func (r *reach) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.Conf
 
 // signer reads an authority with its private key, which only a person allows.
 func (r *reach) signer(ctx context.Context, cluster desired.Cluster, purpose kopskeys.Purpose) (kopskeys.Authority, error) {
-	store, err := r.store(ctx, cluster.ConfigBase, cluster.Region)
+	store, err := r.buckets(cluster).Open(ctx, cluster.ConfigBase)
 	if err != nil {
 		return kopskeys.Authority{}, err
 	}

@@ -82,12 +82,22 @@ func historyCommand() *cobra.Command {
 	var repo, since, output string
 	var steps bool
 	c := &cobra.Command{
-		Use:   "history [CLUSTER]",
-		Short: "Show what was done to a cluster, when, and because of which commit",
+		Use:     "history [CLUSTER]",
+		Short:   "Show what was done to a cluster, when, and because of which commit",
+		Example: "  quorate history ha.example.com --since 36h --steps",
 		Long: `Show the audit trail that the service keeps in the notes of the repository: every reconcile
 that changed or refused something. It needs a clone and nothing else; whether the trail can
 be trusted is what quorate audit verify finds out.`,
 		Args: cobra.MaximumNArgs(1),
+		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
+			if trail, _, err := readTrail(repo); err == nil && len(args) == 0 {
+				for _, r := range trail.Records() {
+					clusters = append(clusters, r.Cluster)
+				}
+			}
+			slices.Sort(clusters)
+			return slices.Compact(clusters), cobra.ShellCompDirectiveNoFileComp
+		},
 	}
 	c.Flags().StringVar(&repo, "repo", ".", cloneFlag)
 	c.Flags().StringVar(&since, "since", "", "only what began since then: a duration such as 36h, or a date or time (2006-01-02, RFC 3339)")
@@ -198,8 +208,9 @@ func auditCommand() *cobra.Command {
 func verifyCommand() *cobra.Command {
 	var repo, output string
 	c := &cobra.Command{
-		Use:   "verify",
-		Short: "Find any edited, dropped or reordered record of the audit trail",
+		Use:     "verify",
+		Short:   "Find any edited, dropped or reordered record of the audit trail",
+		Example: "  quorate audit verify --repo clusters",
 		Long: `Check the whole audit trail of a clone, offline: every record, the chain of every cluster,
 the chain through all of them, the lines in the notes of commits, and the history of the
 notes. Prints one sentence for each finding and exits 1 if there is any. What it can and

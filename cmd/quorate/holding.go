@@ -54,9 +54,9 @@ func onlyNotes(_ context.Context, operation string) error {
 }
 
 // notebooks open our notes beside the state stores of a region, also those that say who may change anything.
-func (r *reach) notebooks(region string) *kopsstore.Buckets {
-	return kopsstore.NewBuckets(region, func(ctx context.Context, region string) (awsapi.Clients, error) {
-		o := r.options(desired.Cluster{Region: region})
+func (r *reach) notebooks(cluster desired.Cluster) *kopsstore.Buckets {
+	return kopsstore.NewBuckets(cluster.Region, func(ctx context.Context, region string) (awsapi.Clients, error) {
+		o := r.options(cluster.Name, region)
 		o.MaxAttempts, o.MaxBackoff = 3, time.Second
 		if !r.readOnly {
 			o.Guard = onlyNotes

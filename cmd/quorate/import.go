@@ -20,16 +20,17 @@ import (
 
 // importing is what one import is asked for.
 type importing struct {
-	state, name, output, region string
-	force                       bool
-	reach                       *reach
+	state, name, dir, region string
+	force                    bool
+	reach                    *reach
 }
 
 func importCommand() *cobra.Command {
 	var i importing
 	c := &cobra.Command{
-		Use:   "import --state s3://BUCKET/PREFIX --name CLUSTER",
-		Short: "Write the manifests of a cluster that kops made",
+		Use:     "import --state s3://BUCKET/PREFIX --name CLUSTER",
+		Short:   "Write the manifests of a cluster that kops made",
+		Example: "  quorate import --state s3://state.example.com --name ha.example.com --dir clusters",
 		Long: `Read a kops state store and write a cluster's manifests as their user wrote them, into a
 folder named after the cluster. Nothing of the store or of AWS is changed, and keys and
 secrets are not opened. Without --name the clusters of the store are listed.
@@ -42,7 +43,9 @@ the same.`,
 	f := c.Flags()
 	f.StringVar(&i.state, "state", "", "state store: s3://bucket/prefix, or a folder with a copy of one")
 	f.StringVar(&i.name, "name", "", "cluster to import (default: list them)")
-	f.StringVar(&i.output, "output", ".", "folder to make the cluster's folder in")
+	f.StringVar(&i.dir, "dir", ".", "folder to make the cluster's folder in")
+	f.StringVar(&i.dir, "output", ".", "")
+	cobra.CheckErr(f.MarkDeprecated("output", "use --dir"))
 	f.StringVar(&i.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"), "region to ask first where the bucket is")
 	f.BoolVar(&i.force, "force", false, "write over files that differ")
 	i.reach = reachFlags(c, false)
@@ -54,7 +57,7 @@ func (i importing) run(ctx context.Context, c *cobra.Command) error {
 		return errors.New("--state is required: s3://bucket/prefix, or a folder")
 	}
 	store, err := kopsstore.Open(ctx, i.state, i.region, func(ctx context.Context, region string) (awsapi.Clients, error) {
-		return awsapi.Load(ctx, i.reach.options(desired.Cluster{Region: region}))
+		return awsapi.Load(ctx, i.reach.options(i.name, region))
 	})
 	if err != nil {
 		return explained(err)
@@ -77,7 +80,7 @@ func (i importing) run(ctx context.Context, c *cobra.Command) error {
 }
 
 func (i importing) write(c *cobra.Command, cluster kopsstore.Cluster) error {
-	w, dir := c.OutOrStdout(), filepath.Join(i.output, i.name)
+	w, dir := c.OutOrStdout(), filepath.Join(i.dir, i.name)
 	var files []desired.File
 	for _, f := range cluster.Files {
 		files = append(files, desired.File{Name: filepath.Join(dir, f.Name), Data: f.Data})

@@ -19,10 +19,16 @@ func main() {
 	if code, simulated := kopsnode.Main(); simulated {
 		os.Exit(code)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	terminated := make(chan os.Signal, 1)
+	signal.Notify(terminated, syscall.SIGTERM)
+	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	stop := func() { cancel(); signal.Stop(terminated) }
 	context.AfterFunc(ctx, stop) // the second signal ends the process, whatever it is doing
 	code := run(ctx, os.Args[1:])
 	stop()
+	if code == codeInterrupted && len(terminated) > 0 {
+		code = codeTerminated
+	}
 	os.Exit(code)
 }
 
@@ -33,8 +39,8 @@ const (
 	codeChanges = 2
 	// codeUsage is of commands whose 1 says something of a cluster.
 	codeUsage = 2
-	// codeInterrupted is what shells give a program that Ctrl-C ended.
-	codeInterrupted = 130
+	// Shells report a program that SIGINT or SIGTERM ended as 128 plus the signal.
+	codeInterrupted, codeTerminated = 130, 143
 )
 
 // errStopped is what an interrupted command says that has changed something.

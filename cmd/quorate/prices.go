@@ -49,8 +49,9 @@ func ownPrices() (file string, own prices.Table, err error) {
 func pricesCommand() *cobra.Command {
 	var regions []string
 	refresh := &cobra.Command{
-		Use:   "refresh --region REGION",
-		Short: "Fetch list prices from AWS's pricing API, for plans to use in place of the bundled ones",
+		Use:     "refresh --region REGION",
+		Short:   "Fetch list prices from AWS's pricing API, for plans to use in place of the bundled ones",
+		Example: "  quorate prices refresh --region eu-central-1",
 		Long: `Fetch the list prices of one or more regions from AWS's pricing API, and keep them in
 quorate/prices.json of the user's configuration. Regions that are not asked for stay as they
 are. The credentials need pricing:GetProducts.`,

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"strings"
 	gosync "sync"
@@ -29,6 +30,7 @@ import (
 type reviewing struct {
 	forks    bool
 	role     string
+	roles    map[string]string
 	age      time.Duration
 	clusters int
 }
@@ -37,6 +39,7 @@ func (r *reviewing) flags(c *cobra.Command) {
 	f := c.Flags()
 	f.BoolVar(&r.forks, "plan-forks", false, "plan pull requests from forks without being asked; otherwise they are validated, and planned when a user with write access comments /quorate plan")
 	f.StringVar(&r.role, "plan-role-arn", "", "IAM role to assume for the plans of pull requests, such as one that can only read (default that of --role-arn)")
+	f.StringToStringVar(&r.roles, "plan-cluster-role-arn", nil, "the same as --plan-role-arn for one cluster, as `CLUSTER=ARN`; may be repeated (default that of --cluster-role-arn)")
 	f.DurationVar(&r.age, "plan-age", 15*time.Minute, "how old the plan of an open pull request may become while nothing is known to have moved")
 	f.IntVar(&r.clusters, "plan-clusters", 20, "clusters that one pull request may touch")
 }
@@ -89,7 +92,9 @@ func (s serving) plansApart() (func(ctx context.Context, c desired.Cluster, stor
 	if err != nil {
 		return nil, err
 	}
-	apart := &reach{role: cmp.Or(s.reviews.role, s.reach.role), proxy: s.reach.proxy, dial: s.reach.dial, calls: s.reach.calls, readOnly: true}
+	roles := maps.Collect(maps.All(s.reach.roles))
+	maps.Copy(roles, s.reviews.roles)
+	apart := &reach{role: cmp.Or(s.reviews.role, s.reach.role), roles: roles, proxy: s.reach.proxy, dial: s.reach.dial, calls: s.reach.calls, readOnly: true}
 	return func(ctx context.Context, c desired.Cluster, store bool) (reconcile.Planned, error) {
 		apart.mu.Lock()
 		if len(apart.open) >= maxReaders {

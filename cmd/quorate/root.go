@@ -31,7 +31,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 		title    string
 		commands []*cobra.Command
 	}{
-		{"From manifests to clusters:", []*cobra.Command{importCommand(), validateCommand(), planCommand(), applyCommand(), topologyCommand()}},
+		{"From manifests to clusters:", []*cobra.Command{importCommand(), validateCommand(), planCommand(), applyCommand(), topologyCommand(), pricesCommand()}},
 		{"From a repository to clusters, all the time:", []*cobra.Command{runCommand(), historyCommand(), auditCommand()}},
 		{"How a cluster is:", []*cobra.Command{statusCommand(), checkCommand(), explainCommand()}},
 		{"Before you give it a role:", []*cobra.Command{demoCommand(), simCommand(), iamPolicyCommand()}},
@@ -42,7 +42,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 			root.AddCommand(c)
 		}
 	}
-	root.AddCommand(pricesCommand(), versionCommand(), manCommand())
+	root.AddCommand(versionCommand(), manCommand())
 	refuseAlike(root)
 	return root
 }
@@ -62,6 +62,7 @@ func versionCommand() *cobra.Command {
 	var output string
 	c := &cobra.Command{
 		Use: "version", Short: "Print the version", Args: cobra.NoArgs,
+		Example: "  quorate version --output json",
 		RunE: func(c *cobra.Command, _ []string) error {
 			if output == "json" {
 				return writeJSON(c.OutOrStdout(), map[string]string{"version": versionText()})

@@ -49,8 +49,9 @@ type serving struct {
 func runCommand() *cobra.Command {
 	var s serving
 	c := &cobra.Command{
-		Use:   "run --repo URL | --repositories FILE",
-		Short: "Watch Git repositories and keep their clusters true",
+		Use:     "run --repo URL | --repositories FILE",
+		Short:   "Watch Git repositories and keep their clusters true",
+		Example: "  quorate run --plan-only --repo https://github.com/acme/clusters.git --listen 127.0.0.1:8081",
 		Long: `Watch a branch or tag of a Git repository and keep every cluster below --path equal to its
 manifests: a push is applied, drift is corrected on a schedule, and what became of each
 commit is posted as commit statuses on the Git host, or as Git notes where there is none
@@ -94,6 +95,7 @@ its own credentials.`,
 		}
 		return nil
 	})
+	refuse(c, s.checkPlanRoles)
 	c.RunE = func(c *cobra.Command, _ []string) (err error) {
 		if s.log, err = logger(c); err != nil {
 			return err
@@ -103,6 +105,16 @@ its own credentials.`,
 		return s.run(c.Context())
 	}
 	return c
+}
+
+// checkPlanRoles keeps pull requests from a role that can write, if the operator has asked for a separate one.
+func (s *serving) checkPlanRoles() error {
+	for cluster := range s.reach.roles {
+		if s.reviews.role != "" && s.reviews.roles[cluster] == "" {
+			return fmt.Errorf("--plan-role-arn does not cover a cluster with its own role: add --plan-cluster-role-arn %s=ARN", cluster)
+		}
+	}
+	return nil
 }
 
 // run serves until ctx ends.

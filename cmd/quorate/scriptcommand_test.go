@@ -243,7 +243,9 @@ func pageCommand(ts *testscript.TestScript, neg bool, args []string) {
 	script := `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 set -E; trap 'code=$?; [ $code = 2 ] || { echo "exit $code: $BASH_COMMAND" >&2; exit 1; }' ERR
 make() { command make -n -C ` + root + ` "$@" >/dev/null && mkdir -p bin && ln -s "$(command -v quorate)" "$(command -v quorate-kops)" bin && ln -s ` + root + `/examples .; }
+unset GIT_{AUTHOR,COMMITTER}_{NAME,EMAIL} # a reader may have no Git identity
 quorate() {
+	[ "$*" != "demo --exit" ] || set -- "$@" --help # make story runs this very command
 	[ "$1" != sim ] || set -- "$@" --speed 200
 	[ $BASHPID = $$ ] || exec quorate "$@" # in the background it is the job itself, which the trap ends
 	command quorate "$@"
@@ -252,6 +254,9 @@ quorate() {
 	blocks := regexp.MustCompile("(?ms)^```sh\n(.*?)^```$").FindAllStringSubmatch(string(page), -1)
 	if len(blocks) == 0 {
 		ts.Fatalf("%s has no commands", args[0])
+	}
+	if bytes.Contains(page, []byte("\n\n    ")) {
+		ts.Fatalf("%s has an indented block, which would not be run: mark it as sh", args[0])
 	}
 	for _, block := range blocks {
 		script += block[1]

@@ -26,8 +26,9 @@ import (
 func simCommand() *cobra.Command {
 	var s simulation
 	c := &cobra.Command{
-		Use:   "sim",
-		Short: "Serve a simulated AWS region over HTTP, alone",
+		Use:     "sim",
+		Short:   "Serve a simulated AWS region over HTTP, alone",
+		Example: "  quorate sim --speed 50 --latency 30ms",
 		Long: `Serve a simulated AWS region in AWS's own wire protocols, for the SDKs, the aws command
 and any other client:
 

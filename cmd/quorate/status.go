@@ -3,8 +3,13 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -17,67 +22,83 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/explain"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/view/web"
 )
 
 func statusCommand() *cobra.Command {
 	var x chosen
+	var service remote
 	var output string
 	var patience time.Duration
 	c := &cobra.Command{
 		Use:     "status [PATH…]",
 		Short:   "Show all clusters in one table: what each waits for, and who can end that",
-		Example: "  quorate status clusters\n  quorate status clusters --wait 1h",
-		Long: `Show all clusters in one table, those first that wait for a person: their version, how they are, what they
-wait for and who can end that. It goes by the manifests, AWS, etcd and Kubernetes, whether a service runs or not, and changes
-nothing. Exits 1 if a cluster could not be observed, or is not ready after --wait. For all that a cluster waits for: quorate explain.`,
+		Example: "  quorate status clusters\n  quorate status clusters --wait 1h\n  quorate status --server https://quorate.example.com --token-file token",
+		Long: `Show all clusters in one table, those first that wait for a person: version, commit, healthy members of etcd,
+state, what each waits for and who can end that. It reads the manifests and asks AWS, etcd and Kubernetes. With --server it asks
+a running service instead. It changes nothing, and exits 1 if a cluster could not be observed, or is not ready after --wait.
+For all that a cluster waits for: quorate explain.`,
 	}
 	x.clusterFlags(c)
 	outputFlag(c, &output, "text", "json")
 	c.Flags().DurationVar(&patience, "wait", 0, "wait until all clusters are ready, at most so long; what they wait for is told on standard error")
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		clusters, _, err := x.clusters(c.Context(), c.ErrOrStderr())
-		if len(clusters) == 0 {
+	c.Flags().StringVar(&service.url, "server", "", "ask the service at this `URL`; needs no manifests and no access to AWS")
+	c.Flags().StringVar(&service.tokenFile, "token-file", "", "file with an ID token, if --server has sign-in (default $QUORATE_TOKEN)")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		observe := x.statuses
+		if service.url != "" {
+			if len(args) > 0 || c.Flags().Changed("file") {
+				return errors.New("--server takes no PATH; choose a cluster with --cluster")
+			}
+			service.cluster = x.name
+			observe = service.statuses
+		}
+		all, err := observe(c.Context(), c.ErrOrStderr())
+		if len(all) == 0 {
 			return err
 		}
-		all := x.statuses(c.Context(), clusters)
 		if patience > 0 {
-			all = x.await(c.Context(), c.ErrOrStderr(), clusters, all, patience)
+			all = awaitReady(c.Context(), c.ErrOrStderr(), observe, all, patience)
 		}
 		if c.Context().Err() != nil {
 			return c.Context().Err()
 		}
+		if slices.ContainsFunc(all, func(s clusterStatus) bool { return s.unseen || patience > 0 && s.State != condition.Ready }) {
+			err = errProblems
+		}
 		if output == "json" {
-			if err := writeJSON(c.OutOrStdout(), all); err != nil {
-				return err
-			}
-		} else if err := printStatuses(c.OutOrStdout(), all); err != nil {
-			return err
+			return cmp.Or(writeJSON(c.OutOrStdout(), all), err)
 		}
-		if slices.ContainsFunc(all, func(s clusterStatus) bool {
-			return s.Error != "" || slices.ContainsFunc(s.Waiting, condition.Condition.Unseen) || patience > 0 && s.State != condition.Ready
-		}) {
-			return errProblems
-		}
-		return err
+		return cmp.Or(printStatuses(c.OutOrStdout(), all), err)
 	}
 	return c
 }
 
 // clusterStatus is one line of the table.
 type clusterStatus struct {
-	Cluster    string                `json:"cluster"`
-	Region     string                `json:"region"`
-	Kubernetes string                `json:"kubernetes"`
-	State      condition.State       `json:"state"`
-	Waiting    []condition.Condition `json:"waiting"`
-	Error      string                `json:"error,omitempty"`
+	Cluster    string          `json:"cluster"`
+	Region     string          `json:"region"`
+	Kubernetes string          `json:"kubernetes"`
+	Commit     string          `json:"commit,omitempty"`
+	Etcd       []web.Etcd      `json:"etcd,omitempty"`
+	State      condition.State `json:"state"`
+	// Waiting are conditions, or a service's JSON of them: their sentences do not survive decoding.
+	Waiting any    `json:"waiting"`
+	Error   string `json:"error,omitempty"`
+
+	why         condition.Condition
+	long, short string // why, as a sentence and for the table
+	unseen      bool
 }
 
 // parallel is how many clusters are observed at once: as many as the service does unless it is told.
 const parallel = 4
 
 // statuses observes the clusters side by side.
-func (x *chosen) statuses(ctx context.Context, clusters []desired.Cluster) []clusterStatus {
+func (x *chosen) statuses(ctx context.Context, problems io.Writer) ([]clusterStatus, error) {
+	clusters, _, err := x.clusters(ctx, problems)
 	all := make([]clusterStatus, len(clusters))
 	var asked errgroup.Group
 	asked.SetLimit(parallel)
@@ -91,45 +112,52 @@ func (x *chosen) statuses(ctx context.Context, clusters []desired.Cluster) []clu
 	slices.SortStableFunc(all, func(a, b clusterStatus) int {
 		return cmp.Compare(a.State.Urgency(), b.State.Urgency())
 	})
-	return all
+	return all, err
 }
 
 // statusPause is the time between two observations of who waits: that between two of the service, unless it is told.
 const statusPause = 5 * time.Second
 
-// await observes the clusters until all are ready, and tells each new state and reason to wait.
-func (x *chosen) await(ctx context.Context, w io.Writer, clusters []desired.Cluster, all []clusterStatus, patience time.Duration) []clusterStatus {
+// awaitReady observes the clusters until all are ready, and prints each new state and reason to wait.
+func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, io.Writer) ([]clusterStatus, error), all []clusterStatus, patience time.Duration) []clusterStatus {
 	told := map[string]string{}
-	for end := time.Now().Add(patience); ctx.Err() == nil; all = x.statuses(ctx, clusters) {
+	for end := time.Now().Add(patience); ctx.Err() == nil; {
 		for _, s := range all {
-			_, why := condition.Foremost(s.Waiting)
-			if now := fmt.Sprint(s.State, why.Code); s.State != condition.Ready && now != told[s.Cluster] {
+			if now := fmt.Sprint(s.State, s.why.Code); s.State != condition.Ready && now != told[s.Cluster] {
 				told[s.Cluster] = now
-				fmt.Fprintf(w, "%s is %s: %s\n", s.Cluster, s.State, cmp.Or(s.Error, why.String()))
+				fmt.Fprintf(w, "%s is %s: %s\n", s.Cluster, s.State, cmp.Or(s.Error, s.long))
 			}
 		}
 		if all[0].State == condition.Ready || time.Now().After(end) { // the most urgent comes first
 			break
 		}
 		wait(ctx, statusPause)
-		if corrected, _, _ := x.clusters(ctx, io.Discard); len(corrected) > 0 { // they may be edited meanwhile
-			clusters = corrected
+		if fresh, err := observe(ctx, io.Discard); len(fresh) > 0 {
+			all = fresh
+		} else if ctx.Err() == nil && !errors.Is(err, errProblems) { // a manifest that is being edited is no news
+			fmt.Fprintln(w, err)
 		}
 	}
 	return all
 }
 
 func (x *chosen) status(ctx context.Context, c desired.Cluster) clusterStatus {
-	s := clusterStatus{Cluster: c.Name, Region: c.Region, Kubernetes: strings.TrimPrefix(c.KubernetesVersion, "v"), Waiting: []condition.Condition{}}
+	s := clusterStatus{Cluster: c.Name, Region: c.Region, Kubernetes: strings.TrimPrefix(c.KubernetesVersion, "v"), Commit: gitrepo.CheckedOut(filepath.Dir(c.File))}
+	var facts explain.Facts
 	sources, err := x.r.sources(ctx, c)
 	if err == nil {
-		var facts explain.Facts
-		if facts, err = explain.Gather(ctx, sources, c); err == nil {
-			s.Waiting = explain.Of(facts).Waiting
-		}
+		facts, err = explain.Gather(ctx, sources, c)
 	}
-	if s.State, _ = condition.Foremost(s.Waiting); err != nil {
-		s.State, s.Error = condition.Unknown, explained(err).Error()
+	if err != nil {
+		s.State, s.Waiting, s.Error, s.unseen = condition.Unknown, []condition.Condition{}, explained(err).Error(), true
+		return s
+	}
+	waiting := explain.Of(facts).Waiting
+	s.Etcd, s.Waiting, s.unseen = web.EtcdOf(facts.Control.Value.Status.Quorum()), waiting, slices.ContainsFunc(waiting, condition.Condition.Unseen)
+	s.State, s.why = condition.Foremost(waiting)
+	s.long, s.short = s.why.String(), s.why.Within(reasonWidth)
+	if s.why.Unseen() { // what was tried is long, and what to do is not part of it
+		s.short = cmp.Or(s.why.Remedy(), s.short)
 	}
 	return s
 }
@@ -139,14 +167,87 @@ const reasonWidth = 80
 
 func printStatuses(w io.Writer, all []clusterStatus) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "CLUSTER\tREGION\tKUBERNETES\tSTATE\tWHO\tWHY")
+	fmt.Fprintln(table, "CLUSTER\tREGION\tKUBERNETES\tCOMMIT\tETCD\tSTATE\tWHO\tWHY")
 	for _, s := range all {
-		_, why := condition.Foremost(s.Waiting)
-		text := cmp.Or(s.Error, why.Within(reasonWidth))
-		if why.Unseen() { // what was tried is long, and what to do is not part of it
-			text = cmp.Or(s.Error, why.Remedy(), text)
+		health := "-"
+		if len(s.Etcd) > 0 && !s.unseen {
+			worst := slices.MinFunc(s.Etcd, func(a, b web.Etcd) int { return cmp.Compare(a.Healthy-a.Majority, b.Healthy-b.Majority) })
+			health = fmt.Sprintf("%d/%d", worst.Healthy, worst.Voters)
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", s.Cluster, s.Region, s.Kubernetes, s.State, why.Who, printable.Shorten(text, reasonWidth))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%.7s\t%s\t%s\t%s\t%s\n", s.Cluster, s.Region, s.Kubernetes, cmp.Or(s.Commit, "-"), health, s.State, s.why.Who,
+			printable.Shorten(cmp.Or(s.Error, s.short), reasonWidth))
 	}
 	return table.Flush()
+}
+
+// remote is a running service, and the cluster to ask it about; empty for all.
+type remote struct{ url, tokenFile, cluster string }
+
+// statuses are those on the service's board, which has the most urgent first.
+func (r remote) statuses(ctx context.Context, problems io.Writer) (all []clusterStatus, err error) {
+	var board struct {
+		Heads    []web.Head
+		Clusters []struct {
+			web.Cluster
+			Waiting []json.RawMessage `json:"waiting"`
+		}
+	}
+	if err := r.get(ctx, &board); err != nil {
+		return nil, fmt.Errorf("ask --server: %w", err)
+	}
+	for _, c := range board.Clusters {
+		waiting := make([]condition.Condition, len(c.Waiting))
+		for i, raw := range c.Waiting {
+			err = errors.Join(err, json.Unmarshal(raw, &waiting[i]))
+		}
+		s := clusterStatus{Cluster: c.Name, Region: c.Region, Kubernetes: c.Kubernetes, Commit: c.Commit.Hash, State: c.State, Waiting: append([]json.RawMessage{}, c.Waiting...)}
+		s.unseen = c.State == condition.Unknown || slices.ContainsFunc(waiting, condition.Condition.Unseen)
+		if _, s.why = condition.Foremost(waiting); c.State != condition.Ready {
+			s.long, s.short = c.Text, c.Text
+		}
+		if c.Fresh() {
+			s.Etcd = c.Etcd
+		}
+		if r.cluster == "" || r.cluster == c.Name {
+			all = append(all, s)
+		}
+	}
+	for _, head := range board.Heads {
+		for _, problem := range head.Problems {
+			fmt.Fprintf(problems, "commit %.7s: %s\n", head.Commit.Hash, problem)
+			err = errProblems
+		}
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("the service knows no cluster %s", cmp.Or(r.cluster, "yet"))
+	}
+	return all, err
+}
+
+func (r remote) get(ctx context.Context, board any) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(r.url, "/")+"/api/clusters", nil)
+	token := os.Getenv("QUORATE_TOKEN")
+	if err == nil && r.tokenFile != "" {
+		token, err = host.ReadSecret(r.tokenFile)
+	}
+	if err != nil {
+		return err
+	}
+	if token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	}
+	answer, err := (&http.Client{Timeout: 30 * time.Second}).Do(request)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode == http.StatusOK {
+		return json.NewDecoder(answer.Body).Decode(board)
+	}
+	why, _ := io.ReadAll(io.LimitReader(answer.Body, 1000)) // the status is enough without it
+	err = fmt.Errorf("%s: %s", answer.Status, printable.Shorten(strings.TrimSpace(string(why)), 200))
+	if answer.StatusCode == http.StatusUnauthorized {
+		return fmt.Errorf("%w; give an ID token in --token-file or $QUORATE_TOKEN", err)
+	}
+	return err
 }

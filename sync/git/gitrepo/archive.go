@@ -36,6 +36,16 @@ func OpenArchive(dir string) (*Archive, error) {
 	return &Archive{dir, repo.Storer}, nil
 }
 
+// CheckedOut is the commit of the working copy at or above the folder; empty if there is none.
+func CheckedOut(dir string) string {
+	if a, err := OpenArchive(dir); err == nil {
+		if head, err := storer.ResolveReference(a.store, plumbing.HEAD); err == nil {
+			return head.Hash().String()
+		}
+	}
+	return ""
+}
+
 // Has reports whether the clone holds the commit.
 func (a *Archive) Has(commit string) bool {
 	_, err := object.GetCommit(a.store, plumbing.NewHash(commit))

@@ -68,6 +68,14 @@ type Etcd struct {
 	Text     string `json:"text"`
 }
 
+// EtcdOf has an entry for each verdict about an etcd cluster.
+func EtcdOf(verdicts []quorum.Verdict) (all []Etcd) {
+	for _, v := range verdicts {
+		all = append(all, Etcd{v.Cluster, v.Margin.Voters, v.Margin.HealthyNow, v.Margin.Majority, v.Reason.String()})
+	}
+	return all
+}
+
 // A Node is a control-plane node.
 type Node struct {
 	Group    string    `json:"group"`
@@ -130,9 +138,7 @@ func found(was Cluster, commit Commit, r reconcile.Result, at time.Time) Cluster
 	if len(c.Stages) > 0 && c.State == condition.InProgress {
 		c.Ends = at.Add(time.Duration(r.Planned.Rollout.Seconds) * time.Second)
 	}
-	for _, v := range r.Report.Etcd {
-		c.Etcd = append(c.Etcd, Etcd{v.Cluster, v.Margin.Voters, v.Margin.HealthyNow, v.Margin.Majority, v.Reason.String()})
-	}
+	c.Etcd = EtcdOf(r.Report.Etcd)
 	if status := r.Report.Status; status != nil {
 		for _, m := range status.Nodes {
 			c.ControlPlane = append(c.ControlPlane, nodeOf(m, c.turn(m.Group)))

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/sync/view/web"
+	"github.com/quorate/quorate/topology"
+)
+
+// threeClusters serves a board to the bearer of "hush". Below /broken, its newest commit has a problem.
+func threeClusters(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Authorization") != "Bearer hush" {
+		http.Error(w, "sign in first", http.StatusUnauthorized)
+		return
+	}
+	head := web.Head{Commit: web.Commit{Hash: "9f2c41d07b"}}
+	if r.URL.Path == "/broken/api/clusters" {
+		head.Problems = []string{"a.yaml:4:3: no such field"}
+	}
+	cluster := func(name string, healthy int, waiting ...condition.Condition) web.Cluster {
+		state, why := condition.Foremost(waiting)
+		return web.Cluster{
+			Name: name, Region: "eu-west-1", Kubernetes: "1.34.2", Commit: head.Commit, State: state, Waiting: waiting, Text: why.String(),
+			Etcd:   []web.Etcd{{Voters: 3, Healthy: 3, Majority: 2}, {Voters: 3, Healthy: healthy, Majority: 2}},
+			Stages: []render.Stage{{Group: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}, Role: topology.Worker}},
+		}
+	}
+	_ = json.NewEncoder(w).Encode(map[string]any{"heads": []web.Head{head}, "clusters": []web.Cluster{
+		cluster("shop", 3, condition.Of(condition.Paused, "why", "sale")),
+		cluster("edge", 2, condition.Of(condition.InstanceGoes, "instance", "i-0b").Prefix("control plane 1/3: ")),
+		cluster("dev", 3),
+	}})
+}
+
+func TestStatusAsksARunningService(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(threeClusters))
+	defer server.Close()
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte("hush\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		token, args, want string
+		fails             bool
+	}{
+		"all clusters":            {"hush", "/", `shop +eu-west-1 +1.34.2 +9f2c41d +3/3 +blocked +author +paused: sale\nedge .* 2/3 +in progress .*i-0b.*\ndev .* ready +\n`, false},
+		"one cluster":             {"hush", "/ --cluster dev --wait 1h", `WHY\ndev `, false},
+		"not ready in time":       {"hush", "/ --wait 1ns", `shop is blocked: paused: sale`, true},
+		"whole sentences in JSON": {"hush", "/ -o json", `"what": "control plane 1/3: `, false},
+		"a token in a file":       {"stale", "/ --token-file " + file, `shop`, false},
+		"no token":                {"", "/", `401.*sign in first; give an ID token`, true},
+		"an unknown cluster":      {"hush", "/ --cluster prod", `knows no cluster prod`, true},
+		"a broken commit":         {"hush", "/broken", `commit 9f2c41d: a.yaml:4:3: .*\nCLUSTER`, true},
+		"a path":                  {"hush", "/ clusters", `takes no PATH`, true},
+	} {
+		t.Setenv("QUORATE_TOKEN", c.token)
+		var out strings.Builder
+		root := rootCommand()
+		root.SetOut(&out)
+		root.SetErr(&out)
+		root.SetArgs(strings.Fields("status --server " + server.URL + c.args))
+		err := root.ExecuteContext(t.Context())
+		if got := fmt.Sprint(out.String(), err); (err != nil) != c.fails || !regexp.MustCompile(c.want).MatchString(got) {
+			t.Errorf("%s: want %s in\n%s", name, c.want, got)
+		}
+	}
+}

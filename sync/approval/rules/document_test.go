@@ -1,0 +1,46 @@
+package rules
+
+import (
+	"os"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// noteKeys records for each key below v whether any place sets it.
+func noteKeys(v reflect.Value, path string, set map[string]bool) {
+	set[path] = set[path] || !v.IsZero()
+	if v.Kind() == reflect.Slice {
+		for i := range v.Len() {
+			noteKeys(v.Index(i), path, set)
+		}
+	}
+	if v.Kind() == reflect.Struct {
+		for field, value := range v.Fields() {
+			noteKeys(value, path+"."+field.Tag.Get("yaml"), set)
+		}
+	}
+}
+
+func TestTheExampleOnThePageHasEveryKeyAndNoOther(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/rules.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	decoder := yaml.NewDecoder(strings.NewReader(regexp.MustCompile(`    apiVersion:.*\n(    .*\n)+`).FindString(string(page))))
+	decoder.KnownFields(true)
+	var example document
+	if err := decoder.Decode(&example); err != nil {
+		t.Fatal(err)
+	}
+	set := map[string]bool{".signatures": true} // it has a page of its own
+	noteKeys(reflect.ValueOf(example), "", set)
+	for key, shown := range set {
+		if !shown {
+			t.Errorf("the example in docs/rules.md lacks %s", key)
+		}
+	}
+}
