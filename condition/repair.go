@@ -21,7 +21,7 @@ var (
 	RollHalts         = code("RollHalts", Service, "{where} did not recover within {limit} with template version {version}{image} ({why}); the roll halts", "The group goes back to the version that worked.", "")
 	VolumeDetached    = code("VolumeDetached", Service, "{attachment}: it is detached{how}, for its successor {instance} waits for it", "AWS mostly does so by itself within a minute.", "")
 	VolumeDetaching   = code("VolumeDetaching", Service, "{attachment}, and AWS is detaching it", "If it takes too long, the volume is detached by force.", "")
-	VolumeInUse       = code("VolumeStillAttached", Operator, "{attachment} and may write to it: {do}", "A volume is taken only from an instance that certainly does not run.", "end that instance, or detach the volume by hand")
+	VolumeInUse       = code("VolumeInUse", Operator, "{attachment} and may write to it: {do}", "A volume is taken only from an instance that certainly does not run.", "end that instance, or detach the volume by hand")
 	VolumeKept        = code("VolumeKept", AWS, "but the instance is {state} now, and keeps it", "It changed its state since it was judged.", "")
 	WorkerEnded       = code("WorkerEnded", Service, "instance {instance} of {group} did not join within {limit} ({why}); it is ended, and the group makes another", "Another instance mostly joins.", "")
 	WorkersNeverJoin  = code("WorkersNeverJoin", Operator, "instance {instance} of {group} never joined ({why}), as {count} before it that were ended for that; nothing more is done about it until {do}", "What keeps every new one from joining is not repaired by more of them.", "a commit changes the cluster, or you end the instance")
