@@ -172,12 +172,14 @@ func (n Node) lost() Advice {
 // launchFails says AWS's words; a template that never made an instance is given up after the limit.
 func (g Group) launchFails(where string) Advice {
 	words, who := Explain(g.Launch.Failure, g.Made)
-	if g.unproven() && !g.Marks.Halt.Set() && g.Now.Sub(g.Launch.Since) > g.limit() {
+	// Launches that failed before the roll began say nothing of the new template.
+	deadline := slices.MaxFunc([]time.Time{g.Launch.Since, g.Marks.From.At}, time.Time.Compare).Add(g.limit())
+	if g.unproven() && !g.Marks.Halt.Set() && g.Now.After(deadline) {
 		return g.halt(Instance{Version: g.Pinned}, where, g.Launch.Since, words)
 	}
 	reason := condition.Of(condition.GroupCannotLaunch, "group", g.Ref, "since", ago(g.Now, g.Launch.Since), "why", words).By(who)
 	if reason.Since = g.Launch.Since; g.unproven() && !g.Marks.Halt.Set() {
-		reason.Until = g.Launch.Since.Add(g.limit())
+		reason.Until = deadline
 	}
 	return Advice{Verb: Wait, Reason: reason}
 }
