@@ -71,7 +71,7 @@ func (w Workers) halted() Advice {
 }
 
 func (w Workers) fails() Advice {
-	if w.Launch.Failure == "" || len(w.attached()) >= max(w.Desired, 1) {
+	if w.Launch.Failure == "" || len(w.attached()) >= max(w.Desired, 1) || w.unproven() && w.proves() {
 		return Advice{}
 	}
 	return w.launchFails(w.where())
@@ -86,10 +86,8 @@ func (w Workers) canary() Advice {
 	if len(attached) == 0 && w.Desired == 0 {
 		return Advice{Verb: Forget} // there is nothing to prove it by
 	}
-	for _, m := range attached {
-		if m.New && m.Ready {
-			return Advice{Verb: Forget}
-		}
+	if w.proves() {
+		return Advice{Verb: Forget}
 	}
 	for _, m := range attached {
 		if m.New && w.Judged && w.Now.Sub(m.Launched) > w.Limit {
@@ -97,6 +95,11 @@ func (w Workers) canary() Advice {
 		}
 	}
 	return Advice{Verb: none}
+}
+
+// proves reports that an instance of the pinned version works.
+func (w Workers) proves() bool {
+	return slices.ContainsFunc(w.attached(), func(m Worker) bool { return m.New && m.Ready })
 }
 
 // attached are the instances that the group counts on.
