@@ -145,8 +145,11 @@ func (l *Lease) take(ctx context.Context) error {
 // follow writes our name in the place of what is there.
 func (l *Lease) follow(ctx context.Context, there Paper, tag string) error {
 	l.before, l.tag = there, tag
-	if there.Free && !there.Settled && there.Holder != l.claim.Holder {
-		l.settled = l.claim.Now().Add(l.settling())
+	if there.Free && !there.Settled { // the next holder must wait for those calls too, even if this one makes none
+		l.acted = there.Renewed.Add(time.Second / 2) // it is rounded, and only of use if the clock was ours
+		if there.Holder != l.claim.Holder {
+			l.acted, l.settled = l.claim.Now(), l.claim.Now().Add(l.settling())
+		}
 	}
 	return l.write(ctx, l.claim.Time/renewals, func(*Paper) {})
 }
