@@ -1,0 +1,66 @@
+package preflight
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/topology"
+)
+
+func TestARangeThatIsTakenInASharedVPCIsFoundBeforeAnythingIsCreated(t *testing.T) {
+	api := simulated(t).EC2
+	newVPC := func() string {
+		out, err := api.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return *out.Vpc.VpcId
+	}
+	shared, empty := newVPC(), newVPC()
+	taken, err := api.CreateSubnet(t.Context(), &ec2.CreateSubnetInput{
+		VpcId: &shared, CidrBlock: aws.String("10.0.1.0/24"),
+		TagSpecifications: []ec2types.TagSpecification{{ResourceType: "subnet", Tags: []ec2types.Tag{{Key: aws.String("Name"), Value: aws.String("databases")}}}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := topology.Subnet{Name: "old"}
+	for name, c := range map[string]struct {
+		vpc, cidr string
+		plan      func(*Input)
+		refused   bool
+	}{
+		"the same range":              {shared, "10.0.1.0/24", nil, true},
+		"a part of it":                {shared, "10.0.1.128/25", nil, true},
+		"a range around it":           {shared, "10.0.0.0/20", nil, true},
+		"the next range":              {shared, "10.0.2.0/24", nil, false},
+		"in another VPC":              {empty, "10.0.1.0/24", nil, false},
+		"the plan updates the subnet": {shared, "10.0.1.0/24", func(in *Input) { in.Changes[0].Have = in.Changes[0].Want }, false},
+		"the plan deletes the subnet": {shared, "10.0.1.0/24", func(in *Input) { in.Changes = append(in.Changes, Change{Ref: old.Ref(), Have: old}) }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			vpc := topology.VPC{Name: c.vpc, Ownership: topology.Shared}
+			in := creating(t, actual.Facts{}, vpc, topology.Subnet{Name: "a", VPC: vpc.Ref(), CIDR: netip.MustParsePrefix(c.cidr), Ownership: topology.Owned})
+			in.Have.Bindings = topology.Bindings{vpc.Ref(): c.vpc, old.Ref(): *taken.Subnet.SubnetId}
+			if c.plan != nil {
+				c.plan(&in)
+			}
+			var found Findings
+			if err := checkRanges(t.Context(), Clients{EC2: api}, in, &found); err != nil {
+				t.Fatal(err)
+			}
+			got := strings.Join(reasons(found), "\n")
+			for _, part := range []string{"subnet/a: ", c.cidr, *taken.Subnet.SubnetId + " (databases)"} {
+				if strings.Contains(got, part) != c.refused {
+					t.Errorf("the problems are %q; want %q in them: %t", got, part, c.refused)
+				}
+			}
+		})
+	}
+}
