@@ -34,6 +34,8 @@ type world struct {
 	left   int
 	ended  []string
 	broken []string
+	// around, if set, makes each change: it can refuse it, lose its answer, or let something else happen right after it.
+	around func(change func()) error
 }
 
 // A site is a zone with its group.
@@ -119,8 +121,8 @@ func (w *world) judge(letter string) {
 	}
 }
 
-// reconcile is the part of one reconcile that is about the control plane, in a process that has forgotten everything.
-func (w *world) reconcile(version string, change ...func(*Run)) error {
+// run is that of the next reconcile, a minute later, with a plan that leads to the version.
+func (w *world) run(version string, change ...func(*Run)) *Run {
 	w.now = w.now.Add(time.Minute)
 	if !w.up(w.leader) { // etcd elects another
 		if i := slices.IndexFunc(letters, w.up); i >= 0 {
@@ -144,6 +146,12 @@ func (w *world) reconcile(version string, change ...func(*Run)) error {
 	for _, c := range change {
 		c(r)
 	}
+	return r
+}
+
+// reconcile is the part of one reconcile that is about the control plane, in a process that has forgotten everything.
+func (w *world) reconcile(version string, change ...func(*Run)) error {
+	r := w.run(version, change...)
 	if _, err := r.Repair(context.Background()); err != nil {
 		return err
 	}
@@ -246,6 +254,9 @@ func (w *world) do(change func()) error {
 		return errKilled
 	}
 	w.left--
+	if w.around != nil {
+		return w.around(change)
+	}
 	change()
 	return nil
 }

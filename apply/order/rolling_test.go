@@ -100,3 +100,28 @@ func TestTwoControlPlaneNodesOfOneZoneGoOneByOne(t *testing.T) {
 		t.Errorf("%+v", steps[1])
 	}
 }
+
+// ADR 3: the order is sufficient without the gate.
+func TestNoTwoControlPlaneGroupsCanRollAtOnceWhateverIsObserved(t *testing.T) {
+	leads := []string{"main"}
+	states := []Node{{}, {Begun: true}, {Leads: leads}, {Unhealthy: "down"}, {Unhealthy: "down", Begun: true, Leads: leads}}
+	a, b, c := master("a").Ref(), master("b").Ref(), master("c").Ref()
+	for i := range 5 * 5 * 5 {
+		now := Status{a: states[i%5], b: states[i/5%5], c: states[i/25]}
+		steps := Steps(everything(), now)
+		waits := func(x, y topology.Ref) bool { return behindOf(steps, x.String(), y.String()) }
+		for x := range now {
+			if !waits(workers().Ref(), x) || !waits(x, template("master-a").Ref()) {
+				t.Fatalf("%v: %s is not between the templates and the workers", now, x)
+			}
+			for y := range now {
+				if x != y && waits(x, y) == waits(y, x) {
+					t.Fatalf("%v: %s and %s are not chained", now, x, y)
+				}
+				if now[x].Unhealthy != "" && now[y].Unhealthy == "" && waits(x, y) {
+					t.Fatalf("%v: %s waits for %s, which the gate does not let go before it", now, x, y)
+				}
+			}
+		}
+	}
+}

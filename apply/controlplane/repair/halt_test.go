@@ -1,0 +1,82 @@
+package repair
+
+import (
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// nodeRules is the second judge for control-plane groups; see workerRules.
+func nodeRules(n Node, a Advice, age time.Duration) []rule {
+	halted, trial := n.Marks.Halt.Set(), n.Marks.From.Set() && n.Pinned == "7"
+	recovered, current := len(n.Missing) == 0, n.Instances[0].Version == n.Pinned
+	confirmed := len(n.Witnesses) == 2 && n.Witnesses[1].Says == Unhealthy
+	repairs := a.Verb == End && !halted
+	return []rule{
+		{"a node that has recovered stays", recovered && (a.Verb == End || a.Verb == Halt)},
+		{"a repair takes two witnesses, and none that disagrees", repairs && !confirmed},
+		{"an instance gets time to boot", (repairs || a.Verb == Halt) && age < 15*time.Minute},
+		{"an outage is recorded before it is repaired", repairs && !n.Marks.Unhealthy.Set()},
+		{"a successor is not terminated too", repairs && n.Marks.Ended.Set()},
+		{"an instance that a roll replaces is left to the roll", repairs && n.Rolls},
+		{"an outage of the zone is not blamed on instance or template", (repairs || a.Verb == Halt) && n.ZoneDown},
+		{"no instance is replaced while its volume is elsewhere", repairs && n.Volumes[0].Holder != "i-new"},
+		{"an unproven template is not tried twice", repairs && trial && current},
+		{"only an instance of an unproven template halts a roll, once", a.Verb == Halt && (!trial || !current || halted)},
+		{"the pin goes back after a halt, and only then", (a.Verb == StepBack) != (halted && n.Pinned == "7")},
+		{"a step back terminates no instance of the good version", a.Verb == End && halted && current},
+		{"a halt is reported until the next commit", halted && (a.Verb == Forget || a.Nothing())},
+		{"the way back stays until the new instance has recovered", a.Verb == Forget && (!recovered || !current)},
+		{"a running instance keeps its volume", a.Verb == Detach || a.Verb == ForceDetach},
+	}
+}
+
+func TestNoAdviceAboutAControlPlaneNodeViolatesARule(t *testing.T) {
+	zoneDown := func(n *Node) { n.ZoneDown = true }
+	advised := map[Verb]bool{}
+	for _, changes := range subsets(
+		back, alone, heard(Healthy), zoneDown, held("running", "attached"), stepsToo,
+		rolledFrom6, haltedAt7, pinned6, instanceOf6, endedBefore, unhealthy(time.Hour, "i-new"),
+	) {
+		for _, age := range []time.Duration{14 * time.Minute, 2 * time.Hour} {
+			n := master(age, changes...)
+			a := n.Judge()
+			advised[a.Verb] = true
+			wantRulesKept(t, n, a, nodeRules(n, a, age))
+		}
+	}
+	wantAllAdvised(t, advised, End, Halt, StepBack, Forget)
+}
+
+func TestTerminationsAreCountedByInstanceAndStartAgainWithACommit(t *testing.T) {
+	tags := topology.Tags{}
+	for _, step := range []struct {
+		digest, instance string
+		count            int
+	}{
+		{"first", "i-1", 1},
+		{"first", "i-1", 1}, // the call is repeated
+		{"first", "i-2", 2},
+		{"first", "i-3", 3},
+		{"second", "i-4", 1},
+	} {
+		g := Group{Now: now, Digest: step.digest, Marks: Read(tags, step.digest)}
+		tags[topology.TagEnded] = g.EndMark(step.instance).String()
+		if got := Read(tags, step.digest).Ended; got.Count != step.count || got.Instance != step.instance {
+			t.Errorf("after %+v the tag is %q", step, got)
+		}
+	}
+}
+
+// Auto Scaling backs off, so its newest attempt can be older than the commit that fixes the launches.
+func TestANewTemplateIsNotBlamedForTheFailedLaunchesOfTheOldOne(t *testing.T) {
+	for pinned, want := range map[time.Duration]Verb{time.Minute: Wait, 14 * time.Minute: Wait, 16 * time.Minute: Halt} {
+		n := master(0, rolledFrom6, launchFails(time.Hour, noRoom))
+		n.Marks.From.At = now.Add(-pinned)
+		a := n.Judge()
+		if a.Verb != want || want == Wait && !a.Reason.Until.Equal(now.Add(15*time.Minute-pinned)) {
+			t.Errorf("%s after the pin moved: %q until %s, want %q", pinned, a.Verb, a.Reason.Until, want)
+		}
+	}
+}

@@ -1,0 +1,65 @@
+package repair
+
+import (
+	"testing"
+	"time"
+)
+
+// holders says for each state of an instance whether a volume may be taken from it, and whether by force (ADR 14).
+var holders = []struct {
+	state         string
+	attached      time.Time
+	detach, force bool
+}{
+	{"pending", now.Add(-2 * time.Hour), false, false},
+	{"running", now.Add(-2 * time.Hour), false, false},
+	{"stopping", now.Add(-2 * time.Hour), true, false},
+	{"shutting-down", now.Add(-2 * time.Hour), true, false},
+	{"stopped", now.Add(-2 * time.Hour), true, true},
+	{"terminated", time.Time{}, true, true},
+	{"", now.Add(-2 * time.Hour), false, false},
+	{"a state that EC2 adds later", now.Add(-2 * time.Hour), false, false},
+	{NotShown, now.Add(-61 * time.Minute), true, true},
+	{NotShown, now.Add(-59 * time.Minute), false, false},
+	{NotShown, time.Time{}, false, false},
+}
+
+func TestTheCheckRightBeforeADetachGoesByTheStateOfTheInstance(t *testing.T) {
+	for _, h := range holders {
+		v := Volume{HolderState: h.state, Attached: h.attached}
+		if detach, force := v.MayLose(false, now), v.MayLose(true, now); detach != h.detach || force != h.force {
+			t.Errorf("%+v: detach %t, force %t", h, detach, force)
+		}
+	}
+}
+
+func TestAVolumeIsDetachedAfterFiveMinutesAndForcedAfterTen(t *testing.T) {
+	ages := []time.Duration{0, 5*time.Minute - time.Second, 5 * time.Minute, 10*time.Minute - time.Second, 10 * time.Minute}
+	for _, h := range holders {
+		for _, launched := range ages {
+			for _, ended := range ages {
+				n := master(launched)
+				n.Volumes = append(n.Volumes, Volume{ID: "vol-free"}, Volume{
+					ID: "vol-2", Holder: "i-old", HolderState: h.state, HolderEnded: now.Add(-ended), Attachment: "attached", Attached: h.attached,
+				})
+				var want Verb
+				switch waited := min(launched, ended); {
+				case waited >= 10*time.Minute && h.force:
+					want = ForceDetach
+				case waited >= 5*time.Minute && h.detach:
+					want = Detach
+				case waited >= 5*time.Minute:
+					want = Wait
+				}
+				a := n.Judge()
+				if a.Verb != want || want != "" && (a.Volume != "vol-2" || a.Instance != "i-old" || !a.Attached.Equal(h.attached)) {
+					t.Fatalf("%+v for %s, successor launched %s ago: %+v, want %q", h, ended, launched, a, want)
+				}
+				n.Volumes[2].Ending = true
+				if a := n.Judge(); !a.Nothing() {
+					t.Fatalf("%+v: %q while its group is still terminating it", h, a.Verb)
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,193 @@
+package repair
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// pool is a worker group on template version 7, behind a healthy control plane. Its instances are i-0, i-1 and so on.
+func pool(instances []Worker, change ...func(*Workers)) Workers {
+	w := Workers{
+		Group:     Group{Ref: group, Now: now, Digest: "new", Desired: len(instances), Pinned: "7"},
+		Instances: slices.Clone(instances), Needed: len(instances), Judged: true,
+	}
+	for i := range w.Instances {
+		w.Instances[i].ID = fmt.Sprint("i-", i)
+	}
+	for _, c := range change {
+		c(&w)
+	}
+	return w
+}
+
+var (
+	working  = Worker{New: true, Ready: true, Joined: true, Launched: now.Add(-time.Hour)}
+	notReady = Worker{New: true, Joined: true, Launched: now.Add(-time.Hour)}
+	booting  = Worker{New: true, Launched: now.Add(-14 * time.Minute)}
+	overdue  = Worker{New: true, Launched: now.Add(-16 * time.Minute)}
+	stuck    = Worker{New: true, Launched: now.Add(-time.Hour)}
+)
+
+func outdated(w Worker) Worker { w.New = false; return w }
+func detached(w Worker) Worker { w.Detached = true; return w }
+func leaving(w Worker) Worker  { w.Leaving = true; return w }
+
+func controlPlaneDown(w *Workers) { w.Judged = false }
+func rolling(w *Workers)          { w.Rolls = true }
+func steppedBack(w *Workers)      { w.Pinned = "6" }
+func oneShort(w *Workers)         { w.Desired++; w.Needed++ }
+
+func onTrial(w *Workers) {
+	w.Marks.From, w.Marks.Old = Mark{At: now.Add(-2 * time.Hour), Version: "6"}, append(w.Marks.Old, topology.TagRolledFrom)
+}
+
+func rollHalted(w *Workers) {
+	w.Marks.Halt, w.Marks.Old = Mark{At: now, Version: "7", Good: "6"}, append(w.Marks.Old, topology.TagHalted)
+}
+
+func terminated(count int, last string) func(*Workers) {
+	return func(w *Workers) {
+		w.Marks.Ended, w.Marks.Old = Mark{At: now, Count: count, Instance: last}, append(w.Marks.Old, topology.TagEnded)
+	}
+}
+
+func noCapacityFor(d time.Duration) func(*Workers) {
+	return func(w *Workers) { w.Launch = Launch{Failure: noRoom, Since: now.Add(-d)} }
+}
+
+func TestWhatIsDoneAboutAWorkerGroup(t *testing.T) {
+	type of = []Worker
+	for _, c := range []struct {
+		name     string
+		facts    Workers
+		verb     Verb
+		instance string
+		code     condition.Code
+	}{
+		{"a healthy group is left alone", pool(of{working, working}), "", "", ""},
+		{"an instance gets time to join", pool(of{working, booting}), "", "", ""},
+		{"then it is terminated", pool(of{working, overdue}), End, "i-1", condition.WorkerEnded},
+		{"the manifest can give it longer", pool(of{overdue}, func(w *Workers) { w.Limit = time.Hour }), "", "", ""},
+		{"the oldest goes first", pool(of{overdue, stuck, overdue}), End, "i-1", condition.WorkerEnded},
+		{"an outdated one is left to its roll", pool(of{outdated(stuck), overdue}, rolling), End, "i-1", condition.WorkerEnded},
+		{"but only if there is a roll", pool(of{outdated(stuck), overdue}), End, "i-0", condition.WorkerEnded},
+		{"a third in a row is terminated", pool(of{overdue}, terminated(2, "i-gone")), End, "i-0", condition.WorkerEnded},
+		{"also if the call has to be repeated", pool(of{overdue}, terminated(3, "i-0")), End, "i-0", condition.WorkerEnded},
+		{"a fourth is left to the operator", pool(of{overdue}, terminated(3, "i-gone")), Wait, "i-0", condition.WorkersNeverJoin},
+		{"the count stays until the successor is launched", pool(of{working}, oneShort, terminated(2, "i-gone")), "", "", ""},
+		{"and while it boots", pool(of{working, booting}, terminated(2, "i-gone")), "", "", ""},
+		{"it is reset when the successor has joined", pool(of{working, working}, terminated(2, "i-gone")), Forget, "", ""},
+
+		{"failing launches are explained", pool(of{working}, oneShort, noCapacityFor(time.Hour)), Wait, "", condition.GroupCannotLaunch},
+		{"a detached instance does not fill the gap", pool(of{detached(working)}, noCapacityFor(time.Hour)), Wait, "", condition.GroupCannotLaunch},
+		{"they do not matter to a full group", pool(of{working}, noCapacityFor(time.Hour)), "", "", ""},
+
+		{"a canary gets time", pool(of{outdated(working), booting}, onTrial), "", "", ""},
+		{"then the roll halts", pool(of{outdated(working), overdue}, onTrial), Halt, "i-1", condition.RollHalts},
+		{"an old instance says nothing of the new template", pool(of{outdated(stuck)}, onTrial), "", "", ""},
+		{"one ready instance proves the template", pool(of{overdue, working}, onTrial), Forget, "", ""},
+		{"a group of size zero has nothing to prove", pool(nil, onTrial), Forget, "", ""},
+		{"a group that waits for its first instance has", pool(nil, oneShort, onTrial), "", "", ""},
+		{"the way back stays while the pin is about to move", pool(of{working}, onTrial, steppedBack, rolling), "", "", ""},
+		{"a template that does not launch gets time", pool(nil, oneShort, onTrial, noCapacityFor(14*time.Minute)), Wait, "", condition.GroupCannotLaunch},
+		{"then it halts the roll too", pool(nil, oneShort, onTrial, noCapacityFor(16*time.Minute)), Halt, "", condition.RollHalts},
+
+		{"after a halt the pin moves first", pool(of{overdue}, rollHalted), StepBack, "", condition.GroupStepsBack},
+		{"also if the canary came late", pool(of{working}, onTrial, rollHalted), StepBack, "", condition.GroupStepsBack},
+		{"then the instances follow", pool(of{working, outdated(overdue)}, rollHalted, steppedBack), Return, "", condition.WorkersStepBack},
+		{"a detached one is not left behind", pool(of{working, detached(working)}, rollHalted, steppedBack), Return, "", condition.WorkersStepBack},
+		{"then the group waits for a commit", pool(of{working, leaving(outdated(overdue))}, rollHalted, steppedBack), Wait, "", condition.RollHalted},
+		{"without a good version it stays", pool(of{overdue}, rollHalted, func(w *Workers) { w.Marks.Halt.Good = "" }), Wait, "", condition.RollHalted},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			if a := c.facts.Judge(); a.Verb != c.verb || a.Instance != c.instance || a.Reason.Code != c.code {
+				t.Errorf("%q %q with %s (%s), want %q %q with %s", a.Verb, a.Instance, a.Reason.Code, a.Reason, c.verb, c.instance, c.code)
+			}
+		})
+	}
+}
+
+// subsets lists every selection of the items, each in their order.
+func subsets[T any](items ...T) [][]T {
+	all := [][]T{nil}
+	for _, item := range items {
+		for _, without := range all {
+			all = append(all, append(slices.Clone(without), item))
+		}
+	}
+	return all
+}
+
+// A rule is a sentence of the design, and whether an advice violates it.
+type rule struct {
+	says     string
+	violated bool
+}
+
+func wantRulesKept(t *testing.T, facts any, a Advice, rules []rule) {
+	for _, r := range rules {
+		if r.violated {
+			t.Fatalf("violated: %s\nadvice: %s %s (%s)\nfacts: %+v", r.says, a.Verb, a.Instance, a.Reason, facts)
+		}
+	}
+}
+
+func wantAllAdvised(t *testing.T, advised map[Verb]bool, verbs ...Verb) {
+	t.Helper()
+	for _, v := range verbs {
+		if !advised[v] {
+			t.Errorf("no case leads to %q, so its rules are not tested", v)
+		}
+	}
+}
+
+// workerRules is the second judge: ADR 14 as prohibitions, which have no order.
+func workerRules(w Workers, a Advice) []rule {
+	var target Worker
+	var proven, coming bool
+	for _, m := range w.Instances {
+		if m.ID == a.Instance {
+			target = m
+		}
+		if !m.Detached && !m.Leaving {
+			proven = proven || m.New && m.Ready
+			coming = coming || m.Launched.Equal(booting.Launched)
+		}
+	}
+	halted, trial := w.Marks.Halt.Set(), w.Marks.From.Set() && w.Pinned == "7"
+	return []rule{
+		{"an instance that has joined may run pods, and is not terminated", a.Verb == End && target.Joined},
+		{"only an instance of the group is terminated", a.Verb == End && (target.ID == "" || target.Detached || target.Leaving)},
+		{"none is terminated while one boots", a.Verb == End && coming},
+		{"at most three are terminated in a row", a.Verb == End && w.Marks.Ended.Count == 3},
+		{"a canary is not replaced by another", a.Verb == End && trial},
+		{"no instance is blamed while the control plane is down", a.Instance != "" && !w.Judged},
+		{"only a template on trial halts a roll", a.Verb == Halt && !trial},
+		{"a template with a ready instance halts no roll", a.Verb == Halt && proven},
+		{"the way back stays until the template is proven", a.Verb == Forget && trial && !proven},
+		{"a halted group only goes back or waits", halted && a.Verb != StepBack && a.Verb != Return && a.Verb != Wait},
+		{"the pin goes back after a halt, and only then", (a.Verb == StepBack) != (halted && w.Pinned == "7")},
+		{"instances go back only after a halt", a.Verb == Return && !halted},
+	}
+}
+
+func TestNoAdviceAboutTwoWorkersViolatesARule(t *testing.T) {
+	kinds := []Worker{working, notReady, booting, overdue, outdated(working), outdated(stuck), detached(stuck), leaving(stuck), leaving(working)}
+	advised := map[Verb]bool{}
+	for _, changes := range subsets(controlPlaneDown, rolling, onTrial, rollHalted, steppedBack, oneShort, terminated(3, "i-gone"), noCapacityFor(time.Hour)) {
+		for _, first := range kinds {
+			for _, second := range kinds {
+				w := pool([]Worker{first, second}, changes...)
+				a := w.Judge()
+				advised[a.Verb] = true
+				wantRulesKept(t, w, a, workerRules(w, a))
+			}
+		}
+	}
+	wantAllAdvised(t, advised, End, Halt, StepBack, Return, Forget)
+}
