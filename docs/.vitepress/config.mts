@@ -31,6 +31,7 @@ export default defineConfig({
     // What is not below docs/ is only in the repository.
     config: md => md.core.ruler.push('outside', state => {
       for (const token of state.tokens.flatMap(block => block.children ?? [])) {
+        if (token.type === 'code_inline') token.attrSet('v-pre', '') // or Vue would evaluate {{…}} in it
         const to = token.attrGet('href')
         const path = to && !/^[a-z]+:|^#/.test(to) && posix.join('docs', posix.dirname(state.env.relativePath), to)
         if (path && !path.startsWith('docs/')) token.attrSet('href', `${repository}/blob/main/${path}`)
