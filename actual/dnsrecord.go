@@ -3,7 +3,6 @@ package actual
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/route53"
 	dnstypes "github.com/aws/aws-sdk-go-v2/service/route53/types"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -107,7 +107,7 @@ func convertDNSRecords(o *observation) error {
 		if o.isOwnRecord(r) {
 			o.add(o.zone.id+"/"+record.Ref().Name, record)
 		} else if slices.Contains(o.scope.Records, record.Ref()) {
-			o.lack(record.Ref(), fmt.Sprintf("the hosted zone %s has this record already, with %s, which is not the cluster's; remove the record, or choose another name", o.zone.name, content(r)))
+			o.lack(record.Ref(), condition.Of(condition.RecordTaken, "zone", o.zone.name, "content", content(r)))
 		}
 	}
 	return nil
@@ -118,7 +118,7 @@ func (o *observation) lackOutside() {
 	zone := topology.HostedZone{Name: o.zone.name}
 	for _, ref := range o.scope.Records {
 		if name, _, _ := strings.Cut(ref.Name, "/"); o.zone.id != "" && !zone.Encloses(name) {
-			o.lack(ref, fmt.Sprintf("the name does not lie in the hosted zone %s; choose one that does", o.zone.name))
+			o.lack(ref, condition.Of(condition.NameOutsideZone, "zone", o.zone.name))
 		}
 	}
 }

@@ -87,7 +87,7 @@ func TestTheZoneIsTheLongestOfTheRightKind(t *testing.T) {
 			if c.want >= 0 && (got != ids[c.want] || len(state.Lacking) > 0) {
 				t.Errorf("the zone is %q of %q, lacking %v", got, ids, state.Lacking)
 			}
-			if c.want < 0 && (got != "" || len(state.Lacking) != 1 || !strings.Contains(state.Lacking[0].Reason, c.lack)) {
+			if c.want < 0 && (got != "" || len(state.Lacking) != 1 || !strings.Contains(state.Lacking[0].Reason.String(), c.lack)) {
 				t.Errorf("the zone is %q, lacking %v, want %q", got, state.Lacking, c.lack)
 			}
 		})
@@ -119,7 +119,7 @@ func TestAZoneGivenByItsIDHasToBeOfTheRightKind(t *testing.T) {
 	if got := w.observe(inZone(topology.HostedZone{Name: id})); got.Bindings[topology.HostedZoneRef(cluster)] != id || len(got.Lacking) > 0 {
 		t.Errorf("got %v, lacking %v", got.Bindings, got.Lacking)
 	}
-	if got := w.observe(inZone(topology.HostedZone{Name: id, Private: true})); len(got.Lacking) != 1 || !strings.Contains(got.Lacking[0].Reason, "is not private") {
+	if got := w.observe(inZone(topology.HostedZone{Name: id, Private: true})); len(got.Lacking) != 1 || !strings.Contains(got.Lacking[0].Reason.String(), "is not private") {
 		t.Errorf("lacking %v", got.Lacking)
 	}
 }
@@ -160,7 +160,7 @@ func TestRecordsAreTheClustersByNameOrByTarget(t *testing.T) {
 	}
 	var lacking []string
 	for _, l := range state.Lacking {
-		lacking = append(lacking, l.Ref.Name+" "+l.Reason)
+		lacking = append(lacking, l.Ref.Name+" "+l.Reason.String())
 	}
 	slices.Sort(lacking)
 	if len(lacking) != 3 || !strings.Contains(lacking[0], "api.example.org/A the name does not lie in the hosted zone") ||

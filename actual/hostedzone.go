@@ -3,7 +3,6 @@ package actual
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/route53"
 	dnstypes "github.com/aws/aws-sdk-go-v2/service/route53/types"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -20,7 +20,7 @@ type hostedZoneAnswers struct {
 	// if there is no such zone.
 	id, name string
 	// lack says why there is no such zone.
-	lack string
+	lack condition.Condition
 	// networks see the zone if it is private.
 	networks []dnstypes.VPC
 }
@@ -49,14 +49,14 @@ func observeHostedZone(ctx context.Context, o *observation) error {
 func (o *observation) observeZoneByID(ctx context.Context, id string) error {
 	out, err := o.clients.Route53.GetHostedZone(ctx, &route53.GetHostedZoneInput{Id: &id})
 	if awsapi.NotFound(err) {
-		o.zone.lack = fmt.Sprintf("there is no hosted zone %s in this account; correct dnsZone, or remove it to have the zone found by the cluster's name", id)
+		o.zone.lack = condition.Of(condition.HostedZoneUnknown, "id", id)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	if isPrivate(*out.HostedZone) != o.scope.Zone.Private {
-		o.zone.lack = fmt.Sprintf("the hosted zone %s is not %s; correct dnsZone or topology.dns.type", id, visibility(o.scope.Zone))
+		o.zone.lack = condition.Of(condition.HostedZoneVisibility, "id", id, "kind", visibility(o.scope.Zone))
 		return nil
 	}
 	o.zone.take(*out.HostedZone)
@@ -124,11 +124,11 @@ func (a *hostedZoneAnswers) choose(wanted topology.HostedZone, names []string, z
 	kind := visibility(wanted)
 	switch {
 	case len(fit) == 0 && wanted.Enclosing:
-		a.lack = fmt.Sprintf("there is no %s hosted zone that %s lies in; make one, name another with dnsZone, or set topology.dns.type to None", kind, wanted.Name)
+		a.lack = condition.Of(condition.NoHostedZoneFits, "kind", kind, "name", wanted.Name)
 	case len(fit) == 0:
-		a.lack = fmt.Sprintf("there is no %s hosted zone called %s; make it, or correct dnsZone or topology.dns.type", kind, wanted.Name)
+		a.lack = condition.Of(condition.HostedZoneMissing, "kind", kind, "name", wanted.Name)
 	case len(fit) > 1 && zoneName(fit[0]) == zoneName(fit[1]):
-		a.lack = fmt.Sprintf("%s and %s are both %s hosted zones called %s; write the id of the right one as dnsZone", zoneIDOf(fit[0]), zoneIDOf(fit[1]), kind, zoneName(fit[0]))
+		a.lack = condition.Of(condition.HostedZoneAmbiguous, "one", zoneIDOf(fit[0]), "other", zoneIDOf(fit[1]), "kind", kind, "name", zoneName(fit[0]))
 	default:
 		a.take(fit[0])
 	}
@@ -153,7 +153,7 @@ func visibility(z topology.HostedZone) string {
 
 func convertHostedZone(o *observation) error {
 	ref := topology.HostedZoneRef(o.scope.Cluster)
-	if o.zone.lack != "" {
+	if o.zone.lack.Code != "" {
 		o.lack(ref, o.zone.lack)
 	}
 	if o.zone.id != "" {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -82,11 +83,10 @@ type Facts struct {
 	Marks map[topology.Ref]topology.Tags
 }
 
-// Lack is something that a manifest relies on and that Quorate never makes: it must be there, or be free to take. The
-// reason is a sentence that says what to do.
+// Lack is something that a manifest relies on and that Quorate never makes: it must be there, or be free to take.
 type Lack struct {
 	Ref    topology.Ref
-	Reason string
+	Reason condition.Condition
 }
 
 // Leftover is something tagged as the cluster's own that no kind recognises. Nothing

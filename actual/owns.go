@@ -5,6 +5,7 @@ import (
 
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -75,6 +76,6 @@ func (o *observation) addLeftover(c candidate, reason string) {
 }
 
 // lack notes what an operator must repair before the manifest can be followed.
-func (o *observation) lack(ref topology.Ref, reason string) {
+func (o *observation) lack(ref topology.Ref, reason condition.Condition) {
 	o.lacking = append(o.lacking, Lack{ref, reason})
 }

@@ -59,7 +59,7 @@ type Report struct {
 	// Halted means that a roll of these manifests halted: nothing rolls until an author changes them.
 	Halted bool
 	// Paused is why nothing of the plan was begun; empty if it was.
-	Paused   string
+	Paused   condition.Condition
 	Outcomes []Outcome
 	// Etcd says of each etcd cluster whether it stands as it was found before the first step, with its
 	// margin; empty if etcd was not asked.
@@ -110,10 +110,10 @@ func (r Report) Why() condition.Condition {
 	switch {
 	case failure.Code != "":
 		return failure
-	case r.Paused != "" && len(r.Repairs) > 0:
-		return condition.Of(condition.Paused, "why", r.Paused).Suffix("; " + r.Repairs[0].Reason.String())
-	case r.Paused != "":
-		return condition.Of(condition.Paused, "why", r.Paused)
+	case r.Paused.Code != "" && len(r.Repairs) > 0:
+		return r.Paused.Suffix("; " + r.Repairs[0].Reason.String())
+	case r.Paused.Code != "":
+		return r.Paused
 	case len(r.Repairs) > 0:
 		return r.Repairs[0].Reason
 	case wait.Code == "" && len(r.Settling) > 0:

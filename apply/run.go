@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -90,7 +91,8 @@ type Input struct {
 	Rolling map[topology.Ref]topology.RollingUpdate
 	// Digest stands for what the manifests say, Resume lets a roll that halted go on, and Paused is
 	// why nothing more is to be begun; see desired.Policy.
-	Digest, Resume, Paused string
+	Digest, Resume string
+	Paused         condition.Condition
 	// Progress, if set, is told each outcome as it comes; it may be called from
 	// several goroutines.
 	Progress func(Outcome)

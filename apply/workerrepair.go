@@ -106,7 +106,7 @@ func (r *run) judgeGroup(ctx context.Context, have topology.Resource, group topo
 		return controlplane.NotJudged(group, err)
 	}
 	advice := facts.Judge()
-	if advice.Verb == repair.End && r.in.Paused != "" {
+	if advice.Verb == repair.End && r.in.Paused.Code != "" {
 		advice.Verb, advice.Reason = repair.Wait, advice.Reason.Suffix("; but not while the cluster is paused").By(condition.Author)
 	}
 	return controlplane.Judgement{Group: group, Facts: facts.Group, Advice: advice}

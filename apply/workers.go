@@ -118,7 +118,7 @@ func (r *run) decideOnWorkers(ctx context.Context, group topology.AutoScalingGro
 
 // begun leaves of what is to be done to workers what was begun, while the cluster is paused.
 func (r *run) begun(decision pace.Decision, workers []worker) pace.Decision {
-	if r.in.Paused == "" {
+	if r.in.Paused.Code == "" {
 		return decision
 	}
 	goesOn := pace.Decision{Wait: decision.Wait}
@@ -130,7 +130,7 @@ func (r *run) begun(decision pace.Decision, workers []worker) pace.Decision {
 		}
 	}
 	if len(goesOn.Actions) == 0 && len(decision.Actions) > 0 {
-		goesOn.Wait = condition.Of(condition.Paused, "why", r.in.Paused)
+		goesOn.Wait = r.in.Paused
 	}
 	return goesOn
 }

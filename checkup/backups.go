@@ -5,6 +5,8 @@ import (
 	"path"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // etcd-manager takes a backup every 15 minutes unless the manifest says otherwise.
@@ -29,7 +31,7 @@ func backup(c Copies, now time.Time) Finding {
 		newest, what = c.Snapshot.Value, "snapshot of a volume"
 	}
 	age := now.Sub(newest)
-	text := fmt.Sprintf("the newest copy is %s old: a %s", span(age), what)
+	text := fmt.Sprintf("the newest copy is %s old: a %s", printable.Age(age), what)
 	action := "see the log of etcd-manager on the leader's instance: it writes backups"
 	var open string
 	for _, fact := range []Fact[time.Time]{c.Backup, c.Snapshot} {

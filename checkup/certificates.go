@@ -4,6 +4,8 @@ import (
 	"crypto/x509"
 	"fmt"
 	"time"
+
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // How long before a certificate expires the check reports it. API servers get theirs when their instance boots,
@@ -61,7 +63,7 @@ func certificates(f Facts) []Finding {
 		}
 	}
 	if len(found) == 0 && !first.IsZero() {
-		return ok(fmt.Sprintf("%s checked, the first ends in %s", count(len(f.Serving)+len(f.Authority.Value), "certificate"), span(first.Sub(f.At))))
+		return ok(fmt.Sprintf("%s checked, the first ends in %s", printable.Count(len(f.Serving)+len(f.Authority.Value), "certificate"), printable.Age(first.Sub(f.At))))
 	}
 	return found
 }
@@ -71,11 +73,11 @@ func ends(subject, what string, end, now time.Time, soon, urgent time.Duration, 
 	left := end.Sub(now)
 	switch {
 	case left <= 0:
-		return []Finding{failure(subject, fmt.Sprintf("%s ended %s ago", what, span(-left)), action)}
+		return []Finding{failure(subject, fmt.Sprintf("%s ended %s ago", what, printable.Age(-left)), action)}
 	case left < urgent:
-		return []Finding{failure(subject, fmt.Sprintf("%s ends in %s", what, span(left)), action)}
+		return []Finding{failure(subject, fmt.Sprintf("%s ends in %s", what, printable.Age(left)), action)}
 	case left < soon:
-		return []Finding{warning(subject, fmt.Sprintf("%s ends in %s", what, span(left)), action)}
+		return []Finding{warning(subject, fmt.Sprintf("%s ends in %s", what, printable.Age(left)), action)}
 	}
 	return nil
 }

@@ -2,6 +2,8 @@ package checkup
 
 import (
 	"fmt"
+
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // controlPlane asks what AWS misses of the control plane: instances in service, volumes attached where they should
@@ -15,7 +17,7 @@ func controlPlane(f Facts) []Finding {
 	for _, n := range f.Control.Value.Status.Nodes {
 		age := ""
 		if !n.Launched.IsZero() {
-			age = fmt.Sprintf(" (launched %s ago)", span(f.At.Sub(n.Launched)))
+			age = fmt.Sprintf(" (launched %s ago)", printable.Age(f.At.Sub(n.Launched)))
 		}
 		for _, missing := range n.Missing {
 			found = append(found, failure(n.Group.Name, missing.String()+age, "quorate explain says what it waits for, and until when").of(missing))
@@ -25,7 +27,7 @@ func controlPlane(f Facts) []Finding {
 		}
 	}
 	if len(found) == 0 && back > 0 {
-		return ok(fmt.Sprintf("%s in service, each with its volumes attached and healthy at its load balancers", count(back, "control-plane node")))
+		return ok(fmt.Sprintf("%s in service, each with its volumes attached and healthy at its load balancers", printable.Count(back, "control-plane node")))
 	}
 	return found
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -32,7 +33,7 @@ func dns(f Facts) []Finding {
 		}
 	}
 	if len(found) == 0 {
-		return ok(fmt.Sprintf("%s there, and none is a placeholder", count(len(records), "record")))
+		return ok(fmt.Sprintf("%s there, and none is a placeholder", printable.Count(len(records), "record")))
 	}
 	return found
 }

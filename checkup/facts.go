@@ -2,7 +2,6 @@ package checkup
 
 import (
 	"crypto/x509"
-	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/actual"
@@ -74,26 +73,4 @@ type Serving struct {
 	Group       topology.Ref
 	Instance    string
 	Certificate Fact[*x509.Certificate]
-}
-
-// span formats a duration in at most two units.
-func span(d time.Duration) string {
-	d = max(d, 0)
-	switch {
-	case d >= 48*time.Hour:
-		return fmt.Sprintf("%d days", int(d.Hours()/24))
-	case d >= time.Hour:
-		return fmt.Sprintf("%d h %d min", int(d.Hours()), int(d.Minutes())%60)
-	case d >= time.Minute:
-		return fmt.Sprintf("%d min", int(d.Minutes()))
-	}
-	return fmt.Sprintf("%d s", int(d.Seconds()))
-}
-
-// count is "1 instance", "2 instances".
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }

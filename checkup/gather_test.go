@@ -131,7 +131,7 @@ warning  manifest       -         1 change to AWS to be made
                                   → see what with quorate plan; the service, or quorate apply, makes them
 ok       lease          -         no service works on it
 ok       instances      -         2 instances of 1 group in service
-failure  control-plane  master-b  volume/b.etcd-main is not attached to instance i-b yet (launched 1 h 0 min ago)
+failure  control-plane  master-b  volume/b.etcd-main is not attached to instance i-b yet (launched 1 h ago)
                                   → quorate explain says what it waits for, and until when
 ok       etcd           events    a, b, c vote and are healthy, a leads; 1 more may fail
 ok       etcd           main      a, b, c vote and are healthy, a leads; 1 more may fail

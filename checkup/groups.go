@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual/vitals"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -21,12 +22,12 @@ func templates(f Facts) []Finding {
 			found = append(found, warning(g.Ref.Name, "it is pinned to no version by number: it follows "+g.Version, "quorate apply pins it"))
 		}
 		if old, all := f.older(g); len(old) > 0 {
-			found = append(found, warning(g.Ref.Name, fmt.Sprintf("%d of %s run an older template: %s; the group is pinned to version %s", len(old), count(all, "instance"), strings.Join(old, ", "), g.Version),
+			found = append(found, warning(g.Ref.Name, fmt.Sprintf("%d of %s run an older template: %s; the group is pinned to version %s", len(old), printable.Count(all, "instance"), strings.Join(old, ", "), g.Version),
 				"the roll replaces them; quorate explain says what it waits for"))
 		}
 	}
 	if len(found) == 0 && len(f.Groups.Value) > 0 {
-		return ok(count(len(f.Groups.Value), "group") + " pinned by number, and no instance older than its template")
+		return ok(printable.Count(len(f.Groups.Value), "group") + " pinned by number, and no instance older than its template")
 	}
 	return found
 }
@@ -62,7 +63,7 @@ func launches(f Facts) []Finding {
 		if !ended || !a.Failed {
 			continue
 		}
-		text := fmt.Sprintf("%s failed %s ago: %s", strings.TrimSuffix(a.Description, "."), span(f.At.Sub(a.Ended)), a.Message)
+		text := fmt.Sprintf("%s failed %s ago: %s", strings.TrimSuffix(a.Description, "."), printable.Age(f.At.Sub(a.Ended)), a.Message)
 		action := "repair what AWS names; the group tries again by itself"
 		if working, _ := f.working(g.Ref); working < g.Desired {
 			found = append(found, failure(g.Ref.Name, text, action))

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual/vitals"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -30,14 +31,14 @@ func instances(f Facts) []Finding {
 		working, rest := f.working(g.Ref())
 		all += working
 		if working < live.Desired {
-			found = append(found, failure(g.Name, fmt.Sprintf("%d of %s in service%s", working, count(live.Desired, "instance"), rest), "the check launches says whether AWS could start them"))
+			found = append(found, failure(g.Name, fmt.Sprintf("%d of %s in service%s", working, printable.Count(live.Desired, "instance"), rest), "the check launches says whether AWS could start them"))
 		}
 	}
 	found = append(found, f.strays()...)
 	if len(found) > 0 {
 		return found
 	}
-	return ok(fmt.Sprintf("%s of %s in service", count(all, "instance"), count(groups, "group")))
+	return ok(fmt.Sprintf("%s of %s in service", printable.Count(all, "instance"), printable.Count(groups, "group")))
 }
 
 func (f Facts) group(ref topology.Ref) (vitals.Group, bool) {
@@ -57,7 +58,7 @@ func (f Facts) working(group topology.Ref) (n int, rest string) {
 		case m.InService():
 			n++
 		default:
-			others = append(others, fmt.Sprintf("%s is %s for %s", m.ID, strings.ToLower(m.Lifecycle), span(f.At.Sub(m.Launched))))
+			others = append(others, fmt.Sprintf("%s is %s for %s", m.ID, strings.ToLower(m.Lifecycle), printable.Age(f.At.Sub(m.Launched))))
 		}
 	}
 	if len(others) == 0 {

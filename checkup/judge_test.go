@@ -170,11 +170,11 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 	}{
 		"a change waits": {func(f *Facts) { f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Roll}} }, "warning manifest : 1 change to AWS to be made"},
 		"a change is forbidden": {func(f *Facts) {
-			f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Forbid, Reason: condition.Of(condition.PreflightRefused, "why", "it would destroy")}}
+			f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "it would destroy")}}
 		}, "failure manifest autoscaling-group/nodes: the manifest asks for what is not allowed, so nothing is applied: it would destroy"},
 		"the lease is away":      {func(f *Facts) { f.Holder.Unknown = "S3 is throttling" }, "unknown lease : who may change the cluster cannot be seen, and without that nothing is changed: S3 is throttling"},
 		"it is paused":           {func(f *Facts) { f.Cluster.Policy.Paused = "the sale" }, "warning manifest : it is paused: the sale"},
-		"a worker starts":        {func(f *Facts) { f.State.Instances[3].Lifecycle = "Pending" }, "failure instances nodes: 1 of 2 instances in service (i-1 is pending for 1 h 0 min)"},
+		"a worker starts":        {func(f *Facts) { f.State.Instances[3].Lifecycle = "Pending" }, "failure instances nodes: 1 of 2 instances in service (i-1 is pending for 1 h)"},
 		"a worker is missing":    {func(f *Facts) { f.State.Instances = f.State.Instances[:4] }, "failure instances nodes: 1 of 2 instances in service"},
 		"a group is missing":     {func(f *Facts) { f.Groups.Value = f.Groups.Value[:3] }, "failure instances nodes: the group is not there"},
 		"the groups are unknown": {func(f *Facts) { f.Groups = Fact[[]vitals.Group]{Unknown: "AWS is throttling"} }, "unknown instances : how many instances the groups are meant to have: AWS is throttling"},
@@ -183,7 +183,7 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		}, "warning instances i-9: it carries the cluster's tags and belongs to no group"},
 		"a volume is elsewhere": {func(f *Facts) {
 			f.Control.Value.Status.Nodes[1].Missing = []condition.Condition{condition.Of(condition.VolumeNotAttached, "volume", "volume/b.etcd-main", "instance", "i-b")}
-		}, "failure control-plane master-b: volume/b.etcd-main is not attached to instance i-b yet (launched 1 h 0 min ago)"},
+		}, "failure control-plane master-b: volume/b.etcd-main is not attached to instance i-b yet (launched 1 h ago)"},
 		"the control plane is unknown":           {func(f *Facts) { f.Control = Fact[Control]{Unknown: "nobody answers"} }, "unknown control-plane : how the control plane is: nobody answers"},
 		"nobody has checked control-plane nodes": {func(f *Facts) { f.Control = Fact[Control]{} }, "unknown control-plane : nothing was found to check"},
 		"a member is unhealthy": {func(f *Facts) {
@@ -197,7 +197,7 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		"a member too few":                  {func(f *Facts) { main(f).Members = main(f).Members[:2] }, "warning etcd main: a, b vote and are healthy, a leads; 0 more may fail, as with one member fewer"},
 		"a database is nearly full":         {func(f *Facts) { main(f).Sizes["b"] = health.Size{File: 1800 << 20, InUse: 1700 << 20, Quota: 2 << 30} }, "warning etcd main/b: its database takes 1.8 GiB of 2.0 GiB (88%)"},
 		"a database of an old member":       {func(f *Facts) { main(f).Sizes["b"] = health.Size{File: 2 << 30, InUse: 1 << 20} }, "failure etcd main/b: its database takes 2.0 GiB of 2.0 GiB (100%)"},
-		"a roll has halted":                 {advised(repair.Advice{Group: ref("master-b"), Reason: because("halted: us-east-1b did not recover").Begun(moment.Add(-time.Hour))}), "failure repairs master-b: halted: us-east-1b did not recover (since 1 h 0 min)"},
+		"a roll has halted":                 {advised(repair.Advice{Group: ref("master-b"), Reason: because("halted: us-east-1b did not recover").Begun(moment.Add(-time.Hour))}), "failure repairs master-b: halted: us-east-1b did not recover (since 1 h)"},
 		"a volume hangs":                    {advised(repair.Advice{Group: ref("master-b"), Reason: because("AWS is detaching it").By(condition.AWS)}), "warning repairs master-b: AWS is detaching it"},
 		"a group follows a word":            {func(f *Facts) { f.Groups.Value[3].Version = "$Latest" }, "warning templates nodes: it is pinned to no version by number: it follows $Latest"},
 		"an instance is older":              {func(f *Facts) { f.State.Instances[3].Template = "old"; f.Groups.Value[3].Versions["i-1"] = "1" }, "warning templates nodes: 1 of 2 instances run an older template: i-1 (version 1); the group is pinned to version 2"},
@@ -206,7 +206,7 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		"the API's name is a placeholder":   {func(f *Facts) { record(f, "api.ha.example.com", "203.0.113.123") }, "failure dns api.ha.example.com: it still leads to kops's placeholder, 203.0.113.123"},
 		"another name is":                   {func(f *Facts) { record(f, "api.internal.ha.example.com", "203.0.113.123") }, "warning dns api.internal.ha.example.com: it still leads to kops's placeholder, 203.0.113.123"},
 		"there is no Kubernetes":            {func(f *Facts) { f.Kubernetes = Fact[Kubernetes]{Unknown: "there is no access to Kubernetes"} }, "unknown kubernetes : nodes, pods and versions are unknown: there is no access to Kubernetes"},
-		"an instance has not joined":        {func(f *Facts) { delete(f.Kubernetes.Value.Nodes, "i-1") }, "failure kubernetes i-1: the instance of nodes has not joined as a node, 1 h 0 min after its launch"},
+		"an instance has not joined":        {func(f *Facts) { delete(f.Kubernetes.Value.Nodes, "i-1") }, "failure kubernetes i-1: the instance of nodes has not joined as a node, 1 h after its launch"},
 		"a node is not ready": {func(f *Facts) {
 			node(f, "i-1", func(n *kube.Node) { n.Ready, n.Reason = false, "its kubelet fell silent" })
 		}, "failure kubernetes node-i-1: the node is not ready: its kubelet fell silent"},
@@ -219,14 +219,14 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		"a kubelet is newer":                {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "v1.37.0" }) }, "failure kubernetes node-i-1: the kubelet is of version v1.37.0, newer than the API server's v1.36.3"},
 		"a kubelet is four versions behind": {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "v1.32.9" }) }, "failure kubernetes node-i-1: the kubelet is of version v1.32.9, more than 3 minor versions older than the API server's v1.36.3"},
 		"a version that nobody can read":    {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "new" }) }, "unknown kubernetes node-i-1: the kubelet's version reads \"new\""},
-		"backups are late":                  {func(f *Facts) { f.Copies[1].Backup.Value = moment.Add(-3 * time.Hour) }, "warning backups main: the newest copy is 3 h 0 min old: a backup in s3://state/backups/main"},
+		"backups are late":                  {func(f *Facts) { f.Copies[1].Backup.Value = moment.Add(-3 * time.Hour) }, "warning backups main: the newest copy is 3 h old: a backup in s3://state/backups/main"},
 		"backups are days old":              {func(f *Facts) { f.Copies[1].Backup.Value = moment.AddDate(0, 0, -3) }, "failure backups main: the newest copy is 3 days old: a backup in s3://state/backups/main"},
 		"there is no backup":                {func(f *Facts) { f.Copies[1].Backup.Value = time.Time{} }, "failure backups main: there is no backup in s3://state/backups/main, and no snapshot of a volume"},
 		"backups cannot be listed":          {func(f *Facts) { f.Copies[1].Backup = Fact[time.Time]{Unknown: "AWS denied s3:ListBucket"} }, "unknown backups main: how old the newest copy is: AWS denied s3:ListBucket"},
 		"nobody knows an etcd cluster":      {func(f *Facts) { f.Copies = nil }, "unknown backups : nothing was found to check"},
 		"an API server is silent":           {func(f *Facts) { f.Serving[1].Certificate = Fact[*x509.Certificate]{Unknown: "connection refused"} }, "unknown certificates master-b: the certificate of the API server: connection refused"},
 		"a certificate ends":                {func(f *Facts) { f.Serving[1].Certificate.Value = ending(moment.AddDate(0, 0, 20)) }, "warning certificates master-b: the API server's certificate ends in 20 days"},
-		"a certificate ends tomorrow":       {func(f *Facts) { f.Serving[1].Certificate.Value = ending(moment.Add(30 * time.Hour)) }, "failure certificates master-b: the API server's certificate ends in 30 h 0 min"},
+		"a certificate ends tomorrow":       {func(f *Facts) { f.Serving[1].Certificate.Value = ending(moment.Add(30 * time.Hour)) }, "failure certificates master-b: the API server's certificate ends in 30 h"},
 		"a certificate has ended":           {func(f *Facts) { f.Serving[1].Certificate.Value = ending(moment.AddDate(0, 0, -2)) }, "failure certificates master-b: the API server's certificate ended 2 days ago"},
 		"an authority ends":                 {func(f *Facts) { f.At = authority.NotAfter.AddDate(0, 0, -100); f.Serving = nil }, "warning certificates kubernetes-ca: the authority 7 ends in 100 days"},
 		"the authority is unknown":          {func(f *Facts) { f.Authority = Fact[[]*x509.Certificate]{Unknown: "AWS denied s3:GetObject"} }, "unknown certificates kubernetes-ca: when the authority ends: AWS denied s3:GetObject"},

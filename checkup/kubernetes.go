@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -22,7 +23,7 @@ func kubernetes(f Facts) []Finding {
 	if slices.ContainsFunc(found, func(x Finding) bool { return x.Severity != Warning }) {
 		return found
 	}
-	return append(found, ok(fmt.Sprintf("%s of version %s and %s of the system are ready", count(len(k.Nodes), "node"), k.System.Version, count(k.System.Critical, "pod")))...)
+	return append(found, ok(fmt.Sprintf("%s of version %s and %s of the system are ready", printable.Count(len(k.Nodes), "node"), k.System.Version, printable.Count(k.System.Critical, "pod")))...)
 }
 
 // nodes judges the node of every node that should have one.
@@ -36,11 +37,11 @@ func (f Facts) nodes(k Kubernetes) []Finding {
 		group := m.Group.Name
 		switch {
 		case !joined:
-			found = append(found, failure(m.ID, fmt.Sprintf("the instance of %s has not joined as a node, %s after its launch", group, span(f.At.Sub(m.Launched))), "read its boot log: aws ec2 get-console-output --latest --instance-id "+m.ID))
+			found = append(found, failure(m.ID, fmt.Sprintf("the instance of %s has not joined as a node, %s after its launch", group, printable.Age(f.At.Sub(m.Launched))), "read its boot log: aws ec2 get-console-output --latest --instance-id "+m.ID))
 		case !node.Ready:
 			found = append(found, failure(node.Name, "the node is not ready: "+node.Reason, "kubectl describe node "+node.Name))
 		case !node.Draining.IsZero():
-			found = append(found, warning(node.Name, fmt.Sprintf("the node is being drained since %s", span(f.At.Sub(node.Draining))), "quorate explain says what blocks it, if anything does"))
+			found = append(found, warning(node.Name, fmt.Sprintf("the node is being drained since %s", printable.Age(f.At.Sub(node.Draining))), "quorate explain says what blocks it, if anything does"))
 		case !node.Schedulable:
 			found = append(found, warning(node.Name, "the node was cordoned, and not by Quorate", "kubectl uncordon "+node.Name+", when the reason is gone"))
 		}

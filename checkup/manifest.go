@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // leased asks who may change the cluster now. No process can if the lease is unreadable.
@@ -26,7 +27,7 @@ func manifest(f Facts) []Finding {
 		found = append(found, failure(c.Ref.String(), "the manifest asks for what is not allowed, so nothing is applied: "+c.Reason.String(), "change the manifest; quorate plan tells the way out").of(c.Reason))
 	}
 	if n := len(f.Plan.Changes) - len(f.Plan.Forbidden()); n > 0 {
-		found = append(found, warning("", count(n, "change")+" to AWS to be made", "see what with quorate plan; the service, or quorate apply, makes them"))
+		found = append(found, warning("", printable.Count(n, "change")+" to AWS to be made", "see what with quorate plan; the service, or quorate apply, makes them"))
 	}
 	if len(found) == 0 {
 		return ok(fmt.Sprintf("%d resources are as the manifest says", f.State.Topology.Len()))

@@ -42,7 +42,7 @@ func (r Report) Sum(paint Painter) string {
 	var counts []string
 	for _, s := range []Severity{Failure, Unknown, Warning} {
 		if n := r.Count(s); n > 0 {
-			words := map[Severity]string{Failure: count(n, "failure"), Unknown: fmt.Sprintf("%d unknown", n), Warning: count(n, "warning")}
+			words := map[Severity]string{Failure: printable.Count(n, "failure"), Unknown: fmt.Sprintf("%d unknown", n), Warning: printable.Count(n, "warning")}
 			counts = append(counts, words[s])
 		}
 	}

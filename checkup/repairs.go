@@ -2,6 +2,8 @@ package checkup
 
 import (
 	"fmt"
+
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // repairs tells what the service found wrong with groups, in its own words: it asks the same rules. What only
@@ -14,7 +16,7 @@ func repairs(f Facts) []Finding {
 	for _, a := range f.Control.Value.Advice {
 		text, who := a.Reason.String(), string(a.Reason.Who)
 		if since := a.Reason.Since; !since.IsZero() {
-			text += fmt.Sprintf(" (since %s)", span(f.At.Sub(since)))
+			text += fmt.Sprintf(" (since %s)", printable.Age(f.At.Sub(since)))
 		}
 		if a.Reason.Unseen() {
 			found = append(found, unknown(a.Group.Name, text, "").of(a.Reason))
@@ -26,7 +28,7 @@ func repairs(f Facts) []Finding {
 		}
 		action := "it is repaired by " + who
 		if a.Reason.Until.After(f.At) {
-			action += ", and no action is needed for " + span(a.Reason.Until.Sub(f.At))
+			action += ", and no action is needed for " + printable.Age(a.Reason.Until.Sub(f.At))
 		}
 		found = append(found, Finding{Severity: Warning, Subject: a.Group.Name, Message: text, Action: action, Code: a.Reason.Code})
 	}

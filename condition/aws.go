@@ -11,7 +11,7 @@ var (
 	NoTargetHealthy     = code("NoTargetHealthy", AWS, "no instance is healthy at {balancer} yet", "A name moves to a load balancer when that can serve clients.", "")
 	NotKnownEverywhere  = code("NotKnownEverywhere", AWS, "AWS does not know {what} everywhere yet", "One part of AWS has not heard yet of what another has just made.", "")
 	NotShownYet         = code("NotShownYet", AWS, "AWS does not show {what} yet", "AWS's answers lag some seconds behind what was made.", "")
-	RequestFailed       = code("RequestFailed", Operator, "{why}", "AWS, Kubernetes or a Git host refused a request, or cannot be reached.", "")
+	RequestFailed       = code("RequestFailed", Operator, "{why}", "AWS, Kubernetes or a Git host refused a request, or cannot be reached.", "correct what the error names; Quorate tries again by itself")
 	SnapshotImpossible  = code("SnapshotImpossible", Operator, "there is no fresh snapshot of etcd {etcd}, and none can be taken: {why}", "No control-plane instance goes without a copy of its data.", "see how the members are with quorate check")
 	SnapshotTooSoon     = code("SnapshotTooSoon", AWS, "AWS took a snapshot of {volume} a moment ago, and wants some seconds before the next one", "AWS bounds the snapshots of one volume.", "")
 	StillBusy           = code("StillBusy", AWS, "AWS is still busy with {what}", "AWS takes no other change before the last one has settled.", "")

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // A Code names a reason, as Kubernetes names conditions.
@@ -67,8 +69,10 @@ func Of(code Code, args ...any) Condition {
 	c := Condition{Code: code, Who: table[code].who}
 	for i := 0; i+1 < len(args); i += 2 {
 		value := args[i+1]
-		switch value.(type) {
+		switch v := value.(type) {
 		case int, Condition:
+		case time.Duration:
+			value = printable.Duration(v)
 		default:
 			value = fmt.Sprint(value)
 		}
@@ -128,14 +132,21 @@ func (c Condition) Cause() string {
 	return c.Before + c.fill(strings.TrimRight(cause, " ;:,")) + c.After
 }
 
-// Within is the sentence for a place of so many characters, which may cut it: what to do comes first if it would be lost.
+// Within is the sentence with its remedy, for a place of so many characters. The remedy comes first if it would be cut off.
+// A sentence that only quotes an error stays as it is: the error says more than the general remedy.
 func (c Condition) Within(most int) string {
-	whole := c.String()
-	cause, tells := strings.CutSuffix(table[c.Code].says, "{do}")
-	if !tells || utf8.RuneCountInString(whole) <= most {
+	whole, r := c.String(), table[c.Code]
+	if !strings.HasSuffix(r.says, "{do}") {
+		if !c.Who.Person() || c.Remedy() == "" || r.says == "{why}" {
+			return whole
+		}
+		whole = strings.TrimSuffix(whole, ".") + "; " + c.Remedy()
+	}
+	if utf8.RuneCountInString(whole) <= most {
 		return whole
 	}
-	return c.Before + c.fill("{do}: "+strings.TrimRight(cause, " ;:,")) + c.After
+	c.Before += c.Remedy() + ": "
+	return c.Cause()
 }
 
 func (c Condition) fill(text string) string {

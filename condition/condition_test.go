@@ -51,7 +51,7 @@ func TestARowTellsWhoAndWhy(t *testing.T) {
 		if before, _, tells := strings.Cut(r.says, "{do}"); tells && (r.do == "" || before+"{do}" != r.says) {
 			t.Errorf("%s: what to do about it is not the end of its sentence", code)
 		}
-		if r.who.Person() && r.do == "" && !strings.Contains(r.says, "{why}") {
+		if r.who.Person() && r.do == "" {
 			t.Errorf("%s: the %s is to do something, and is not told what", code, r.who)
 		}
 	}
@@ -91,5 +91,16 @@ func TestAConditionKeepsItsParameters(t *testing.T) {
 		`"since":"2026-03-01T12:00:00Z","args":{"desired":3,"missing":0,"working":2}}`
 	if err != nil || string(text) != want {
 		t.Errorf("%s, %v", text, err)
+	}
+}
+
+func TestAPersonIsToldTheRemedyHoweverLongTheCauseIs(t *testing.T) {
+	for code, r := range table {
+		if !r.who.Person() || r.says == "{why}" {
+			continue
+		}
+		if short, long := Of(code).Within(1), Of(code).Within(1000); !strings.HasPrefix(short, r.do) || !strings.HasSuffix(long, r.do) {
+			t.Errorf("%s says %q without room, and %q with room", code, short, long)
+		}
 	}
 }

@@ -12,7 +12,7 @@ var (
 	DrainEnding          = code("DrainEnding", Service, "the drain of node {node}: its pods are ending", "Each pod has its own grace period.", "")
 	DrainPostponed       = code("DrainPostponed", Service, "the drain of node {node} was postponed, because pods could not go; the others come first", "It is tried again when the other nodes are done.", "")
 	DrainUnknown         = code("DrainUnknown", Operator, "whether instance {instance} in {zone} is drained is unknown: {why}", "No instance goes whose pods may still run.", "see whether the API server answers: kubectl get nodes")
-	DrainUnseen          = code("DrainUnseen", Operator, "the drain of node {node}: what holds it cannot be seen: {why}", "Kubernetes did not answer.", "")
+	DrainUnseen          = code("DrainUnseen", Operator, "the drain of node {node}: what holds it cannot be seen: {why}", "Kubernetes did not answer.", "see whether the API server answers: kubectl get nodes")
 	DrainsUnseen         = code("DrainsUnseen", Operator, "which nodes are being drained cannot be seen: {why}", "Kubernetes did not answer.", "see whether the API server answers: kubectl get nodes")
 	GivenBack            = code("GivenBack", Service, "instance {instance} in {zone} goes on serving for now: {why}", "Another control-plane node needs it, or clients do.", "")
 	GroupShort           = code("GroupShort", AWS, "{group} has {count} of at least {least} instances in service", "The group makes more by itself, if AWS lets it.", "see what the group did last: quorate check")

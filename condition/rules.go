@@ -2,15 +2,16 @@ package condition
 
 // What the rules of the repository, in quorate.yaml, say of a change.
 var (
-	ApprovalsMissing   = code("ApprovalsMissing", Reviewer, "a {risk} change in {environment} needs {needed}{whose}, and has {has}{why}", "The author's own approval does not count.", "approve the pull request")
+	ApprovalsMissing   = code("ApprovalsMissing", Reviewer, "a {risk} change in {environment} needs {needed}{whose}, and has {has}", "The author's own approval does not count.", "approve the pull request")
+	ApprovalsUncounted = code("ApprovalsUncounted", Reviewer, "{why}", "Approvals are missing, and some that were given cannot be counted.", "get the change approved in a pull request, at its last commit")
 	ApprovalsUnknown   = code("ApprovalsUnknown", Service, "{why}", "The Git host is asked again in a minute.", "")
 	ChangeSoaks        = code("ChangeSoaks", Service, "{environment} comes {soak} after {earlier}, at {ready}: {cluster} is healthy with the change since {since}", "An environment shows for a while that the change works.", "")
 	ClustersAtWork     = code("ClustersAtWork", Service, "at most {most} at once, and in progress: {busy}", "The rules bound how many clusters change at the same time.", "")
 	DestroysTooMuch    = code("DestroysTooMuch", Author, "it would take away {destroys} of {resources} resources, and in {environment} at most {most} % may go at once; {do}", "A mistake in a manifest must not remove a cluster.", "split it, or raise destroy in quorate.yaml")
 	EarlierLacksChange = code("EarlierLacksChange", Service, "{environment} comes after {earlier}, and {cluster} does not have the change yet{why}", "Environments have an order.", "")
-	EarlierUnhealthy   = code("EarlierUnhealthy", Operator, "{environment} comes after {earlier}, and {cluster} is not healthy with the change{why}", "A change that breaks one environment does not reach the next.", "see what is wrong with it: quorate explain --cluster {cluster}")
+	EarlierUnhealthy   = code("EarlierUnhealthy", Operator, "{environment} comes after {earlier}, and {cluster} is not healthy with the change{why}", "A change that breaks one environment does not reach the next.", "run quorate explain")
 	EnvironmentFrozen  = code("EnvironmentFrozen", Service, "{environment} is frozen until {until}{why}", "Nothing begins during a freeze.", "")
-	NeighbourUnhealthy = code("NeighbourUnhealthy", Operator, "{cluster} {how}{why}; no other cluster of {environment} gets it before", "A change that breaks one cluster does not reach the next.", "see what is wrong with it: quorate explain --cluster {cluster}")
+	NeighbourUnhealthy = code("NeighbourUnhealthy", Operator, "{cluster} {how}{why}; no other cluster of {environment} gets it before", "A change that breaks one cluster does not reach the next.", "run quorate explain")
 	NewerCommit        = code("NewerCommit", Service, "a newer commit has arrived; the next reconcile is about that", "The plan is not what is wanted any more.", "")
 	OutsideWindows     = code("OutsideWindows", Service, "{how}; the next opens at {next}", "Changes begin in maintenance windows.", "")
 	OverrideForbidden  = code("OverrideForbidden", Author, "{who} may not override the rules of this repository ({may} may); {do}", "The author believes that the trailer counts.", "remove the trailer {trailer}")

@@ -194,7 +194,7 @@ func Brief(problems []Problem) string {
 	case 1:
 		return problems[0].String()
 	default:
-		first, _, _ := strings.Cut(problems[0].String(), "\n")
+		first := problems[max(0, slices.IndexFunc(problems, func(p Problem) bool { return p.Syntax }))]
 		return fmt.Sprintf("%d problems, the first: %s", n, first)
 	}
 }

@@ -367,3 +367,11 @@ func TestRulesHaveNamesOfTheirOwn(t *testing.T) {
 		seen[rule.name] = true
 	}
 }
+
+func TestASyntaxErrorIsToldBeforeWhatFollowsFromIt(t *testing.T) {
+	const group = "apiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\nmetadata: {name: nodes, labels: {kops.k8s.io/cluster: a.example.com}}\n"
+	_, problems := Build([]File{{Path: "a.yaml", Data: []byte(group)}, {Path: "cluster.yaml", Data: []byte("kind: [")}})
+	if got := Brief(problems); len(problems) < 2 || !strings.Contains(got, "not valid YAML") {
+		t.Errorf("%q stands for %v", got, problems)
+	}
+}

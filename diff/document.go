@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -42,7 +43,7 @@ func documentChanges(file, want, have string) []FieldChange {
 
 // follows says whether a setting only counts or sums up what changed beside it.
 func follows(c FieldChange) bool {
-	return c.Path == "metadata.generation" || strings.HasSuffix(c.Path, ".manifestHash")
+	return c.Setting == "metadata.generation" || strings.HasSuffix(c.Setting, ".manifestHash")
 }
 
 func lengthOf(text string) string { return fmt.Sprintf("%d bytes", len(text)) }
@@ -146,7 +147,8 @@ func nameOf(item any) string {
 }
 
 func (c *comparison) add(at []string, want, have any) {
-	change := FieldChange{Path: c.name(at), Have: told(at, have), Want: told(at, want), Effect: InPlace}
+	change := FieldChange{Setting: strings.Join(at, "."), Have: told(at, have), Want: told(at, want), Effect: InPlace}
+	change.Topic, change.Path = c.name(change.Setting)
 	if change.Have == change.Want && change.Have != "" {
 		change.Want += ", changed"
 	}
@@ -167,12 +169,11 @@ func (c *comparison) image(change *FieldChange) {
 	if !tagged || repository != now || from == to {
 		return
 	}
-	change.Path = repository
-	if about := subject(c.file); about != "" && !strings.HasSuffix(about, " "+repository) {
-		change.Path = about + " " + repository
-	} else if about != "" {
-		change.Path = about
+	topic, which := subject(c.file)
+	if which != repository {
+		which += " " + repository
 	}
+	change.Topic, change.Path = cmp.Or(topic, repository), printable.Line(topic+" "+which)
 	change.Have, change.Want = strings.TrimPrefix(from, "v"), strings.TrimPrefix(to, "v")
 }
 
@@ -185,13 +186,13 @@ func told(at []string, value any) string {
 	case nil:
 		return ""
 	case map[string]any:
-		return counted(len(value), "setting")
+		return printable.Count(len(value), "setting")
 	case []any:
 		var texts []string
 		for _, item := range value {
 			text, ok := item.(string)
 			if !ok {
-				return counted(len(value), "entry")
+				return printable.Count(len(value), "entry", "entries")
 			}
 			texts = append(texts, text)
 		}
@@ -205,20 +206,13 @@ func told(at []string, value any) string {
 	return fmt.Sprint(value)
 }
 
-func counted(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %s", n, strings.Replace(what+"s", "ys", "ies", 1))
-}
-
-const membersOfEtcd = "etcd members"
+const kubernetes = "Kubernetes"
 
 // names are what users call the settings that they change most, by how their paths begin in the files that
 // kops writes. A name that stands earlier is told first.
 var names = []struct{ path, name string }{
-	{"KubernetesVersion", "Kubernetes"},
-	{"spec.kubernetesVersion", "Kubernetes"},
+	{"KubernetesVersion", kubernetes},
+	{"spec.kubernetesVersion", kubernetes},
 	{"KubeletConfig", "kubelet"},
 	{"spec.kubelet", "kubelet"},
 	{"APIServerConfig.KubeAPIServer", "API server"},
@@ -235,59 +229,59 @@ var names = []struct{ path, name string }{
 	{"spec.containerd", "containerd"},
 	{"spec.etcdClusters", "etcd"},
 	{"spec.addons", "addon"},
-	{"memberCount", membersOfEtcd},
+	{"memberCount", "etcd members"},
 	{"etcdVersion", "etcd"},
 }
 
-func (c *comparison) name(at []string) string {
-	whole := strings.Join(at, ".")
+func (c *comparison) name(whole string) (topic, label string) {
 	for _, n := range names {
 		if whole == n.path {
-			return n.name
+			return n.name, n.name
 		}
 		if rest, below := strings.CutPrefix(whole, n.path+"."); below {
-			return n.name + " " + rest
+			return n.name, n.name + " " + rest
 		}
 	}
-	return cmp.Or(strings.TrimSpace(subject(c.file)+" "+whole), "content")
+	topic, which := subject(c.file)
+	return topic, cmp.Or(printable.Line(topic+" "+which+" "+whole), "content")
 }
 
 // subject is what a file is about, where its name tells.
-func subject(file string) string {
+func subject(file string) (topic, which string) {
 	folder, name := path.Split(file)
 	switch {
 	case file == "kops-version.txt":
-		return "kops"
+		return "kops", ""
 	case strings.HasPrefix(file, "addons/") && folder != "addons/":
 		addon, _, _ := strings.Cut(path.Base(folder), ".addons.k8s.io")
-		return "addon " + addon
+		return "addon", addon
 	case folder == "manifests/etcd/":
 		etcd, _, _ := strings.Cut(name, "-")
-		return "etcd " + etcd
+		return "etcd", etcd
 	}
-	return ""
+	return "", ""
 }
 
 // follow are settings that change with others: they are told only if nothing else is.
-var follow = regexp.MustCompile(`^(Assets\b|addon .* manifestHash$|channelsManifest$)`)
+var follow = regexp.MustCompile(`^(Assets\b|spec\.addons\..*\.manifestHash$|channelsManifest$)`)
 
 // brief tells the differences that say most, and counts the others. What only repeats another version of
 // Kubernetes is no difference of its own.
 func brief(changes []FieldChange) []FieldChange {
-	version := slices.IndexFunc(changes, func(f FieldChange) bool { return f.Path == "Kubernetes" })
+	version := slices.IndexFunc(changes, func(f FieldChange) bool { return f.Topic == kubernetes })
 	repeats := func(f FieldChange) bool {
-		if version < 0 || f.Path == "Kubernetes" || changes[version].Have == "" {
+		if version < 0 || f.Topic == kubernetes || changes[version].Have == "" {
 			return false
 		}
 		return strings.ReplaceAll(f.Have, changes[version].Have, changes[version].Want) == f.Want
 	}
-	told := slices.DeleteFunc(slices.Clone(changes), func(f FieldChange) bool { return f.Effect == InPlace && (follow.MatchString(f.Path) || repeats(f)) })
+	told := slices.DeleteFunc(slices.Clone(changes), func(f FieldChange) bool { return f.Effect == InPlace && (follow.MatchString(f.Setting) || repeats(f)) })
 	if len(told) == 0 {
 		told = slices.Clone(changes)
 	}
 	slices.SortStableFunc(told, func(a, b FieldChange) int { return importance(a) - importance(b) })
 	if more := len(told) - mostLines; more > 0 {
-		told = append(told[:mostLines], FieldChange{Path: fmt.Sprintf("and %d more", more), Effect: InPlace})
+		told = append(told[:mostLines], FieldChange{Path: printable.More(more), Effect: InPlace})
 	}
 	return told
 }
@@ -296,9 +290,7 @@ func importance(f FieldChange) int {
 	if f.Effect == Forbid {
 		return -1
 	}
-	at := slices.IndexFunc(names, func(n struct{ path, name string }) bool {
-		return f.Path == n.name || strings.HasPrefix(f.Path, n.name+" ")
-	})
+	at := slices.IndexFunc(names, func(n struct{ path, name string }) bool { return f.Topic == n.name })
 	if at < 0 {
 		return len(names)
 	}

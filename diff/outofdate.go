@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -16,18 +17,12 @@ type OldInstance struct {
 	Why string
 	// Surplus instances are ended, and no other takes their place.
 	Surplus bool
+	// Outdated instances are not what their group launches, as opposed to those that are too old or are leaving.
+	Outdated bool
 }
-
-// Outdated reports that the instance is not what its group makes, as opposed to one whose time has come or
-// that is on its way out already.
-func (m OldInstance) Outdated() bool { return m.Why == madeFromOlder }
 
 // InstancesField stands for the instances of a group, which are no field of it.
 const InstancesField = "instances"
-
-// madeFromOlder is why an instance is old whose template's content is another one. The number of the
-// version does not count: a new version of equal content replaces nothing.
-const madeFromOlder = "made from an older template"
 
 // outOfDate lists the instances of a group that are to be replaced, although the group itself may be
 // pinned right already.
@@ -35,7 +30,7 @@ func (p Policy) outOfDate(group topology.AutoScalingGroup, instances []topology.
 	var old []OldInstance
 	for _, m := range instances {
 		if why := p.whyOld(group, m); why != "" && !m.Gone() {
-			old = append(old, OldInstance{Instance: m, Why: why})
+			old = append(old, OldInstance{Instance: m, Why: why, Outdated: m.Detached != group.Ref() && m.Template != group.Template})
 		}
 	}
 	slices.SortFunc(old, func(a, b OldInstance) int { return byAge(a.Instance, b.Instance) })
@@ -51,7 +46,7 @@ func (p Policy) whyOld(group topology.AutoScalingGroup, m topology.Instance) str
 		return ""
 	}
 	if m.Template != group.Template {
-		return madeFromOlder
+		return "made from an older template" // by content: a new version of equal content replaces nothing
 	}
 	if outside(group, m) {
 		return "in " + m.Zone + ", where the group is not to be any more"
@@ -77,7 +72,7 @@ func (p Policy) tooOld(limits topology.RollingUpdate, launched time.Time) string
 		}
 	}
 	if limits.MaxAge > 0 && p.Now.Sub(launched) > limits.MaxAge {
-		return fmt.Sprintf("launched on %s, more than %s ago (quorate.dev/max-instance-age)", moment(launched), hours(limits.MaxAge))
+		return fmt.Sprintf("launched on %s, more than %s ago (quorate.dev/max-instance-age)", moment(launched), printable.Duration(limits.MaxAge))
 	}
 	return ""
 }
@@ -94,18 +89,13 @@ func (p Policy) expired(c Change, instances []topology.Instance) []OldInstance {
 	for _, m := range instancesOf(group, instances) {
 		known := slices.ContainsFunc(c.Old, func(o OldInstance) bool { return o.ID == m.ID })
 		if !known && p.Now.Sub(m.Launched) > limit {
-			old = append(old, OldInstance{Instance: m, Why: "launched longer ago than the new maxInstanceLifetime of " + hours(limit)})
+			old = append(old, OldInstance{Instance: m, Why: "launched longer ago than the new maxInstanceLifetime of " + printable.Duration(limit)})
 		}
 	}
 	return old
 }
 
 func moment(t time.Time) string { return t.UTC().Format(time.RFC3339) }
-
-// hours is a duration without trailing zero units.
-func hours(d time.Duration) string {
-	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
-}
 
 // oldField tells the instances by what makes them old.
 func oldField(group topology.AutoScalingGroup, old []OldInstance) []FieldChange {

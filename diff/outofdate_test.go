@@ -39,7 +39,7 @@ func TestWhyAInstanceIsOld(t *testing.T) {
 		"launched after the time":      {instance: instance(func(m *topology.Instance) { m.Launched = evening }), now: evening.Add(time.Hour), rolling: rollAt(evening)},
 		"the earlier of two times":     {instance: instance(func(m *topology.Instance) { m.Launched = evening.Add(-time.Hour) }), now: evening, rolling: rollAt(evening.Add(-2*time.Hour), evening.Add(time.Hour))},
 		"the later of two times":       {instance: instance(func(m *topology.Instance) { m.Launched = evening.Add(-time.Hour) }), now: evening, rolling: rollAt(evening.Add(-2*time.Hour), evening), want: "launched before 2026-11-21T22:00:00Z (quorate.dev/roll-at)"},
-		"older than it may be":         {instance: current, now: evening, rolling: topology.RollingUpdate{MaxAge: 719*time.Hour + 30*time.Minute}, want: "launched on 2026-10-22T22:00:00Z, more than 719h30m ago (quorate.dev/max-instance-age)"},
+		"older than it may be":         {instance: current, now: evening, rolling: topology.RollingUpdate{MaxAge: 719*time.Hour + 30*time.Minute}, want: "launched on 2026-10-22T22:00:00Z, more than 29 days 23 h 30 min ago (quorate.dev/max-instance-age)"},
 		"as old as it may be":          {instance: current, now: evening, rolling: topology.RollingUpdate{MaxAge: 720 * time.Hour}},
 		"nobody says what time it is":  {instance: current, rolling: topology.RollingUpdate{MaxAge: time.Hour, RollAt: []time.Time{evening}}},
 		"nobody knows its launch":      {instance: instance(func(m *topology.Instance) { m.Launched = time.Time{} }), now: evening, rolling: topology.RollingUpdate{MaxAge: time.Hour, RollAt: []time.Time{evening}}},
@@ -82,7 +82,7 @@ func TestTheOldestOfTheOldComesFirst(t *testing.T) {
 	if diff := cmp.Diff([]string{"i-1", "i-3", "i-4"}, order); diff != "" {
 		t.Error(diff)
 	}
-	want := "i-1, i-3 launched on 2026-11-19T22:00:00Z, more than 24h ago (quorate.dev/max-instance-age); i-4 made from an older template"
+	want := "i-1, i-3 launched on 2026-11-19T22:00:00Z, more than 24 h ago (quorate.dev/max-instance-age); i-4 made from an older template"
 	if got := plan.Changes[0].Fields[0].Have; got != want {
 		t.Errorf("the plan says %q", got)
 	}

@@ -57,6 +57,9 @@ type FieldChange struct {
 	Have   string `json:"have"`
 	Want   string `json:"want"`
 	Effect Effect `json:"-"`
+	// Setting is the path inside a document, and Topic the component that it configures. Rules go by these: the Path of a
+	// setting is only a label.
+	Setting, Topic string `json:"-"`
 	// Reason is there for effects that need one: why it is forbidden, and the way out.
 	Reason condition.Condition `json:"-"`
 }

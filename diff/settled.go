@@ -28,13 +28,13 @@ const ciliumIPAM = "spec.networking.cilium.ipam"
 func refuseSettled(changes []FieldChange) []FieldChange {
 	for i, f := range changes {
 		reason := condition.Condition{}
-		if judge := settled[f.Path]; judge != nil && f.Have != "" {
+		if judge := settled[f.Setting]; judge != nil && f.Have != "" {
 			reason = judge(f.Want, f.Have)
 		}
-		if etcd, is := strings.CutPrefix(f.Path, "etcd "); is {
+		if etcd, is := strings.CutPrefix(f.Setting, "spec.etcdClusters."); is {
 			reason = otherEtcd(etcd, f)
 		}
-		if f.Path == issuer && f.Have != "" && !exchanged(changes, f) {
+		if f.Setting == issuer && f.Have != "" && !exchanged(changes, f) {
 			reason = condition.Of(condition.TokensRefused, "new", f.Want, "old", f.Have)
 		}
 		if reason.Code != "" {
@@ -72,12 +72,12 @@ func nextEtcd(want, have string) bool {
 }
 
 // issuer signs the tokens of service accounts, and further ones that the API servers accept are beside it.
-const issuer = "API server serviceAccountIssuer"
+const issuer = "spec.kubeAPIServer.serviceAccountIssuer"
 
 // exchanged reports that all API servers accept the new issuer already, and go on accepting the old one.
 func exchanged(changes []FieldChange, f FieldChange) bool {
 	return slices.ContainsFunc(changes, func(further FieldChange) bool {
-		return further.Path == "API server additionalServiceAccountIssuers" && strings.Contains(further.Have, f.Want) && strings.Contains(further.Want, f.Have)
+		return further.Setting == "spec.kubeAPIServer.additionalServiceAccountIssuers" && strings.Contains(further.Have, f.Want) && strings.Contains(further.Want, f.Have)
 	})
 }
 

@@ -26,7 +26,7 @@ func fewerMembers(changes []FieldChange) []FieldChange {
 	for i, f := range changes {
 		want, wantErr := strconv.Atoi(f.Want)
 		have, haveErr := strconv.Atoi(f.Have)
-		if f.Path == membersOfEtcd && wantErr == nil && haveErr == nil && want < have {
+		if f.Setting == "memberCount" && wantErr == nil && haveErr == nil && want < have {
 			changes[i].Effect, changes[i].Reason = Forbid, condition.Of(condition.EtcdMembersLeave)
 		}
 	}

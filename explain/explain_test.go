@@ -79,7 +79,7 @@ func (f *Facts) notBack(launched time.Duration, sentences ...string) {
 }
 
 func because(text string) condition.Condition {
-	return condition.Of(condition.RequestFailed, "why", text)
+	return condition.Of(condition.Throttled, "why", text)
 }
 
 // told is a condition as people read it.
@@ -118,13 +118,13 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 		want    []told
 	}{
 		"paused": {func(f *Facts) { f.Cluster.Policy.Paused = "the sale"; f.toRoll("nodes") }, []told{
-			{What: "paused: the sale", Who: condition.Author, Action: "remove the annotation quorate.dev/paused from the manifest, and commit"},
+			{What: "paused: the sale", Who: condition.Author, Action: "remove quorate.dev/paused or comment /quorate resume"},
 			{What: "workers: 0 of 2 instances are as wanted", Who: condition.Service},
 		}},
 		"forbidden": {func(f *Facts) {
-			f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Forbid, Reason: condition.Of(condition.PreflightRefused, "why", "it would destroy")}}
+			f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "it would destroy")}}
 		}, []told{
-			{What: "forbidden: autoscaling-group/nodes: it would destroy", Who: condition.Author, Action: "change the manifest, and commit; nothing of it is applied before"},
+			{What: "forbidden: autoscaling-group/nodes: it would destroy", Who: condition.Author, Action: "correct the manifest"},
 		}},
 		"a control-plane node boots": {func(f *Facts) {
 			f.notBack(2*time.Minute, "volume/b.etcd-main is not attached to instance i-b yet", "member b of etcd main is unhealthy")
@@ -241,7 +241,7 @@ func TestTheZoneIsNamedThatThePlanTakesNext(t *testing.T) {
 
 func TestTheFutureIsNotAgo(t *testing.T) {
 	var b strings.Builder
-	if err := Text(&b, Report{At: moment, Waiting: []condition.Condition{because("it boots").Begun(moment.Add(time.Hour))}}, Plain); err != nil || !strings.Contains(b.String(), "(0s)") {
+	if err := Text(&b, Report{At: moment, Waiting: []condition.Condition{because("it boots").Begun(moment.Add(time.Hour))}}, Plain); err != nil || !strings.Contains(b.String(), "(0 s)") {
 		t.Errorf("%v: %s", err, b.String())
 	}
 }
@@ -259,13 +259,13 @@ func TestTheStoryReadsLikeOne(t *testing.T) {
 	want := `ha.example.com waits for 2 things
 
   control plane in us-east-1b: member b of etcd main is unhealthy: it is 900 log entries behind
-    since 07:12 (2m0s)
+    since 07:12 (2 min)
     no action needed before 07:27
     who can unblock it: quorate, by itself
     code: ControlPlaneRecovers
 
   the drain of node node-1 is blocked by PodDisruptionBudget shop/web (pods shop/web-1): 1 of 2 pods are healthy
-    since 07:04 (10m0s)
+    since 07:04 (10 min)
     who can unblock it: Deployment/web: let its owner run more pods, or allow one to be unavailable; it goes on by itself when they are healthy
     code: DrainBlocked
 `

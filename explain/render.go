@@ -40,7 +40,7 @@ func Text(w io.Writer, r Report, paint Painter) error {
 func lines(w condition.Condition, now time.Time) []string {
 	var lines []string
 	if !w.Since.IsZero() {
-		lines = append(lines, fmt.Sprintf("since %s (%s)", clock(w.Since, now), max(0, now.Sub(w.Since)).Round(time.Second)))
+		lines = append(lines, fmt.Sprintf("since %s (%s)", clock(w.Since, now), printable.Duration(now.Sub(w.Since))))
 	}
 	if w.Until.After(now) {
 		lines = append(lines, "no action needed before "+clock(w.Until, now))

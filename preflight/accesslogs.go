@@ -8,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -36,11 +37,11 @@ func checkAccessLogs(ctx context.Context, c Clients, in Input, f *Findings) erro
 		region, err := awsapi.BucketRegion(ctx, c.S3, bucket)
 		switch {
 		case awsapi.Code(err) == "NoSuchBucket":
-			f.problem(users[bucket], "there is no bucket %s for its access log; make it in %s, or correct spec.api.loadBalancer.accessLog", bucket, in.Region)
+			f.problem(users[bucket], condition.Of(condition.LogBucketMissing, "bucket", bucket, "region", in.Region))
 		case err != nil:
 			return err
 		case region != in.Region:
-			f.problem(users[bucket], "bucket %s for its access log is in %s, and load balancers write only into buckets of their own region; name one in %s", bucket, region, in.Region)
+			f.problem(users[bucket], condition.Of(condition.LogBucketElsewhere, "bucket", bucket, "other", region, "region", in.Region))
 		default:
 			return judgeLogPolicy(ctx, c.S3, bucket, f)
 		}

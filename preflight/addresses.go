@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -44,7 +46,7 @@ func checkAddresses(_ context.Context, _ Clients, in Input, f *Findings) error {
 	}
 	for _, subnet := range slices.SortedFunc(maps.Keys(needs), topology.CompareRefs) {
 		if free, known := freeAddresses(in, subnet); known && free < needs[subnet].count {
-			f.problem(subnet, "the subnet has %d free %s, and %s; free some, or use a larger subnet", free, addresses(free), needs[subnet])
+			f.problem(subnet, condition.Of(condition.SubnetFull, "free", printable.Count(free, "free address", "free addresses"), "needs", needs[subnet]))
 		}
 	}
 	return nil
@@ -64,13 +66,6 @@ func (n need) String() string {
 	return fmt.Sprintf("%s %s %d", strings.Join(n.users, " and "), verb, n.count)
 }
 
-func addresses(n int) string {
-	if n == 1 {
-		return "address"
-	}
-	return "addresses"
-}
-
 // judgeGroup asks for the instances that no even share of any subnet covers.
 func judgeGroup(in Input, a arrival, f *Findings) {
 	free := 0
@@ -82,7 +77,7 @@ func judgeGroup(in Input, a arrival, f *Findings) {
 		free += n
 	}
 	if len(a.group.Subnets) > 1 && free < a.count {
-		f.problem(a.group.Ref(), "its subnets together have %d free %s, and %d instances are to come; free some, or give the group another subnet", free, addresses(free), a.count)
+		f.problem(a.group.Ref(), condition.Of(condition.SubnetsFull, "free", printable.Count(free, "free address", "free addresses"), "count", a.count))
 	}
 }
 

@@ -36,7 +36,7 @@ func creating(t *testing.T, facts actual.Facts, resources ...topology.Resource) 
 func reasons(found Findings) []string {
 	var list []string
 	for _, p := range found.Problems {
-		list = append(list, p.Ref.String()+": "+p.Reason)
+		list = append(list, p.Ref.String()+": "+p.Reason.String())
 	}
 	slices.Sort(list)
 	return list

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/acm"
 	acmtypes "github.com/aws/aws-sdk-go-v2/service/acm/types"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -43,7 +44,7 @@ func checkCertificates(ctx context.Context, c Clients, in Input, f *Findings) er
 		out, err := c.Certificates.DescribeCertificate(ctx, &acm.DescribeCertificateInput{CertificateArn: &arn})
 		switch {
 		case awsapi.NotFound(err):
-			f.problem(users[arn], "there is no certificate %s; correct spec.api.loadBalancer.sslCertificate, or leave it out", arn)
+			f.problem(users[arn], condition.Of(condition.CertificateMissing, "arn", arn))
 		case err != nil:
 			return err
 		case out.Certificate == nil:
@@ -59,7 +60,7 @@ func judgeCertificate(user topology.Ref, arn string, status acmtypes.Certificate
 	switch status {
 	case acmtypes.CertificateStatusIssued:
 	case acmtypes.CertificateStatusPendingValidation, acmtypes.CertificateStatusValidationTimedOut, acmtypes.CertificateStatusFailed:
-		f.problem(user, "certificate %s is %s, and no load balancer takes it before it is issued; see what ACM waits for: aws acm describe-certificate --certificate-arn %s", arn, status, arn)
+		f.problem(user, condition.Of(condition.CertificateNotIssued, "arn", arn, "status", status))
 	default:
 		f.warn("certificate %s is %s, and clients may not believe the API's load balancer", arn, status)
 	}

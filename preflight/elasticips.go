@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -33,10 +34,10 @@ func checkElasticIPs(ctx context.Context, c Clients, in Input, f *Findings) erro
 	for _, id := range ids {
 		switch a, found := there[id]; {
 		case !found:
-			f.problem(users[id], "there is no elastic IP %s in %s; correct the id, or leave it out", id, in.Region)
+			f.problem(users[id], condition.Of(condition.ElasticIPMissing, "id", id, "region", in.Region))
 		case aws.ToString(a.AssociationId) != "":
 			at := cmp.Or(aws.ToString(a.InstanceId), aws.ToString(a.NetworkInterfaceId))
-			f.problem(users[id], "elastic IP %[1]s is in use at %[2]s; give another, or free it: aws ec2 disassociate-address --association-id %[3]s", id, at, aws.ToString(a.AssociationId))
+			f.problem(users[id], condition.Of(condition.ElasticIPInUse, "id", id, "user", at, "association", aws.ToString(a.AssociationId)))
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/topology"
 )
@@ -20,7 +21,7 @@ func checkImages(_ context.Context, _ Clients, in Input, f *Findings) error {
 		}
 		changed[c.Ref] = true
 		if _, exists := in.Have.Facts.Architectures[c.want.Image]; !exists {
-			f.problem(c.Ref, "image %s was not found in %s, or this account may not use it; correct the image of the instance group", c.want.Image, in.Region)
+			f.problem(c.Ref, condition.Of(condition.ImageMissing, "image", c.want.Image, "region", in.Region))
 		}
 	}
 	for _, c := range changesOf[topology.AutoScalingGroup](in) {
@@ -42,7 +43,7 @@ func judgeRoot(in Input, t topology.LaunchTemplate, f *Findings) {
 		return
 	}
 	if size, needed := t.BlockDevices[0].SizeGiB, in.Have.Facts.RootSizes[t.Image]; size < needed {
-		f.problem(t.Ref(), "its instances would have a root volume of %d GiB, and image %s takes %d; raise rootVolumeSize of the instance group", size, t.Image, needed)
+		f.problem(t.Ref(), condition.Of(condition.RootVolumeTooSmall, "size", size, "image", t.Image, "needed", needed))
 	}
 }
 
@@ -56,7 +57,7 @@ func judgeArchitectures(in Input, g topology.AutoScalingGroup, f *Findings) {
 	}
 	for _, name := range typesOf(g, template) {
 		if t, known := instancetype.Find(name); known && !t.Runs(architecture) {
-			f.problem(g.Ref(), "image %s is for %s, and a %s is %s; choose an image or an instance type of the other's architecture", template.Image, architecture, name, strings.Join(t.Architectures, " or "))
+			f.problem(g.Ref(), condition.Of(condition.ArchitectureDiffers, "image", template.Image, "architecture", architecture, "type", name, "other", strings.Join(t.Architectures, " or ")))
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	kmstypes "github.com/aws/aws-sdk-go-v2/service/kms/types"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -43,7 +44,7 @@ func checkKeys(ctx context.Context, c Clients, in Input, f *Findings) error {
 		out, err := c.KMS.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &key})
 		switch {
 		case awsapi.NotFound(err):
-			f.problem(users[key], "there is no KMS key %s in %s, and no disk could be encrypted with it; correct the key, or leave it out", key, in.Region)
+			f.problem(users[key], condition.Of(condition.KeyMissing, "key", key, "region", in.Region))
 		case err != nil:
 			return err
 		default:
@@ -59,9 +60,9 @@ func checkKeys(ctx context.Context, c Clients, in Input, f *Findings) error {
 func judgeKey(user topology.Ref, key string, is *kmstypes.KeyMetadata, f *Findings) {
 	switch {
 	case is.KeyState != kmstypes.KeyStateEnabled:
-		f.problem(user, "KMS key %s is %s, and no disk can be encrypted with it; enable it again, or choose another: aws kms enable-key --key-id %s", key, is.KeyState, aws.ToString(is.KeyId))
+		f.problem(user, condition.Of(condition.KeyDisabled, "key", key, "state", is.KeyState, "id", aws.ToString(is.KeyId)))
 	case is.KeySpec != kmstypes.KeySpecSymmetricDefault || is.KeyUsage != kmstypes.KeyUsageTypeEncryptDecrypt:
-		f.problem(user, "KMS key %s is for %s with %s, and disks need a symmetric one for encryption; choose another", key, is.KeyUsage, is.KeySpec)
+		f.problem(user, condition.Of(condition.KeyUnsuitable, "key", key, "usage", is.KeyUsage, "spec", is.KeySpec))
 	}
 }
 
@@ -85,9 +86,7 @@ func judgeLaunches(ctx context.Context, api keyReader, template topology.Ref, is
 	if err != nil || len(granted.Grants) > 0 {
 		return err
 	}
-	f.problem(template, "neither the policy of KMS key %[1]s nor a grant lets Auto Scaling use it, so that every instance would end while it starts; grant it: "+
-		"aws kms create-grant --key-id %[1]s --grantee-principal %[2]s --operations Encrypt Decrypt ReEncryptFrom ReEncryptTo GenerateDataKey GenerateDataKeyWithoutPlaintext DescribeKey CreateGrant",
-		aws.ToString(is.KeyId), role)
+	f.problem(template, condition.Of(condition.KeyNotGranted, "key", aws.ToString(is.KeyId), "role", role))
 	return nil
 }
 

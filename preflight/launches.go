@@ -13,6 +13,7 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/aws/smithy-go"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -77,12 +78,12 @@ func (l launch) try(ctx context.Context, api launcher, in Input, f *Findings) er
 	case err == nil, awsapi.DryRunPassed(err), denied && in.ReadOnly, !there && !denied && refused(err):
 	case denied && strings.Contains(err.Error(), noSubnet):
 	case denied:
-		f.problem(l.template.Ref(), "AWS denied %s when it was asked in a dry run for an instance of %s; %s", action, l.group.Name, awsapi.Remedy(action))
+		f.problem(l.template.Ref(), condition.Of(condition.LaunchDenied, "action", action, "group", l.group.Name, "how", awsapi.Remedy(action)))
 	case !refused(err):
 		return err
 	case toldElsewhere(err):
 	case lasting(err):
-		f.problem(l.template.Ref(), "EC2 would start no instance from it: %s; correct the instance group", awsapi.Explain(err))
+		f.problem(l.template.Ref(), condition.Of(condition.LaunchRefused, "why", awsapi.Explain(err)))
 	default:
 		f.warn("EC2 would start no instance of %s at the moment: %s", l.group.Name, awsapi.Explain(err))
 	}

@@ -12,7 +12,9 @@ import (
 	iamtypes "github.com/aws/aws-sdk-go-v2/service/iam/types"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -186,17 +188,10 @@ func checkPermissions(ctx context.Context, c Clients, in Input, f *Findings) err
 	for i, kind := range kinds {
 		for _, action := range denied[i] {
 			n := tasks[kind].actions[action]
-			f.problem(tasks[kind].change.Ref, "IAM does not allow this role %s, and %d %s it; %s", action, n, changesNeed(n), awsapi.Remedy(action))
+			f.problem(tasks[kind].change.Ref, condition.Of(condition.PermissionMissing, "action", action, "changes", printable.Count(n, "change needs", "changes need"), "how", awsapi.Remedy(action)))
 		}
 	}
 	return nil
-}
-
-func changesNeed(n int) string {
-	if n == 1 {
-		return "change needs"
-	}
-	return "changes need"
 }
 
 // principal is whose policies count: of an assumed role, the role. It is empty for who has none, as the root user.

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -79,9 +80,9 @@ func judgeZones(users map[string]topology.Ref, zones map[string]ec2types.Availab
 		zone, exists := zones[name]
 		switch {
 		case !exists:
-			f.problem(users[name], "there is no zone %s in %s; use %s", name, region, strings.Join(openZones(zones), ", "))
+			f.problem(users[name], condition.Of(condition.ZoneMissing, "zone", name, "region", region, "zones", strings.Join(openZones(zones), ", ")))
 		case zone.OptInStatus == ec2types.AvailabilityZoneOptInStatusNotOptedIn:
-			f.problem(users[name], "zone %s is not switched on for this account; opt in to %s in the EC2 console, or use %s", name, aws.ToString(zone.GroupName), strings.Join(openZones(zones), ", "))
+			f.problem(users[name], condition.Of(condition.ZoneNotEnabled, "zone", name, "group", aws.ToString(zone.GroupName), "zones", strings.Join(openZones(zones), ", ")))
 		case zone.State != ec2types.AvailabilityZoneStateAvailable && zone.State != ec2types.AvailabilityZoneStateInformation:
 			f.warn("zone %s is %s at the moment, so that what belongs there may have to wait", name, zone.State)
 		}
@@ -168,9 +169,9 @@ func judgeOffers(in Input, groups []topology.AutoScalingGroup, zones map[string]
 			missing := slices.DeleteFunc(slices.Clone(types), func(t string) bool { return offered[place{t, zone}] })
 			switch names := strings.Join(missing, ", "); {
 			case len(missing) == len(types) && len(types) == 1:
-				f.problem(g.Ref(), "AWS does not offer %s in zone %s%s; choose another machineType, or other subnets", names, zone, elsewhere(missing, g, offered))
+				f.problem(g.Ref(), condition.Of(condition.TypeNotOffered, "types", names, "zone", zone, "elsewhere", elsewhere(missing, g, offered)))
 			case len(missing) == len(types):
-				f.problem(g.Ref(), "AWS offers none of %s in zone %s; add a type that it does, or choose other subnets", names, zone)
+				f.problem(g.Ref(), condition.Of(condition.NoTypeOffered, "types", names, "zone", zone))
 			case len(missing) > 0:
 				f.warn("AWS does not offer %s in zone %s, so that instances of %s there are of the other types", names, zone, g.Name)
 			}

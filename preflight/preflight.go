@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -47,8 +48,7 @@ type Input struct {
 	Have     actual.State
 }
 
-// A Finding is something that an author or operator must repair before the plan can happen. The reason is a sentence
-// with the way out.
+// A Finding is something that an author or operator must repair before the plan can happen.
 type Finding = actual.Lack
 
 // Findings are all that a preflight found out.
@@ -59,8 +59,8 @@ type Findings struct {
 	Warnings []string
 }
 
-func (f *Findings) problem(ref topology.Ref, format string, args ...any) {
-	f.Problems = append(f.Problems, Finding{Ref: ref, Reason: fmt.Sprintf(format, args...)})
+func (f *Findings) problem(ref topology.Ref, reason condition.Condition) {
+	f.Problems = append(f.Problems, Finding{Ref: ref, Reason: reason})
 }
 
 func (f *Findings) warn(format string, args ...any) {
@@ -105,7 +105,7 @@ func Check(ctx context.Context, c Clients, in Input) (Findings, error) {
 		return Findings{}, fmt.Errorf("preflight: %w", ctx.Err())
 	}
 	slices.SortStableFunc(sum.Problems, func(a, b Finding) int {
-		return cmp.Or(topology.CompareRefs(a.Ref, b.Ref), cmp.Compare(a.Reason, b.Reason))
+		return cmp.Or(topology.CompareRefs(a.Ref, b.Ref), cmp.Compare(a.Reason.String(), b.Reason.String()))
 	})
 	return sum, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/servicequotas"
 	quotatypes "github.com/aws/aws-sdk-go-v2/service/servicequotas/types"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -57,8 +58,7 @@ func (d demand) judge(ctx context.Context, api *servicequotas.Client, region str
 		return err
 	}
 	if used+d.more > limit {
-		f.problem(d.ref, "the account may have %d %s in %s and has %d, so that there is no room for %d more; ask AWS to raise the quota %s of %s, or remove some",
-			limit, d.what, region, used, d.more, d.code, d.service)
+		f.problem(d.ref, condition.Of(condition.QuotaExceeded, "limit", limit, "what", d.what, "region", region, "used", used, "more", d.more, "quota", d.code, "service", d.service))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -40,7 +41,7 @@ func judgeRanges(coming []topology.Subnet, there []ec2types.Subnet, f *Findings)
 		taken, err := netip.ParsePrefix(aws.ToString(other.CidrBlock))
 		for _, s := range coming {
 			if err == nil && taken.Overlaps(s.CIDR) {
-				f.problem(s.Ref(), "its range %s overlaps %s of subnet %s, which is in the VPC already; give it a free range", s.CIDR, taken, nameOf(other))
+				f.problem(s.Ref(), condition.Of(condition.SubnetsOverlap, "range", s.CIDR, "taken", taken, "other", nameOf(other)))
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -45,9 +46,9 @@ func checkSecurityGroups(ctx context.Context, c Clients, in Input, f *Findings) 
 	for _, id := range slices.Sorted(maps.Keys(users)) {
 		switch vpc, found := there[id]; {
 		case !found:
-			f.problem(users[id], "there is no security group %s in %s, and no instance could be launched with it; correct the id, or leave it out", id, in.Region)
+			f.problem(users[id], condition.Of(condition.SecurityGroupMissing, "id", id, "region", in.Region))
 		case vpc != home:
-			f.problem(users[id], "security group %s is in %s, and the instances are to be in %s; give them one from there", id, vpc, home)
+			f.problem(users[id], condition.Of(condition.SecurityGroupElsewhere, "id", id, "other", vpc, "vpc", home))
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/prices"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -55,23 +56,10 @@ func (p Plan) aged() []Leftover {
 	aged := slices.Clone(p.Leftovers)
 	for i, l := range aged {
 		if !l.Created.IsZero() && !p.At.IsZero() {
-			aged[i].Age = age(p.At.Sub(l.Created))
+			aged[i].Age = printable.Age(p.At.Sub(l.Created))
 		}
 	}
 	return aged
-}
-
-// age is told in the largest unit that has passed: what is a day old was not made by the
-// current reconcile.
-func age(d time.Duration) string {
-	const day = 24 * time.Hour
-	switch {
-	case d >= 2*day:
-		return fmt.Sprintf("%d days", d/day)
-	case d >= 2*time.Hour:
-		return fmt.Sprintf("%d hours", d/time.Hour)
-	}
-	return fmt.Sprintf("%d minutes", max(d, 0)/time.Minute)
 }
 
 // String is the line as text.

@@ -141,7 +141,7 @@ func TestHostileTextStaysTextInMarkdown(t *testing.T) {
 	hostile := "a|b\n# title <img src=x> [link](http://evil) @everyone `code`"
 	var b bytes.Buffer
 	plan := Plan{Cluster: hostile, Region: "us-east-1", Warnings: []string{hostile}, Lines: []Line{{
-		Change: diff.Change{Ref: topology.Ref{Kind: topology.KindVPC, Name: hostile}, Effect: diff.InPlace, Reason: condition.Of(condition.PreflightRefused, "why", hostile),
+		Change: diff.Change{Ref: topology.Ref{Kind: topology.KindVPC, Name: hostile}, Effect: diff.InPlace, Reason: condition.Of(condition.ManifestRefused, "why", hostile),
 			Fields: []diff.FieldChange{{Path: "tags[" + hostile + "]", Have: hostile, Want: hostile}}},
 	}}}
 	if err := Markdown(&b, plan); err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -98,7 +99,7 @@ func (p Pace) String() string {
 	if p.Unavailable > 0 {
 		parts = append(parts, fmt.Sprintf("%d missing", p.Unavailable))
 	}
-	text := strings.Join(parts, " and ") + " at a time, " + plural(p.Batches, "batch", "batches")
+	text := strings.Join(parts, " and ") + " at a time, " + printable.Count(p.Batches, "batch", "batches")
 	if p.Canary {
 		text += ", the first instance alone"
 	}
@@ -111,7 +112,7 @@ func (r Rollout) title() string {
 	for _, s := range r.Stages {
 		instances += len(s.Instances)
 	}
-	return fmt.Sprintf("Rollout of %s in %s, %s", plural(instances, "instance", "instances"), plural(len(r.Stages), "stage", "stages"), minutes(r.Seconds))
+	return fmt.Sprintf("Rollout of %s in %s, %s", printable.Count(instances, "instance"), printable.Count(len(r.Stages), "stage"), About(r.Seconds))
 }
 
 // takes is the time of a stage, and where that is known from.
@@ -121,29 +122,18 @@ func (s Stage) takes() string {
 	}
 	known := "a guess, as no instance has told yet"
 	if s.Learned > 0 {
-		known = "as " + plural(s.Learned, "instance", "instances") + " of this role took"
+		known = "as " + printable.Count(s.Learned, "instance") + " of this role took"
 	}
-	text := minutes(s.Seconds)
+	text := About(s.Seconds)
 	if len(s.Instances) > 1 {
-		text += ", " + minutes(s.Each) + " each"
+		text += ", " + About(s.Each) + " each"
 	}
-	return text + " (" + known + "); halts if one is not ready within " + strings.TrimPrefix(minutes(s.Within), "about ")
+	return text + " (" + known + "); halts if one is not ready within " + printable.Duration(time.Duration(s.Within)*time.Second)
 }
 
-// minutes rounds up: seconds do not matter in an estimate.
-func minutes(seconds int) string {
-	whole := (seconds + 59) / 60
-	if whole < 120 {
-		return fmt.Sprintf("about %d min", whole)
-	}
-	return fmt.Sprintf("about %d h %d min", whole/60, whole%60)
-}
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
+// About is an estimate in whole minutes, rounded up.
+func About(seconds int) string {
+	return "about " + printable.Duration(time.Duration((seconds+59)/60)*time.Minute)
 }
 
 // mostInstances are named in text output; JSON has all.
@@ -157,14 +147,10 @@ func (s Stage) going() []string {
 	}
 	var lines []string
 	for _, why := range slices.Sorted(maps.Keys(ids)) {
-		named := ids[why]
-		if more := len(named) - mostInstances; more > 0 {
-			named = append(named[:mostInstances:mostInstances], fmt.Sprintf("%d more", more))
-		}
-		lines = append(lines, strings.Join(named, ", ")+": "+why)
+		lines = append(lines, printable.Some(ids[why], mostInstances, ", ")+": "+why)
 	}
 	if s.Warm > 0 {
-		lines = append(lines, plural(s.Warm, "instance", "instances")+" of the warm pool: at once")
+		lines = append(lines, printable.Count(s.Warm, "instance")+" of the warm pool: at once")
 	}
 	return lines
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -35,7 +36,7 @@ func (s *Service) readRules(ctx context.Context, commit gitrepo.Commit) (promoti
 	book, err := s.cfg.Promotion.Read(commit.Hash)
 	if err != nil {
 		s.cfg.Log.Error("cannot read the rules", "commit", commit.Hash, "error", err)
-		s.say(ctx, commitstatus.Status{Commit: commit.Hash, Context: rulesContext, State: commitstatus.Error, Description: err.Error()})
+		s.fail(ctx, commit.Hash, rulesContext, commitstatus.Error, condition.Of(condition.CommitUnreadable, "why", err))
 		return promotion.Rulebook{}, false
 	}
 	for _, p := range book.Problems {
@@ -43,7 +44,7 @@ func (s *Service) readRules(ctx context.Context, commit gitrepo.Commit) (promoti
 	}
 	switch before := s.cfg.Promotion.Current(); {
 	case len(book.Problems) > 0:
-		s.say(ctx, commitstatus.Status{Commit: commit.Hash, Context: rulesContext, State: commitstatus.Failure, Description: book.Broken()})
+		s.fail(ctx, commit.Hash, rulesContext, commitstatus.Failure, condition.Of(condition.RulesBroken, "why", book.Broken()))
 	case book.Text != before.Text:
 		s.say(ctx, commitstatus.Status{Commit: commit.Hash, Context: rulesContext, State: commitstatus.Success, Description: book.Summary()})
 	}

@@ -339,7 +339,7 @@ func (k *talk) merge(author, merger string, reviewers []string) {
 }
 
 // unsaid is left out of a conversation: how long something has been waited for, and which resource it is.
-var unsaid = regexp.MustCompile(`\.example\.com|control plane [0-9]/[0-9], | [a-z-]+/[^ ]*:|(waiting) [0-9]+ (?:s|min|h [0-9]+ min)`)
+var unsaid = regexp.MustCompile(`\.example\.com|control plane [0-9]/[0-9], | [a-z-]+/[^ ]*:|(waiting) [0-9]+ (?:s|min|h [0-9]+ min|h|days)`)
 
 // news are the statuses that changed since the last look, by time and name.
 func (k *talk) news() string {
@@ -543,8 +543,8 @@ func (g *pretended) Run(_ context.Context, in apply.Input) apply.Report {
 		return apply.Report{}
 	case in.Plan.Risk() >= diff.RiskRolling && !in.Plan.EndsCluster():
 		return g.roll(in)
-	case in.Paused != "":
-		return g.waits(in, condition.Of(condition.Paused, "why", in.Paused), false)
+	case in.Paused.Code != "":
+		return g.waits(in, in.Paused, false)
 	}
 	g.have.Topology = in.Want
 	if in.Plan.EndsCluster() {
@@ -564,8 +564,8 @@ func (g *pretended) roll(in apply.Input) apply.Report {
 		return apply.Report{Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Done, Acted: true}}}
 	case !g.out.IsZero():
 		return g.waits(in, because(fmt.Sprintf("zone %d of 3 comes back", g.rolled+1)), false)
-	case in.Paused != "":
-		return g.waits(in, condition.Of(condition.Paused, "why", in.Paused), false)
+	case in.Paused.Code != "":
+		return g.waits(in, in.Paused, false)
 	case g.unhealthy != "":
 		return apply.Report{Halted: true, Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Waiting, Reason: because("halted: " + g.unhealthy)}}}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval/promotion"
@@ -67,7 +68,7 @@ func (s *Service) take(ctx context.Context, commit gitrepo.Commit, book promotio
 	units, err := s.manifests.At(commit.Hash, book.Rules.StateStore)
 	if err != nil {
 		s.cfg.Log.Error("cannot read the manifests", "commit", commit.Hash, "error", err)
-		s.say(ctx, commitstatus.Status{Commit: commit.Hash, Context: "quorate/manifests", State: commitstatus.Error, Description: err.Error()})
+		s.fail(ctx, commit.Hash, "quorate/manifests", commitstatus.Error, condition.Of(condition.CommitUnreadable, "why", err))
 		return nil
 	}
 	s.mu.Lock()
@@ -161,7 +162,7 @@ func (s *Service) report(ctx context.Context, commit string, old, units map[stri
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		status := commitstatus.Status{Commit: commit, Context: "quorate/manifests/" + word(path), State: commitstatus.Success, Description: "the manifests are valid"}
 		if refused := units[path].Errors(); len(refused) > 0 {
-			status.State, status.Description = commitstatus.Failure, desired.Brief(refused)
+			status.State, status.Description = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestInvalid, "why", desired.Brief(refused)))
 			for _, p := range refused {
 				s.cfg.Log.Error("problem", "at", p.String())
 			}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -136,14 +137,14 @@ func (s *Service) Run(ctx context.Context) {
 
 // named are the clusters that a trigger is about. Those that have a drift schedule of their own are not
 // checked with all others.
-func (s *Service) named(t schedule.Trigger) []string {
-	if t.Cluster != "" {
-		return []string{t.Cluster}
+func (s *Service) named(trigger schedule.Trigger) []string {
+	if trigger.Cluster != "" {
+		return []string{trigger.Cluster}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.clusters)), func(name string) bool {
-		return t.Reason == schedule.Drift && s.clusters[name].want.Policy.DriftSchedule != ""
+		return trigger.Reason == schedule.Drift && s.clusters[name].want.Policy.DriftSchedule != ""
 	})
 }
 
@@ -195,10 +196,10 @@ func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reas
 	m.wait = m.wait.after(result, time.Now())
 	state, text := result.Status(time.Since(m.wait.since))
 	if ctx.Err() != nil && errors.Is(result.Err, context.Canceled) {
-		state, text = commitstatus.Pending, "the service was stopped; it goes on here when it starts again"
+		state, text = commitstatus.Pending, commitstatus.Describe(condition.Of(condition.ServiceStopping))
 	}
 	if state == commitstatus.Pending && s.vanishedMeanwhile(m) {
-		state, text = commitstatus.Failure, "its manifest is gone from the branch, and nothing more is done"
+		state, text = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
 	}
 	s.post(ctx, commit, want.Name, state, text)
 	s.endPending(ctx, commit, want, state, text)

@@ -375,7 +375,7 @@ func TestABrokenManifestStopsOnlyItsOwnCluster(t *testing.T) {
 
 func TestAForbiddenChangeIsRefusedAndNotTriedOverAndOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		forbidden := diff.Plan{Changes: []diff.Change{{Ref: topology.Ref{Kind: topology.KindVPC, Name: "one"}, Effect: diff.Forbid, Reason: condition.Of(condition.PreflightRefused, "why", "AWS cannot change the CIDR of a VPC")}}}
+		forbidden := diff.Plan{Changes: []diff.Change{{Ref: topology.Ref{Kind: topology.KindVPC, Name: "one"}, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "AWS cannot change the CIDR of a VPC")}}}
 		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
 			return reconcile.Result{Planned: reconcile.Planned{Plan: forbidden}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}}}}
 		}}}
@@ -428,7 +428,7 @@ func TestStoppingPostsBeforeItEnds(t *testing.T) {
 		w.branch.push("a", map[string]string{"one": named("one.example.com")})
 		serve(t, w)
 		after(t, w, time.Minute, "a one.example.com")
-		if got := w.wall.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || !strings.Contains(got.Description, "stopped") {
+		if got := w.wall.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || !strings.Contains(got.Description, "[ServiceStopping]") {
 			t.Errorf("status: %+v", got)
 		}
 	})

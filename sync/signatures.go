@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/schedule"
@@ -37,7 +38,7 @@ func (s *Service) admit(ctx context.Context, head gitrepo.Commit) (gitrepo.Commi
 		return head, true
 	}
 	s.cfg.Log.Error("the push is not applied", "head", head.Hash, "commit", a.Verdict.Commit, "reason", a.Verdict.Reason)
-	s.say(ctx, commitstatus.Status{Commit: head.Hash, Context: "quorate/signatures", State: commitstatus.Failure, Description: "not applied: " + a.Verdict.Reason})
+	s.fail(ctx, head.Hash, "quorate/signatures", commitstatus.Failure, condition.Of(condition.SignatureRefused, "why", a.Verdict.Reason).Prefix("not applied: "))
 	s.note(ctx, head, audit.Refused, a.Verdict.Reason)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,9 +65,9 @@ func (s *Service) rewritten(head gitrepo.Commit) string {
 // tellRewritten says, and puts on record, that history was rewritten.
 func (s *Service) tellRewritten(ctx context.Context, head gitrepo.Commit, was string) {
 	s.cfg.Log.Warn("the branch was rewritten", "was", was, "is", head.Hash)
-	text := fmt.Sprintf("the branch was force-pushed: it no longer holds %.10s, its former head", was)
-	s.say(ctx, commitstatus.Status{Commit: head.Hash, Context: "quorate/history", State: commitstatus.Failure, Description: text})
-	s.note(ctx, head, audit.Noticed, text)
+	why := condition.Of(condition.BranchRewritten, "commit", fmt.Sprintf("%.10s", was))
+	s.fail(ctx, head.Hash, "quorate/history", commitstatus.Failure, why)
+	s.note(ctx, head, audit.Noticed, why.String())
 }
 
 // note puts on record what became of a push, whatever clusters it is about.

@@ -73,3 +73,8 @@ func (s *Service) digestAt(commit, cluster string) string {
 	units, _ := s.manifests.At(commit, s.cfg.Promotion.Current().Rules.StateStore)
 	return manifests.Clusters(units)[cluster].Digest
 }
+
+// fail posts why a commit is not applied.
+func (s *Service) fail(ctx context.Context, commit, name string, state commitstatus.State, why condition.Condition) {
+	s.say(ctx, commitstatus.Status{Commit: commit, Context: name, State: state, Description: commitstatus.Describe(why)})
+}

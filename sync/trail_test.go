@@ -67,7 +67,7 @@ func (c *clerk) Flush(context.Context) error { return nil }
 func TestAPassIsRecordedIfItChangedOrRefusedAnything(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "ha.example.com"}
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a.masters.ha.example.com"}
-	forbidden := reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.PreflightRefused, "why", "a CIDR cannot be changed")}}}}
+	forbidden := reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "a CIDR cannot be changed")}}}}
 	no := quorum.Verdict{Answer: quorum.Refuse, Cluster: "main", Reason: because("never a majority"), Margin: quorum.Margin{Voters: 1, HealthyNow: 1, Majority: 1}}
 	notYet := no
 	notYet.Answer = quorum.Wait

@@ -2,9 +2,9 @@ package sync
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
@@ -12,15 +12,13 @@ import (
 // tellVanished says what it means that a cluster's manifest is gone from the branch:
 // nothing is wrong if the cluster was deleted before.
 func (s *Service) tellVanished(ctx context.Context, commit string, c desired.Cluster) {
-	const keptAsIs = "its manifest is gone from the branch; nothing is destroyed, and the cluster is no longer managed: put the manifest back"
+	state, text := commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
 	if !c.Policy.Deletion || s.cfg.Plan == nil {
 		s.cfg.Log.Warn("a manifest is gone; nothing is destroyed", "cluster", c.Name, "commit", commit)
-		s.post(ctx, commit, c.Name, commitstatus.Failure, keptAsIs)
-		s.endPending(ctx, commit, c, commitstatus.Failure, keptAsIs)
-		return
+	} else {
+		state, text = s.vanished(ctx, c)
+		s.cfg.Log.Info("the manifest of a cluster that was to be deleted is gone", "cluster", c.Name, "commit", commit, "text", text)
 	}
-	state, text := s.vanished(ctx, c)
-	s.cfg.Log.Info("the manifest of a cluster that was to be deleted is gone", "cluster", c.Name, "commit", commit, "text", text)
 	s.post(ctx, commit, c.Name, state, text)
 	s.endPending(ctx, commit, c, state, text)
 }
@@ -30,10 +28,9 @@ func (s *Service) vanished(ctx context.Context, c desired.Cluster) (commitstatus
 	planned, err := s.cfg.Plan(ctx, c)
 	switch {
 	case err != nil:
-		return commitstatus.Error, "its manifest is gone, and whether its deletion was finished is unknown: " + apply.Explain(err)
+		return commitstatus.Error, commitstatus.Describe(apply.ReasonOf(err).Prefix("its manifest is gone, and whether its deletion was finished is unknown: "))
 	case planned.Gone():
 		return commitstatus.Success, planned.Ended()
 	}
-	return commitstatus.Failure, fmt.Sprintf("its manifest is gone before its deletion was finished: %d resources and %d instances are still there; put the folder back to finish it",
-		len(planned.Plan.Changes), len(planned.Plan.Instances))
+	return commitstatus.Failure, commitstatus.Describe(condition.Of(condition.DeletionUnfinished, "resources", len(planned.Plan.Changes), "instances", len(planned.Plan.Instances)))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -123,7 +124,7 @@ func (s Status) Recovering(now time.Time) []condition.Condition {
 		}
 		since := "" // or AWS's clock is not ours
 		if !n.Launched.IsZero() && !now.Before(n.Launched) {
-			since = " for " + now.Sub(n.Launched).Round(time.Second).String()
+			since = " for " + printable.Duration(now.Sub(n.Launched))
 		}
 		reasons = append(reasons, condition.Of(condition.ControlPlaneRecovers, "zone", n.Zone, "since", since, "missing", condition.Join(n.NotReady)).On(n.Group))
 	}
@@ -144,12 +145,12 @@ func (s Status) lasts(reason condition.Condition, n Node, now time.Time) conditi
 		return reason
 	}
 	if !n.Leaving.IsZero() { // it may be drained for as long as its group allows
-		return reason.Begun(n.Leaving).Suffix(", for " + now.Sub(n.Leaving).Round(time.Second).String())
+		return reason.Begun(n.Leaving).Suffix(", for " + printable.Duration(now.Sub(n.Leaving)))
 	}
 	lasted, limit := now.Sub(n.Launched).Round(time.Second), s.rolling[n.Group].RecoveryLimit()
-	reason = reason.Lasting(n.Launched, n.Launched.Add(limit)).Suffix(", for " + lasted.String())
+	reason = reason.Lasting(n.Launched, n.Launched.Add(limit)).Suffix(", for " + printable.Duration(lasted))
 	if lasted <= limit {
-		return reason.Suffix(" of at most " + limit.String())
+		return reason.Suffix(" of at most " + printable.Duration(limit))
 	}
 	return reason
 }

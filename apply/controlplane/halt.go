@@ -95,13 +95,13 @@ func (r *Run) halt(ctx context.Context, j Judgement) error {
 
 // Pausing is what a step waits for while the cluster is paused.
 func (r *Run) Pausing() error {
-	return &condition.WaitError{Reason: condition.Of(condition.Paused, "why", r.Paused), Idle: true}
+	return &condition.WaitError{Reason: r.Paused, Idle: true}
 }
 
 // waitsForPause reports that the cluster is paused, and the roll of the group has not begun. One that has goes on until the
 // group is whole; the instances of workers, until none is half-way.
 func (r *Run) waitsForPause(group topology.AutoScalingGroup, marks repair.Marks) bool {
-	if r.Paused == "" || marks.From.Set() {
+	if r.Paused.Code == "" || marks.From.Set() {
 		return false
 	}
 	return group.Role == topology.ControlPlane || r.Plan.Change(group.Ref()).MovesPin()

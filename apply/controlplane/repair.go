@@ -103,7 +103,8 @@ func (r *Run) judge(ctx context.Context, s Status, n Node) Judgement {
 	j.ends, j.open = !r.ended, verdict.Answer == quorum.Proceed
 	switch {
 	case !j.open:
-		j.Advice.Verb, j.Advice.Reason = repair.Wait, j.Advice.Reason.Suffix(", when it may: "+verdict.Reason.String())
+		due := j.Advice.Reason
+		j.Advice.Verb, j.Advice.Reason = repair.Wait, verdict.Reason.On(n.Group).Begun(due.Since).Suffix(" (a repair waits for that: "+due.String()+")")
 	case r.ended:
 		j.Advice.Verb, j.Advice.Reason = repair.Wait, j.Advice.Reason.Suffix(", when the control-plane node that was just terminated has recovered")
 	}

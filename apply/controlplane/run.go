@@ -43,7 +43,8 @@ type Input struct {
 	// as long as what the run sees itself.
 	Planned *Status
 	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun.
-	Digest, Paused string
+	Digest string
+	Paused condition.Condition
 }
 
 // Writer is all that is changed in AWS from here. Nothing of it asks whether it may: that was done.

@@ -117,7 +117,7 @@ func TestATemplateThatDoesNotWorkHaltsTheRollAndIsTakenBack(t *testing.T) {
 }
 
 func TestAPauseLetsARollFinishTheNodeThatItBegan(t *testing.T) {
-	pause := func(r *Run) { r.Paused = "freeze" }
+	pause := func(r *Run) { r.Paused = condition.Of(condition.Paused, "why", "freeze") }
 	w := newWorld(t)
 	for range 30 {
 		if err := w.reconcile("2", pause); err == nil || !strings.Contains(err.Error(), "freeze") {

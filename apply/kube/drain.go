@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/kubectl/pkg/drain"
 
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -36,12 +37,10 @@ func (p Progress) Empty() bool { return len(p.Leaving)+len(p.Blocked) == 0 }
 // Sentence says what a node waits for; it is empty if that is nothing.
 func (p Progress) Sentence() string {
 	switch {
-	case len(p.Blocked) > 1:
-		return fmt.Sprintf("%s; and %d more pods are blocked", p.Blocked[0], len(p.Blocked)-1)
-	case len(p.Blocked) == 1:
-		return p.Blocked[0].String()
+	case len(p.Blocked) > 0:
+		return printable.Some(p.Blocked, 1, "; ")
 	case len(p.Leaving) > 1:
-		return fmt.Sprintf("pod %s and %d more are ending", p.Leaving[0], len(p.Leaving)-1)
+		return "pod " + printable.Some(p.Leaving, 1, ", ") + " are ending"
 	case len(p.Leaving) == 1:
 		return "pod " + p.Leaving[0] + " is ending"
 	}

@@ -14,11 +14,11 @@
 package order
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -207,7 +207,7 @@ func byNeed(changes []diff.Change, earlier []Step) []Step {
 		}
 		why := "nothing that it needs has to change first"
 		if len(after) > 0 {
-			why = "it needs " + listed(after)
+			why = "it needs " + printable.Some(after, 3, ", ")
 		}
 		steps = append(steps, Step{Change: c, After: after, Why: why})
 	}
@@ -237,7 +237,7 @@ func removing(changes []diff.Change, earlier []Step, why string) []Step {
 		children := needing(c.Ref, changes)
 		step := Step{Change: c, After: topology.SortRefs(append(slices.Clone(ends), children...)), Why: why}
 		if len(children) > 0 {
-			step.Why = why + ", and " + listed(children) + " must be gone first"
+			step.Why = why + ", and " + printable.Some(children, 3, ", ") + " must be gone first"
 		}
 		steps = append(steps, step)
 	}
@@ -285,17 +285,4 @@ func roleOf(c diff.Change) topology.Role {
 func zoneOf(c diff.Change) string {
 	group, _ := c.Want.(topology.AutoScalingGroup)
 	return strings.Join(group.Zones, ",")
-}
-
-// listed names up to three references.
-func listed(refs []topology.Ref) string {
-	const most = 3
-	var names []string
-	for _, r := range refs[:min(most, len(refs))] {
-		names = append(names, r.String())
-	}
-	if more := len(refs) - most; more > 0 {
-		names = append(names, fmt.Sprintf("%d more", more))
-	}
-	return strings.Join(names, ", ")
 }

@@ -106,12 +106,12 @@ func (l *leading) await(ctx context.Context, rooms []*watched) (term context.Con
 			l.doubt = err
 			return term, l.end, nil
 		case alive:
-			l.say(other.Paper.String(), "")
+			l.say(other.Paper.ID, other.Paper.String())
 			l.service.site.standBy("")
 			l.web.follow(other.Paper.Holder.Web, other.Paper.Holder.Secret)
 			l.webhooks.follow(other.Paper.Holder.Webhooks, "")
 		default:
-			l.say(err.Error(), "")
+			l.say("error "+awsapi.Code(err), err.Error())
 			l.service.site.standBy("it cannot be seen which service leads")
 			wait(ctx, leaseTime()/10)
 		}
@@ -128,15 +128,15 @@ func (l *leading) waits(held lease.Paper, end time.Time) {
 		return
 	}
 	most := "; if it is not renewed, this service leads at " + end.UTC().Format(time.RFC3339)
-	l.say(held.String(), most)
+	l.say(held.ID, held.String()+most)
 	l.service.site.standBy(held.String() + most)
 }
 
-// say logs why this service stands by, once for each reason.
-func (l *leading) say(why, more string) {
-	if why != l.said {
-		l.service.log.Info("standing by", "reason", why+more)
-		l.said = why
+// say logs why this service stands by, once for each holder or error code.
+func (l *leading) say(key, why string) {
+	if key != l.said {
+		l.service.log.Info("standing by", "reason", why)
+		l.said = key
 	}
 }
 

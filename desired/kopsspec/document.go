@@ -69,7 +69,7 @@ func Nodes(text []byte) iter.Seq2[*yaml.Node, error] {
 
 // syntaxProblem turns the parser's refusal into a problem at the place it points to.
 func syntaxProblem(file string, before int, err error) Problem {
-	p := Problem{File: file, Line: before + 1, Column: 1, Severity: Error}
+	p := Problem{File: file, Line: before + 1, Column: 1, Severity: Error, Syntax: true}
 	load, ok := errors.AsType[*yaml.LoadError](err)
 	if !ok {
 		p.Message = fmt.Sprintf("this is not valid YAML: %v", err)
@@ -85,7 +85,7 @@ func syntaxProblem(file string, before int, err error) Problem {
 
 // textProblem finds what makes a file unreadable before any YAML is checked.
 func textProblem(file string, data []byte) (Problem, bool) {
-	p := Problem{File: file, Line: 1, Column: 1, Severity: Error}
+	p := Problem{File: file, Line: 1, Column: 1, Severity: Error, Syntax: true}
 	if len(data) > MaxBytes {
 		p.Message = fmt.Sprintf("the file has %d bytes and may have at most %d; split it by cluster", len(data), MaxBytes)
 		return p, true

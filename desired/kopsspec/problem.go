@@ -27,6 +27,8 @@ type Problem struct {
 	Path     string   `json:"path,omitempty"`
 	Severity Severity `json:"severity"`
 	Message  string   `json:"message"`
+	// Syntax says that the text could not be read, so other problems may only follow from this one.
+	Syntax bool `json:"-"`
 }
 
 // String prints the problem as compilers do, so that editors can jump to it, on one line.

@@ -4,9 +4,11 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -17,7 +19,7 @@ var (
 )
 
 // TestReasonsAreValues holds that each code of package condition is made somewhere, with the parameters that its
-// sentence has, and that what a reason says is only shown: whoever wants to know which one it is asks for its code.
+// sentence has.
 func TestReasonsAreValues(t *testing.T) {
 	table, made := conditions(t), map[string]bool{}
 	for dir := range packageImports(t) {
@@ -31,9 +33,6 @@ func TestReasonsAreValues(t *testing.T) {
 					if want, is := table[code]; !is || !slices.Equal(names, want) {
 						t.Errorf("%s/%s: condition.%s has the parameters %q, and is made with %q", dir, name, code, want, names)
 					}
-				}
-				if readsReason(n) {
-					t.Errorf("%s/%s: something is found out from the words of a reason: ask for its code", dir, name)
 				}
 				return true
 			})
@@ -89,34 +88,87 @@ func madeBy(n ast.Node) (code string, names []string) {
 	return "a code that is not written there", names
 }
 
-// readsReason reports a comparison with, or a search in, the words of a reason. Whether there is one may be asked.
-func readsReason(n ast.Node) bool {
-	switch n := n.(type) {
-	case *ast.BinaryExpr:
-		return (n.Op == token.EQL || n.Op == token.NEQ) && (isReason(n.X) && text(n.Y) != "" || isReason(n.Y) && text(n.X) != "")
-	case *ast.CallExpr:
-		f, is := n.Fun.(*ast.SelectorExpr)
-		return is && readers.MatchString(f.Sel.Name) && slices.ContainsFunc(n.Args, isReason)
-	}
-	return false
+// mayRead are the files that may read a sentence, each with its reason.
+var mayRead = map[string]string{
+	"apply/autoscalinggroup.go":          "Auto Scaling has one code for all refusals",
+	"apply/controlplane/health/reach.go": "proxies report a refused connection as text",
+	"apply/kube/forward.go":              "client-go reports a refused upgrade as text",
+	"apply/kube/readyz.go":               "the API server lists its checks as text",
+	"apply/repairer.go":                  "Auto Scaling has one code for all refusals",
+	"cmd/quorate/check.go":               "it does not print the same line twice",
+	"internal/awsapi/errors.go":          "it classifies AWS's errors",
+	"internal/awsapi/explain.go":         "it renders AWS's errors",
+	"preflight/launches.go":              "EC2 names what it refused only in its message",
+	"sync/git/gitrepo/errors.go":         "Git servers and SSH report errors as text",
 }
 
-// isReason reports x.Reason(), x.Remedy(), and x.Reason.String() or x.Why().String().
-func isReason(e ast.Expr) bool {
-	call, is := e.(*ast.CallExpr)
-	if !is || len(call.Args) > 0 {
-		return false
+func TestNoDecisionDependsOnASentence(t *testing.T) {
+	for dir := range packageImports(t) {
+		if dir == "condition" || dir == "sync/schedule" || strings.HasPrefix(dir, "sim/") {
+			continue
+		}
+		for name, file := range sources(t, dir) {
+			name = strings.TrimPrefix(name, root+"/")
+			var found []string
+			for _, decl := range file.Decls {
+				found = append(found, readSentences(decl)...)
+			}
+			if allowed := mayRead[name] != ""; allowed != (len(found) > 0) {
+				t.Errorf("%s reads the sentences %q (listed in mayRead: %t): decide by a code", name, found, allowed)
+			}
+		}
 	}
-	f, is := call.Fun.(*ast.SelectorExpr)
-	if !is {
-		return false
+}
+
+// sentences are the local variables that were given a sentence. The lint goes by names, since checking types would
+// mean compiling all dependencies.
+type sentences map[string]bool
+
+// readSentences lists the sentences that a declaration compares or searches. Asking whether one is empty is allowed.
+func readSentences(decl ast.Node) (found []string) {
+	s := sentences{"why": true}
+	ast.Inspect(decl, func(n ast.Node) bool {
+		var read []ast.Expr
+		switch n := n.(type) {
+		case *ast.AssignStmt:
+			for i, value := range n.Rhs {
+				if local, is := n.Lhs[i].(*ast.Ident); is && s.has(value) {
+					s[local.Name] = true
+				}
+			}
+		case *ast.BinaryExpr:
+			if (n.Op == token.EQL || n.Op == token.NEQ) && text(n.X) != "" && text(n.Y) != "" && types.ExprString(n.Y) != "nil" {
+				read = []ast.Expr{n.X, n.Y}
+			}
+		case *ast.SwitchStmt:
+			read = []ast.Expr{n.Tag}
+		case *ast.CallExpr:
+			if f, is := n.Fun.(*ast.SelectorExpr); is && readers.MatchString(f.Sel.Name) {
+				read = n.Args
+			}
+		}
+		if i := slices.IndexFunc(read, s.has); i >= 0 && types.ExprString(read[i]) != "trigger.Reason" { // a schedule.Reason is a code
+			found = append(found, types.ExprString(read[i]))
+		}
+		return true
+	})
+	return found
+}
+
+func (s sentences) has(e ast.Expr) bool {
+	switch e := e.(type) {
+	case *ast.Ident:
+		return s[e.Name]
+	case *ast.BinaryExpr:
+		return e.Op == token.ADD && (s.has(e.X) || s.has(e.Y))
+	case *ast.SelectorExpr:
+		return slices.Contains([]string{"Cause", "Reason", "Remedy", "Sentence", "Trouble", "Why"}, e.Sel.Name) || e.Sel.Name == "String" && s.has(e.X)
+	case *ast.CallExpr:
+		f, is := e.Fun.(*ast.SelectorExpr)
+		return is && (s.has(f) || slices.Contains([]string{"Error", "Explain", "Within"}, f.Sel.Name) ||
+			slices.Contains([]string{"fmt", "printable", "strings"}, types.ExprString(f.X)) && slices.ContainsFunc(e.Args, s.has))
 	}
-	of := f.X
-	if why, is := of.(*ast.CallExpr); is {
-		of = why.Fun
-	}
-	from, is := of.(*ast.SelectorExpr)
-	return f.Sel.Name == "Reason" || f.Sel.Name == "Remedy" || f.Sel.Name == "String" && is && (from.Sel.Name == "Reason" || from.Sel.Name == "Why")
+	return false
 }
 
 func selects(e ast.Expr, pkg, name string) bool {
@@ -149,15 +201,21 @@ func TestAReasonThatIsReadWouldBeFound(t *testing.T) {
 		`"paused" != r.Reason()`:                     true,
 		`strings.Contains(r.Why().String(), "etcd")`: true,
 		`digits.ReplaceAllString(r.Reason(), "")`:    true,
+		`m.Why == older`:                             true,
+		`said := c.Cause(); _ = said == last`:        true,
+		`strings.HasPrefix(c.Within(9), "x")`:        true,
+		`strings.ToLower(err.Error()) == "x"`:        true,
+		`switch o.Reason.String() {}`:                true,
+		`switch o.Reason.Code {}`:                    false,
 		`r.Reason() != ""`:                           false,
 		`o.Reason.Code == condition.Paused`:          false,
 		`fmt.Sprintf("waits: %s", o.Reason)`:         false,
 	} {
-		e, err := parser.ParseExpr(line)
+		e, err := parser.ParseExpr("func() {" + line + "}")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := readsReason(e); got != want {
+		if got := len(readSentences(e)) > 0; got != want {
 			t.Errorf("%s: found %t", line, got)
 		}
 	}

@@ -16,7 +16,7 @@ const (
 // stands for a package and everything below it.
 var table = map[string]row{
 	"topology":  {nil, "everybody imports the model, so it may import nobody"},
-	"condition": {nil, "everybody who waits or refuses imports it, so it may import nobody"},
+	"condition": {[]string{"internal/printable"}, "every package that waits or refuses imports it, so it imports only what formats text"},
 
 	"desired":              {[]string{"desired/instancetype", "desired/kopsspec", "desired/rendering", "topology"}, pureStage},
 	"desired/instancetype": {nil, "it is AWS's list of what it sells, and no opinion of ours"},
@@ -24,14 +24,14 @@ var table = map[string]row{
 	"desired/rendering":    {[]string{"topology"}, "it is the question to kops and its answer, which a program of another module shares"},
 	"desired/strictyaml":   {[]string{"desired/kopsspec"}, "it reads files that are no manifests, with the same word for what is wrong with one"},
 
-	"actual":         {[]string{"internal/awsapi", "internal/kopsstore", "topology"}, noSibling},
+	"actual":         {[]string{"condition", "internal/awsapi", "internal/kopsstore", "topology"}, noSibling},
 	"actual/history": {[]string{"internal/awsapi"}, "it tells who did something, and knows neither kinds nor plans"},
 	"actual/vitals":  {[]string{"internal/awsapi", "topology"}, "it reads what no plan asks for, so no plan can come to depend on it"},
 
-	"diff":   {[]string{"condition", "topology"}, pureStage},
+	"diff":   {[]string{"condition", "internal/printable", "topology"}, pureStage},
 	"render": {[]string{"condition", "diff", "internal/prices", "internal/printable", "topology"}, "it shows a plan and must not be able to change or run one"},
 	"preflight": {
-		[]string{"actual", "desired/instancetype", "internal/awsapi", "topology"},
+		[]string{"actual", "condition", "desired/instancetype", "internal/awsapi", "internal/printable", "topology"},
 		"it asks AWS about what would be made, in the words of the topology; AWS's list of types is data",
 	},
 
@@ -40,14 +40,14 @@ var table = map[string]row{
 		"apply runs a plan, so it reads diff; every other stage stays unknown to it. Of the keysets that it writes it publishes the half that is no secret",
 	},
 	"apply/controlplane": {
-		[]string{"apply/controlplane/...", "apply/kube", "apply/order", "condition", "diff", "internal/awsapi", "topology"},
+		[]string{"apply/controlplane/...", "apply/kube", "apply/order", "condition", "diff", "internal/awsapi", "internal/printable", "topology"},
 		"it guards quorum and can be read alone: of the plan it knows what is replaced, of Kubernetes the nodes, and of AWS how long a verdict holds",
 	},
 	"apply/controlplane/health":  {[]string{"apply/controlplane/quorum"}, "it observes, in the words of the gate, and decides nothing"},
 	"apply/kube":                 {[]string{"internal/printable", "topology"}, "it knows Kubernetes and no AWS: which instance a node is, is all that they share"},
-	"apply/order":                {[]string{"diff", "topology"}, pureStage},
+	"apply/order":                {[]string{"diff", "internal/printable", "topology"}, pureStage},
 	"apply/pace":                 {[]string{"condition", "topology"}, pureStage},
-	"apply/controlplane/repair":  {[]string{"condition", "topology"}, pureStage},
+	"apply/controlplane/repair":  {[]string{"condition", "internal/printable", "topology"}, pureStage},
 	"apply/controlplane/rollout": {[]string{"condition"}, pureStage},
 	"apply/controlplane/quorum":  {[]string{"condition"}, "the one door that matters is small enough to be checked exhaustively, and stays so"},
 
@@ -84,11 +84,11 @@ var table = map[string]row{
 		"it judges commits as sync/git/gitrepo has read them, and knows no Git itself",
 	},
 
-	"sync/hosts/commitstatus": {[]string{"internal/durable", "internal/printable"}, "a poster says what it is told; what it needs of a repository is an interface beside it"},
+	"sync/hosts/commitstatus": {[]string{"condition", "internal/durable", "internal/printable"}, "a poster says what it is told; what it needs of a repository is an interface beside it"},
 	"sync/hosts/host":         {[]string{"internal/printable", "sync/hosts/commitstatus"}, "it knows Git hosts and what a status is, and nothing of what is said with either"},
 	"sync/hosts/webhook":      {[]string{"sync/hosts/host"}, "it hears what a host says, whose make it must know, and does not know who acts on it"},
 
-	"sync/approval/rules": {[]string{"condition", "desired", "desired/strictyaml", "diff", "internal/pathpattern"}, "approval is decided from the risk of a plan, without AWS or Git"},
+	"sync/approval/rules": {[]string{"condition", "desired", "desired/strictyaml", "diff", "internal/pathpattern", "internal/printable"}, "approval is decided from the risk of a plan, without AWS or Git"},
 	"sync/approval/promotion": {
 		[]string{"condition", "desired", "diff", "internal/durable", "sync/approval/rules", "sync/git/gitrepo", "sync/hosts/host"},
 		"it knows how far a change has come and who agreed to it; what a reconcile is stays unknown to it",
@@ -105,7 +105,7 @@ var table = map[string]row{
 	},
 	"sync/view/review": {
 		[]string{
-			"apply", "desired", "diff", "internal/durable", "internal/printable", "render", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
+			"apply", "condition", "desired", "diff", "internal/durable", "internal/printable", "render", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
 			"sync/hosts/...", "sync/reconcile", "sync/schedule", "topology",
 		},
 		"it joins what a plan is with what a Git host is; observing AWS is handed in, and cannot change anything",
@@ -130,7 +130,7 @@ var table = map[string]row{
 		"it says in words what a plan and a check of the control plane show",
 	},
 
-	"internal/awsapi":   {nil, "it knows AWS and no kind"},
+	"internal/awsapi":   {[]string{"internal/printable"}, "it knows AWS and no kind"},
 	"internal/archtest": {nil, "it only looks"},
 	"internal/durable":  {nil, "it keeps bytes and does not know what they mean"},
 

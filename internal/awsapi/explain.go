@@ -3,12 +3,13 @@ package awsapi
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // Explain turns the error of one or of many AWS calls into one sentence for users. What
@@ -32,7 +33,7 @@ func Explain(err error) string {
 	slices.SortFunc(told, func(a, b sentence) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.text, b.text)) })
 	told = slices.CompactFunc(told, sentence.alike)
 	if more := len(told) - 1; more > 0 {
-		return fmt.Sprintf("%s (and %d more)", told[0].text, more)
+		return told[0].text + " (" + printable.More(more) + ")"
 	}
 	return told[0].text
 }

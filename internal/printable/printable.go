@@ -6,8 +6,10 @@
 package printable
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
@@ -43,10 +45,48 @@ func Shorten(text string, limit int) string {
 }
 
 // Some joins the first of several things, and tells how many more there are.
-func Some(things []string, most int, separator string) string {
-	text := strings.Join(things[:min(most, len(things))], separator)
+func Some[T any](things []T, most int, separator string) string {
+	var names []string
+	for _, thing := range things[:min(most, len(things))] {
+		names = append(names, fmt.Sprint(thing))
+	}
+	text := strings.Join(names, separator)
 	if more := len(things) - most; more > 0 {
-		text += fmt.Sprintf("%sand %d more", strings.TrimPrefix(separator, ","), more)
+		text += strings.TrimPrefix(separator, ",") + More(more)
 	}
 	return text
+}
+
+// More ends a list of which n things are left out.
+func More(n int) string { return fmt.Sprintf("and %d more", n) }
+
+// Count is "1 instance" or "2 instances". Give the plural only where an s does not make it.
+func Count(n int, one string, plural ...string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, cmp.Or(cmp.Or(plural...), one+"s"))
+}
+
+const day = 24 * time.Hour
+
+// Duration is a length of time to the second: "40 s", "36 h 10 min", "3 days".
+func Duration(d time.Duration) string {
+	d = d.Round(time.Second)
+	var parts []string
+	for i, unit := range []time.Duration{day, time.Hour, time.Minute, time.Second} {
+		if n := d / unit; n > 1 || n == 1 && unit != day {
+			parts = append(parts, fmt.Sprintf("%d %s", n, []string{"days", "h", "min", "s"}[i]))
+			d %= unit
+		}
+	}
+	return cmp.Or(strings.Join(parts, " "), "0 s")
+}
+
+// Age is a [Duration] without the units that are too small to matter.
+func Age(d time.Duration) string {
+	if d >= 2*day {
+		d = d.Truncate(day)
+	}
+	return Duration(cmp.Or(d.Truncate(time.Minute), d))
 }

@@ -3,6 +3,7 @@ package printable
 import (
 	"strings"
 	"testing"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
@@ -59,4 +60,24 @@ func FuzzLine(f *testing.F) {
 			t.Errorf("%q is longer than %d", got, limit)
 		}
 	})
+}
+
+func TestAmountsAreWrittenInOneWay(t *testing.T) {
+	for want, got := range map[string]string{
+		"0 s":             Duration(-time.Hour),
+		"1 min":           Duration(59600 * time.Millisecond),
+		"36 h 1 s":        Duration(36*time.Hour + time.Second),
+		"2 days 30 min":   Duration(48*time.Hour + 30*time.Minute),
+		"40 s":            Age(40 * time.Second),
+		"1 h 1 min":       Age(time.Hour + 119*time.Second),
+		"2 days":          Age(71 * time.Hour),
+		"1 batch":         Count(1, "batch", "batches"),
+		"2 batches":       Count(2, "batch", "batches"),
+		"0 nodes":         Count(0, "node"),
+		"1, 2 and 2 more": Some([]int{1, 2, 3, 4}, 2, ", "),
+	} {
+		if got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
 }

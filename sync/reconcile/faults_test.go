@@ -86,7 +86,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 			name:   "a control-plane node that hangs is ended, and its group makes another",
 			breaks: func(n *scenario) { n.sim.region.KillInstance(n.instanceOf(masterIn("b"))) },
 			within: 40 * time.Minute,
-			says:   "the control-plane node i-…in us-east-1b is not well…and has been so for more than 15m0s; it is ended, and autoscaling-group/master-us-east-1b",
+			says:   "the control-plane node i-…in us-east-1b is not well…and has been so for more than 15 min; it is ended, and autoscaling-group/master-us-east-1b",
 		},
 		{
 			name: "a control-plane node that AWS cannot reach any more is ended even if its group may not",
@@ -150,7 +150,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.terminate(n.instanceOf(workers))
 			},
 			within: 60 * time.Minute,
-			says:   "instance i-…of autoscaling-group/nodes.ha.example.com did not join within 15m0s (has no node in Kubernetes); it is ended, and the group makes another",
+			says:   "instance i-…of autoscaling-group/nodes.ha.example.com did not join within 15 min (has no node in Kubernetes); it is ended, and the group makes another",
 			mend:   func(*scenario) {},
 		},
 		{
@@ -271,7 +271,7 @@ func TestNoControlPlaneNodeIsEndedWhileAnotherOneIsAway(t *testing.T) {
 	if nowA, nowB := n.instanceOf(masterIn("a")), n.instanceOf(masterIn("b")); nowA != a || nowB != b {
 		t.Errorf("%s and %s were ended while both were away", a, b)
 	}
-	n.wantHeard("it is ended, and…when it may: ")
+	n.wantHeard("a repair waits for that: …it is ended, and")
 	n.sim.region.RebootInstance(b)
 	n.until("the other one is repaired", time.Hour, n.well)
 	if n.instanceOf(masterIn("a")) == a || n.instanceOf(masterIn("b")) != b {

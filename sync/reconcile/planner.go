@@ -144,7 +144,7 @@ func (p Planner) compare(ctx context.Context, c desired.Cluster, state actual.St
 	}
 	planned.Plan.Cluster, planned.Plan.Region = c.Name, c.Region
 	for _, l := range planned.State.Lacking {
-		planned.Plan.Refuse(l.Ref, condition.Of(condition.ResourceLacking, "why", l.Reason))
+		planned.Plan.Refuse(l.Ref, l.Reason)
 	}
 	return planned, nil
 }

@@ -2,7 +2,6 @@ package reconcile
 
 import (
 	"context"
-	"strings"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -25,12 +24,12 @@ func (p Planner) preflight(ctx context.Context, planned *Planned) error {
 		return err
 	}
 	planned.Warnings = found.Warnings
-	reasons := map[topology.Ref][]string{}
+	reasons := map[topology.Ref][]condition.Condition{}
 	for _, f := range found.Problems {
 		reasons[f.Ref] = append(reasons[f.Ref], f.Reason)
 	}
 	for ref, all := range reasons {
-		planned.Plan.Refuse(ref, condition.Of(condition.PreflightRefused, "why", strings.Join(all, "; ")))
+		planned.Plan.Refuse(ref, condition.Join(all))
 	}
 	return nil
 }

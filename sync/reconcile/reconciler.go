@@ -56,7 +56,7 @@ func (p Reconciler) Run(ctx context.Context, c desired.Cluster, commit string) R
 	}
 	in := planned.Input(c)
 	if result.BlockedByRules() {
-		in.Paused = result.Decision.Reason.String()
+		in.Paused = result.Decision.Reason
 	} else if err := p.begins(ctx, c, planned); err != nil {
 		return Result{Err: fmt.Errorf("nothing was changed, for it could not be noted that other manifests begin: %w", err)}
 	}
@@ -89,9 +89,13 @@ func onlyPlanned(p Planned) *promotion.Decision {
 // Input is what a run is about that carries out the plan, or only observes as one would. The cluster is the one of
 // the manifest, which the plan may reach in several upgrade steps.
 func (p Planned) Input(c desired.Cluster) apply.Input {
+	var paused condition.Condition
+	if c.Policy.Paused != "" {
+		paused = condition.Of(condition.Paused, "why", c.Policy.Paused)
+	}
 	return apply.Input{
 		Plan: p.Plan, Steps: p.Steps, Want: p.Cluster.Topology, Have: p.State.Topology,
 		Bindings: p.State.Bindings, Instances: p.State.Instances, Rolling: p.Cluster.Rolling,
-		Marks: p.State.Facts.Marks, Status: p.Status, Observed: p.At, Digest: c.Digest, Resume: c.Policy.Resume, Paused: c.Policy.Paused,
+		Marks: p.State.Facts.Marks, Status: p.Status, Observed: p.At, Digest: c.Digest, Resume: c.Policy.Resume, Paused: paused,
 	}
 }

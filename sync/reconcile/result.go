@@ -53,7 +53,7 @@ func (r Result) rests() bool {
 		}
 	}
 	for _, o := range r.Report.Outcomes {
-		if o.State == apply.Waiting && o.Behind.IsZero() && o.Reason.Code != condition.Paused {
+		if o.State == apply.Waiting && o.Behind.IsZero() && o.Reason.Code != r.Report.Paused.Code {
 			return false
 		}
 	}

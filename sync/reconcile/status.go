@@ -4,11 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"time"
-	"unicode/utf8"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -26,37 +24,24 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 	why := r.Why()
 	switch state := r.Report.State(); {
 	case errors.Is(r.Err, lease.ErrHeld):
-		return commitstatus.Pending, inStatus(why.Prefix("waiting: "))
+		return commitstatus.Pending, commitstatus.Describe(why.Prefix("waiting: "))
 	case r.Err != nil:
-		return commitstatus.Error, inStatus(why)
+		return commitstatus.Error, commitstatus.Describe(why)
 	case len(r.Planned.Plan.Forbidden()) > 0:
-		return commitstatus.Failure, inStatus(why.Prefix("refused: "))
+		return commitstatus.Failure, commitstatus.Describe(why.Prefix("refused: "))
 	case r.BlockedByRules() && state != apply.Failed && !r.NeedsAction():
 		if r.Decision.Answer == rules.Refuse {
-			return commitstatus.Failure, inStatus(r.whyBlocked().Prefix("refused: "))
+			return commitstatus.Failure, commitstatus.Describe(r.whyBlocked().Prefix("refused: "))
 		}
-		return commitstatus.Pending, inStatus(r.whyBlocked().Prefix("waiting: "))
+		return commitstatus.Pending, commitstatus.Describe(r.whyBlocked().Prefix("waiting: "))
 	case state == apply.Failed:
-		return commitstatus.Error, inStatus(why)
+		return commitstatus.Error, commitstatus.Describe(why)
 	case state == apply.Waiting && r.NeedsAction():
-		return commitstatus.Failure, inStatus(why)
+		return commitstatus.Failure, commitstatus.Describe(why)
 	case state == apply.Waiting:
 		return commitstatus.Pending, r.waiting(waited)
 	}
 	return r.Planned.done()
-}
-
-// inStatus is a reason as a status shows it, with its code: a user who searches the documentation or the source for it finds
-// what to do, or the line where it arose. The code never costs words that would have had room without it.
-func inStatus(why condition.Condition) string {
-	const most = commitstatus.MaxDescription
-	code := fmt.Sprintf(" [%s]", why.Code)
-	text := why.Within(most)
-	switch length := utf8.RuneCountInString(text); {
-	case why.Code == "", length <= most && length+len(code) > most:
-		return text
-	}
-	return printable.Shorten(why.Within(most-len(code)), most-len(code)) + code
 }
 
 // done is the status of a plan of which every step was carried out.
@@ -85,20 +70,17 @@ func (r Result) waiting(waited time.Duration) string {
 		far = fmt.Sprintf("%d of %d done, ", done, len(r.Report.Outcomes))
 	}
 	if waited >= 10*time.Second {
-		since = " " + inTens(waited)
+		since = " " + printable.Age(inTens(waited))
 	}
-	return inStatus(r.Why().Prefix(fmt.Sprintf("%s%swaiting%s: ", r.Planned.upgradeStepText(), far, since)))
+	return commitstatus.Describe(r.Why().Prefix(fmt.Sprintf("%s%swaiting%s: ", r.Planned.upgradeStepText(), far, since)))
 }
 
-// inTens is a length of time that changes slowly: 40 s, 3 min, 2 h 10 min.
-func inTens(d time.Duration) string {
-	switch {
-	case d < 2*time.Minute:
-		return fmt.Sprintf("%d s", int(d.Seconds())/10*10)
-	case d < time.Hour:
-		return fmt.Sprintf("%d min", int(d.Minutes()))
+// inTens rounds a wait down, so that its status changes seldom.
+func inTens(d time.Duration) time.Duration {
+	if d < time.Hour {
+		return d.Truncate(10 * time.Second)
 	}
-	return fmt.Sprintf("%d h %d min", int(d.Hours()), int(d.Minutes())%60/10*10)
+	return d.Truncate(10 * time.Minute)
 }
 
 // Gone reports whether a cluster was to be deleted, and nothing of it is left.

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -48,9 +49,9 @@ func TestALongRefusalBeginsWithWhatToDo(t *testing.T) {
 
 func TestALengthOfTimeIsToldRoughly(t *testing.T) {
 	for d, want := range map[time.Duration]string{
-		48 * time.Second: "40 s", 119 * time.Second: "110 s", 5*time.Minute + 50*time.Second: "5 min", 2*time.Hour + 19*time.Minute: "2 h 10 min",
+		48 * time.Second: "40 s", 119 * time.Second: "1 min", 5*time.Minute + 50*time.Second: "5 min", 2*time.Hour + 19*time.Minute: "2 h 10 min",
 	} {
-		if got := inTens(d); got != want {
+		if got := printable.Age(inTens(d)); got != want {
 			t.Errorf("%s is %q, want %q", d, got, want)
 		}
 	}

@@ -74,6 +74,3 @@ type Advice struct {
 
 // Nothing reports that there is nothing to say.
 func (a Advice) Nothing() bool { return a.Verb == "" }
-
-// ago is a time since then in words.
-func ago(now, then time.Time) string { return now.Sub(then).Round(time.Second).String() }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // halt stops the roll: an instance of the new template did not become ready.
@@ -96,5 +97,5 @@ func (g Group) haltAdvice(where, state string) Advice {
 
 func (g Group) story(where string) string {
 	h := g.Marks.Halt
-	return fmt.Sprintf("halted: %s did not recover within %s with template version %s%s", where, g.limit(), h.Version, g.image(h.Image))
+	return fmt.Sprintf("halted: %s did not recover within %s with template version %s%s", where, printable.Duration(g.limit()), h.Version, g.image(h.Image))
 }

@@ -177,7 +177,7 @@ func (g Group) launchFails(where string) Advice {
 	if g.unproven() && !g.Marks.Halt.Set() && g.Now.After(deadline) {
 		return g.halt(Instance{Version: g.Pinned}, where, g.Launch.Since, words)
 	}
-	reason := condition.Of(condition.GroupCannotLaunch, "group", g.Ref, "since", ago(g.Now, g.Launch.Since), "why", words).By(who)
+	reason := condition.Of(condition.GroupCannotLaunch, "group", g.Ref, "since", g.Now.Sub(g.Launch.Since), "why", words).By(who)
 	if reason.Since = g.Launch.Since; g.unproven() && !g.Marks.Halt.Set() {
 		reason.Until = deadline
 	}

@@ -6,13 +6,15 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // A Change says what other rules change for some clusters.
 type Change struct {
 	// Clusters that it is about, sorted; empty for all.
 	Clusters []string
-	// Says has one line for each rule that differs: "soak: 2h → 30m".
+	// Says has one line for each rule that differs: "soak: 2 h → 30 min".
 	Says []string
 }
 
@@ -84,7 +86,7 @@ func (e Environment) lines() []line {
 	return []line{
 		{"environment", cmp.Or(e.Name, "none, every change proceeds at once")},
 		{"after", cmp.Or(strings.Join(e.After, ", "), "nothing")},
-		{"soak", span(e.Soak)},
+		{"soak", printable.Duration(e.Soak)},
 		{"windows", cmp.Or(listed(e.Windows, Window.String), "always open") + zone},
 		{"overrun", cmp.Or(string(e.Overrun), string(StopAtSafePoint))},
 		{"freezes", cmp.Or(listed(e.Freezes, Freeze.String), "none")},

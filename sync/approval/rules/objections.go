@@ -2,13 +2,13 @@ package rules
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // An objection is one reason not to go on.
@@ -77,7 +77,11 @@ func (h hearing) approvals() Verdict {
 			whose = " from " + strings.Join(a.From, ", ")
 		}
 		if n := h.approved(a); n < a.Count {
-			return Verdict{Answer: Refuse, Reason: condition.Of(condition.ApprovalsMissing, "risk", h.Risk, "environment", h.env.Name, "needed", several(a.Count, "approval"), "whose", whose, "has", n, "why", because(h.Unknown))}
+			why := condition.Of(condition.ApprovalsMissing, "risk", h.Risk, "environment", h.env.Name, "needed", several(a.Count, "approval"), "whose", whose, "has", n)
+			if h.Unknown != "" { // one more approval may not help
+				why = condition.Of(condition.ApprovalsUncounted, "why", h.Unknown).Suffix("; " + why.String())
+			}
+			return Verdict{Answer: Refuse, Reason: why}
 		}
 	}
 	return proceed
@@ -126,7 +130,7 @@ func (h hearing) order() Verdict {
 			case o.Healthy.IsZero():
 				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierUnhealthy, "environment", h.env.Name, "earlier", name, "cluster", o.Cluster, "why", because(o.Trouble))}
 			case h.Now.Before(ready):
-				return Verdict{Answer: Wait, Until: ready, Reason: condition.Of(condition.ChangeSoaks, "environment", h.env.Name, "soak", span(h.env.Soak), "earlier", name, "ready", clock(ready), "cluster", o.Cluster, "since", clock(o.Healthy))}
+				return Verdict{Answer: Wait, Until: ready, Reason: condition.Of(condition.ChangeSoaks, "environment", h.env.Name, "soak", h.env.Soak, "earlier", name, "ready", clock(ready), "cluster", o.Cluster, "since", clock(o.Healthy))}
 			}
 		}
 	}
@@ -202,13 +206,13 @@ func (h hearing) others() Verdict {
 	quorum := func(o Other) bool { return o.Risk >= diff.RiskQuorum }
 	here := func(o Other) bool { return h.rules.Of(o.Path).Name == h.env.Name }
 	for _, bound := range []struct {
-		most   int
-		counts func(Other) bool
-		what   string
+		most        int
+		counts      func(Other) bool
+		noun, which string
 	}{
-		{atOnce, func(Other) bool { return true }, "cluster"},
-		{atOnceHere, here, "cluster of " + h.env.Name},
-		{quorumAtOnce, quorum, "change that touches a quorum"},
+		{atOnce, func(Other) bool { return true }, "cluster", ""},
+		{atOnceHere, here, "cluster", " of " + h.env.Name},
+		{quorumAtOnce, quorum, "change", " that touches a quorum"},
 	} {
 		var busy []string
 		for _, o := range h.Others {
@@ -217,19 +221,18 @@ func (h hearing) others() Verdict {
 			}
 		}
 		if bound.most > 0 && len(busy) >= bound.most {
-			return Verdict{Answer: Wait, Reason: condition.Of(condition.ClustersAtWork, "most", several(bound.most, bound.what), "busy", strings.Join(busy, ", "))}
+			return Verdict{Answer: Wait, Reason: condition.Of(condition.ClustersAtWork, "most", several(bound.most, bound.noun)+bound.which, "busy", strings.Join(busy, ", "))}
 		}
 	}
 	return proceed
 }
 
 // several writes one thing, or its number.
-func several(n int, what string) string {
+func several(n int, noun string) string {
 	if n == 1 {
-		return "one " + what
+		return "one " + noun
 	}
-	noun, rest, _ := strings.Cut(what, " ")
-	return strings.TrimSpace(fmt.Sprintf("%d %ss %s", n, noun, rest))
+	return printable.Count(n, noun)
 }
 
 // clock writes a moment with its zone, so that it is clear whose midnight it is.
@@ -238,16 +241,4 @@ func clock(t time.Time) string {
 		return "a time that the rules do not tell"
 	}
 	return t.Format("Mon 2 Jan 15:04 MST")
-}
-
-// span writes 2h for 2h0m0s.
-func span(d time.Duration) string {
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -88,4 +89,15 @@ func (s Status) Normal() (Status, error) {
 	}
 	s.At = s.At.UTC().Truncate(time.Second)
 	return s, nil
+}
+
+// Describe is a condition as the description of a status. It always ends with the code, which leads to the documentation
+// and to the line where the condition arose.
+func Describe(why condition.Condition) string {
+	if why.Code == "" {
+		return why.String()
+	}
+	code := fmt.Sprintf(" [%s]", why.Code)
+	room := MaxDescription - len(code)
+	return printable.Shorten(why.Within(room), room) + code
 }

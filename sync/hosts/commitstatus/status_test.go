@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -89,6 +90,16 @@ func TestUnusableStatusesAreRefusedByEveryPoster(t *testing.T) {
 					t.Errorf("error = %v", err)
 				}
 			})
+		}
+	}
+}
+
+func TestADescriptionOfAnyLengthKeepsItsCodeAndItsRemedy(t *testing.T) {
+	for n := range 2 * MaxDescription {
+		why := condition.Of(condition.Paused, "why", strings.Repeat("é", n))
+		got := Describe(why)
+		if !strings.HasSuffix(got, " [Paused]") || !strings.Contains(got, why.Remedy()) || utf8.RuneCountInString(got) > MaxDescription {
+			t.Fatalf("%d characters: %q", n, got)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func TestInstancesWhoseTimeHasComeHaveNotDrifted(t *testing.T) {
 	if len(plan.Changes) != 1 || len(report.Findings) > 0 {
 		t.Errorf("left %q, found %+v", refs(plan.Changes), report.Findings)
 	}
-	due.Old = append(due.Old, diff.OldInstance{Why: "made from an older template"})
+	due.Old = append(due.Old, diff.OldInstance{Outdated: true})
 	if plan, report := Judge(planOf(due), "report", Memory{}, noon); !plan.Empty() || len(report.Findings) != 1 {
 		t.Errorf("an instance of another template: left %q, found %+v", refs(plan.Changes), report.Findings)
 	}

@@ -143,7 +143,7 @@ func findings(c diff.Change) []Finding {
 	}
 	var found []Finding
 	for _, f := range c.Fields {
-		if f.Path == diff.InstancesField && !slices.ContainsFunc(c.Old, diff.OldInstance.Outdated) || f.Path == "follows" {
+		if f.Path == diff.InstancesField && !slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool { return m.Outdated }) || f.Path == "follows" {
 			continue
 		}
 		found = append(found, Finding{Ref: c.Ref, Path: f.Path, Have: f.Have, Want: f.Want})

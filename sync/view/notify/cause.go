@@ -41,6 +41,7 @@ type Cause struct {
 	Code     condition.Code `json:"code,omitempty"`
 	About    string         `json:"about,omitempty"`
 	Sentence string         `json:"sentence"`
+	Remedy   string         `json:"remedy,omitempty"`
 }
 
 // CauseOf says what is wrong at the end of a reconcile; its kind is empty if nothing is. ok is false if the reconcile
@@ -48,7 +49,7 @@ type Cause struct {
 func CauseOf(r reconcile.Result) (c Cause, ok bool) {
 	refuses := func(o apply.Outcome) bool { return o.Verdict != nil && o.Verdict.Answer == quorum.Refuse }
 	why := r.Why()
-	c = Cause{Code: why.Code, About: why.About, Sentence: why.String()}
+	c = Cause{Code: why.Code, About: why.About, Sentence: why.Cause(), Remedy: why.Remedy()}
 	switch {
 	case errors.Is(r.Err, lease.ErrHeld), errors.Is(r.Err, context.Canceled):
 		return Cause{}, false

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/durable"
 )
 
@@ -14,9 +15,10 @@ const patience = 2
 
 // A Notice is the content of a notification.
 type Notice struct {
-	Cluster, Commit string
-	Kind            Kind
-	Sentence        string
+	Cluster, Commit  string
+	Kind             Kind
+	Code             condition.Code
+	Sentence, Remedy string
 	// Since is when it was first seen, and Over when it was no more; zero but for Recovered.
 	Since, Over time.Time
 	// URL is that of a page that tells more; empty if there is none.
@@ -56,14 +58,14 @@ func (m memory) hear(cluster string, c Cause, now time.Time) (Notice, bool) {
 	tell := !t.Said && (c.Kind != Failed || s.Reconciles >= patience)
 	t.Said = t.Said || tell
 	m[cluster] = s
-	return Notice{Cluster: cluster, Kind: c.Kind, Sentence: c.Sentence, Since: t.Since}, tell
+	return Notice{Cluster: cluster, Kind: c.Kind, Code: c.Code, Sentence: c.Sentence, Remedy: c.Remedy, Since: t.Since}, tell
 }
 
 // over tells that all is well again, by the last of the causes that were said.
 func (s state) over(cluster string, now time.Time) (Notice, bool) {
 	for _, t := range slices.Backward(s.Troubles) {
 		if t.Said {
-			return Notice{Cluster: cluster, Kind: Recovered, Sentence: t.Sentence, Since: t.Since, Over: now}, true
+			return Notice{Cluster: cluster, Kind: Recovered, Code: t.Code, Sentence: t.Sentence, Since: t.Since, Over: now}, true
 		}
 	}
 	return Notice{}, false

@@ -195,7 +195,13 @@ func (n Notice) text() (title, body string) {
 	title = n.Cluster + ": " + string(n.Kind)
 	body = cmp.Or(printable.Line(n.Sentence), "no reason is known")
 	if n.Kind == Recovered {
-		body = "Over after " + n.Over.Sub(n.Since).Round(time.Second).String() + ": " + body
+		body = "Over after " + printable.Duration(n.Over.Sub(n.Since)) + ": " + body
+	}
+	if n.Remedy != "" {
+		body += "; " + printable.Line(n.Remedy)
+	}
+	if n.Code != "" {
+		body += " [" + string(n.Code) + "]"
 	}
 	return title, body
 }

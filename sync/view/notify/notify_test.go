@@ -41,7 +41,7 @@ var (
 	broken  = reconcile.Result{Err: errors.New("no credentials")}
 	failing = reconcile.Result{Report: apply.Report{Outcomes: []apply.Outcome{{Ref: vpc, State: apply.Failed, Reason: because("AWS said no 3 times")}}}}
 	halted  = reconcile.Result{Report: apply.Report{Halted: true, Settling: []condition.Condition{because("halted: zone a, for 10 min")}}}
-	refused = reconcile.Result{Planned: reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.PreflightRefused, "why", "it may not move")}}}}}
+	refused = reconcile.Result{Planned: reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "it may not move")}}}}}
 	waits   = reconcile.Result{Report: apply.Report{Settling: []condition.Condition{because("instances boot")}}}
 	lost    = reconcile.Result{Report: apply.Report{Outcomes: []apply.Outcome{{Ref: vpc, State: apply.Waiting, Reason: because("no majority is left"), Verdict: &quorum.Verdict{Answer: quorum.Refuse}}}}}
 	busy    = reconcile.Result{Err: fmt.Errorf("lease: %w", lease.ErrHeld)}
@@ -66,6 +66,7 @@ func said(m memory, reconciles ...reconcile.Result) []string {
 			continue
 		}
 		if n, tell := m.hear(ha, c, noon.Add(time.Duration(i)*time.Minute)); tell {
+			n.Code, n.Remedy = "", "" // the test of the receivers has them
 			_, body := n.text()
 			all = append(all, string(n.Kind)+" | "+body)
 		}
@@ -81,14 +82,14 @@ func TestACauseIsSaidOnceAndOnceMoreWhenItIsOver(t *testing.T) {
 	}{
 		"nothing is wrong":                {[]reconcile.Result{fine, waits, fine}, nil},
 		"one reconcile that fails":        {[]reconcile.Result{fine, broken, fine}, nil},
-		"passes that fail":                {[]reconcile.Result{broken, broken, broken, fine, fine}, []string{"failed | no credentials", "recovered | Over after 3m0s: no credentials"}},
+		"passes that fail":                {[]reconcile.Result{broken, broken, broken, fine, fine}, []string{"failed | no credentials", "recovered | Over after 3 min: no credentials"}},
 		"steps that fail":                 {[]reconcile.Result{failing, failing}, []string{"failed | vpc/ha.example.com: AWS said no 3 times"}},
 		"a halt, which lasts":             {[]reconcile.Result{halted, later, later}, []string{"halted | halted: zone a, for 10 min"}},
-		"a refusal, then the next commit": {[]reconcile.Result{refused, refused, waits}, []string{"needs action | vpc/ha.example.com: it may not move", "recovered | Over after 2m0s: vpc/ha.example.com: it may not move"}},
+		"a refusal, then the next commit": {[]reconcile.Result{refused, refused, waits}, []string{"needs action | vpc/ha.example.com: it may not move", "recovered | Over after 2 min: vpc/ha.example.com: it may not move"}},
 		"a gate that will never open":     {[]reconcile.Result{lost}, []string{"needs action | vpc/ha.example.com: no majority is left"}},
-		"one cause after another":         {[]reconcile.Result{halted, refused, fine}, []string{"halted | halted: zone a, for 10 min", "needs action | vpc/ha.example.com: it may not move", "recovered | Over after 1m0s: vpc/ha.example.com: it may not move"}},
+		"one cause after another":         {[]reconcile.Result{halted, refused, fine}, []string{"halted | halted: zone a, for 10 min", "needs action | vpc/ha.example.com: it may not move", "recovered | Over after 1 min: vpc/ha.example.com: it may not move"}},
 		"passes that tell nothing":        {[]reconcile.Result{halted, busy, stopped, halted}, []string{"halted | halted: zone a, for 10 min"}},
-		"failures in turn":                {[]reconcile.Result{broken, failing, broken, failing, fine}, []string{"failed | vpc/ha.example.com: AWS said no 3 times", "failed | no credentials", "recovered | Over after 3m0s: vpc/ha.example.com: AWS said no 3 times"}},
+		"failures in turn":                {[]reconcile.Result{broken, failing, broken, failing, fine}, []string{"failed | vpc/ha.example.com: AWS said no 3 times", "failed | no credentials", "recovered | Over after 3 min: vpc/ha.example.com: AWS said no 3 times"}},
 		"one group, and then the next":    {[]reconcile.Result{failingAt("nodes-1"), failingAt("nodes-1"), failingAt("nodes-2")}, []string{"failed | autoscaling-group/nodes-1: no", "failed | autoscaling-group/nodes-2: no"}},
 		"failures apart":                  {[]reconcile.Result{broken, fine, broken, fine}, nil},
 	} {
@@ -165,10 +166,10 @@ func TestEachReceiverIsSpokenToInItsWay(t *testing.T) {
 	in := &inbox{}
 	server := httptest.NewServer(in)
 	defer server.Close()
-	evil := reconcile.Result{Planned: reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.PreflightRefused, "why", "<!channel> [here](https://evil.example.com)")}}}}}
+	evil := reconcile.Result{Planned: reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "<!channel> [here](https://evil.example.com)")}}}}}
 	for name, want := range map[string]string{
-		"slack":   "*ha.example.com: needs action*\nvpc/ha.example.com: &lt;!channel&gt; [here](https://evil.example.com)\n<https://q.example.com/runs/ha.example.com/abc|More>",
-		"teams":   `vpc/ha.example.com: <!channel> \[here\](https://evil.example.com)`,
+		"slack":   "*ha.example.com: needs action*\nvpc/ha.example.com: &lt;!channel&gt; [here](https://evil.example.com); correct the manifest [ManifestRefused]\n<https://q.example.com/runs/ha.example.com/abc|More>",
+		"teams":   `vpc/ha.example.com: <!channel> \[here\](https://evil.example.com); correct the manifest \[ManifestRefused\]`,
 		"webhook": "vpc/ha.example.com: <!channel> [here](https://evil.example.com)",
 	} {
 		in.got = nil

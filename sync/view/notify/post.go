@@ -111,8 +111,10 @@ func plain(n Notice) any {
 		Commit   string    `json:"commit"`
 		Kind     Kind      `json:"kind"`
 		Sentence string    `json:"sentence"`
+		Code     string    `json:"code,omitempty"`
+		Remedy   string    `json:"remedy,omitempty"`
 		Since    time.Time `json:"since"`
 		Over     time.Time `json:"over,omitzero"`
 		URL      string    `json:"url,omitempty"`
-	}{title, n.Cluster, n.Commit, n.Kind, printable.Line(n.Sentence), n.Since.UTC(), n.Over.UTC(), n.URL}
+	}{title, n.Cluster, n.Commit, n.Kind, printable.Line(n.Sentence), string(n.Code), printable.Line(n.Remedy), n.Since.UTC(), n.Over.UTC(), n.URL}
 }

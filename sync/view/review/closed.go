@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
@@ -72,7 +73,7 @@ func (s *Service) endPending(ctx context.Context, open map[int]host.PullRequest)
 		if ours := status.Context == rollUp || strings.HasPrefix(status.Context, rollUp+"/"); ours && !heads[status.Commit] {
 			s.post(ctx, commitstatus.Status{
 				Commit: status.Commit, Context: status.Context, State: commitstatus.Error,
-				Description: "never planned: the pull request was merged, closed or overtaken by a push before",
+				Description: commitstatus.Describe(condition.Of(condition.NeverPlanned)),
 			})
 		}
 	}

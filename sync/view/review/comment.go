@@ -32,9 +32,9 @@ const (
 // that it links to nothing, mentions no user and begins nothing.
 func (f finding) comment() string {
 	var b strings.Builder
-	state, text := f.verdict()
+	state, why := f.verdict()
 	f.showing().mark(&b)
-	fmt.Fprintf(&b, "### Quorate: %s\n\n%s\n", title(state), span(text))
+	fmt.Fprintf(&b, "### Quorate: %s\n\n%s\n", title(state), span(why.String()))
 	f.table(&b)
 	f.problems(&b)
 	f.ruled(&b)
@@ -93,7 +93,7 @@ func (f finding) problems(b *strings.Builder) {
 		fmt.Fprintf(b, "- %s%s: %s\n", warning, span(place), span(p.Message))
 	}
 	if more := len(all) - maxListed; more > 0 {
-		fmt.Fprintf(b, "- and %d more; `quorate validate` lists them all\n", more)
+		fmt.Fprintf(b, "- %s; `quorate validate` lists them all\n", printable.More(more))
 	}
 }
 
@@ -109,11 +109,8 @@ func (f finding) ruled(b *strings.Builder) {
 	b.WriteString("\n**The rules change**\n\n")
 	for _, c := range f.touched.ruled[:min(len(f.touched.ruled), maxListed)] {
 		who := "of all clusters together"
-		if n := len(c.Clusters); n > 0 {
-			who = "of " + spans(c.Clusters[:min(n, maxListed)])
-			if n > maxListed {
-				who += fmt.Sprintf(" and %d more", n-maxListed)
-			}
+		if len(c.Clusters) > 0 {
+			who = "of " + spans(c.Clusters)
 		}
 		fmt.Fprintf(b, "- %s\n", who)
 		for _, says := range c.Says {
@@ -121,14 +118,14 @@ func (f finding) ruled(b *strings.Builder) {
 		}
 	}
 	if more := len(f.touched.ruled) - maxListed; more > 0 {
-		fmt.Fprintf(b, "- and of others, in %d more ways\n", more)
+		fmt.Fprintf(b, "- %s\n", printable.More(more))
 	}
 	b.WriteString("\nThey count from the merge on, also for what is in progress then. The present ones count beside them until they allow this change, as they would the riskiest one.\n")
 }
 
 // fold hides a plan behind its summary, cut at a line if it is longer than its room.
 func (r row) fold(b *strings.Builder, room int) {
-	fmt.Fprintf(b, "\n<details><summary><code>%s</code>: %s</summary>\n", element(r.name), element(r.text))
+	fmt.Fprintf(b, "\n<details><summary><code>%s</code>: %s</summary>\n", element(r.name), element(r.why.String()))
 	for _, note := range r.notes {
 		fmt.Fprintf(b, "\n> `%s`\n", code(printable.Shorten(note, maxNote)))
 	}

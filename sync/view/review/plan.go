@@ -10,14 +10,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/sync/hosts/host"
-
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
@@ -28,8 +28,8 @@ const planLimit = 3 * time.Minute
 type row struct {
 	name, path string
 	state      commitstatus.State
-	text       string // of the status
-	word       string // of the table
+	why        condition.Condition // of the status; a success has a text and no code
+	word       string              // of the table
 	risk       diff.Risk
 	steps      int
 	seconds    int
@@ -85,7 +85,7 @@ func (s *Service) planOne(ctx context.Context, c change) (made row) {
 	defer func() {
 		if bug := recover(); bug != nil {
 			s.cfg.Log.Error("planning ended in a bug", "cluster", c.name, "bug", bug)
-			made = failedRow(c, "planning ended in a bug of quorate; nothing is known of what it would do")
+			made = failedRow(c, condition.Of(condition.PlanningCrashed))
 		}
 		made.files, made.at = c.files, at
 	}()
@@ -97,7 +97,7 @@ func (s *Service) planOne(ctx context.Context, c change) (made row) {
 	}
 	planned, err := s.cfg.Plan(ctx, want, c.store)
 	if err != nil {
-		return failedRow(c, "no plan: "+apply.Explain(err))
+		return failedRow(c, apply.ReasonOf(err).Prefix("no plan: "))
 	}
 	if c.gone {
 		return goneRow(c, planned)
@@ -106,14 +106,14 @@ func (s *Service) planOne(ctx context.Context, c change) (made row) {
 }
 
 // failedRow is of a cluster that could not be planned, which must never count as success.
-func failedRow(c change, why string) row {
-	return row{name: c.name, path: c.path, state: commitstatus.Error, text: why, word: "no plan", notes: []string{why}, again: true}
+func failedRow(c change, why condition.Condition) row {
+	return row{name: c.name, path: c.path, state: commitstatus.Error, why: why, word: "no plan", notes: []string{why.String()}, again: true}
 }
 
 func plannedRow(c change, p reconcile.Planned) row {
 	r := described(c, p)
 	r.risk, r.state, r.word = p.Plan.Risk(), commitstatus.Success, "planned"
-	r.text = summary(r, p)
+	r.why = noCondition(summary(r, p))
 	if p.Plan.EndsCluster() {
 		r.notes = append(r.notes, inventory(p)...)
 	}
@@ -125,7 +125,7 @@ func plannedRow(c change, p reconcile.Planned) row {
 	}
 	if forbidden := p.Plan.Forbidden(); len(forbidden) > 0 {
 		r.state, r.word = commitstatus.Failure, "refused"
-		r.text = fmt.Sprintf("refused: %s: %s", forbidden[0].Ref, forbidden[0].Reason)
+		r.why = forbidden[0].Reason.Prefix("refused: " + forbidden[0].Ref.String() + ": ")
 	}
 	return r
 }
@@ -135,12 +135,12 @@ func goneRow(c change, left reconcile.Planned) row {
 	r := described(c, left)
 	r.risk, r.steps, r.seconds, r.margin, r.cost = diff.RiskNothing, 0, 0, "", ""
 	if left.Gone() {
-		r.state, r.word, r.text = commitstatus.Success, "ended", left.Ended()
+		r.state, r.word, r.why = commitstatus.Success, "ended", noCondition(left.Ended())
 		r.notes = append(r.notes, "The cluster was deleted before, and nothing of it is left: removing the folder destroys nothing.")
 		return r
 	}
 	r.state, r.word = commitstatus.Failure, "left alone"
-	r.text = fmt.Sprintf("removing the folder destroys nothing, and leaves %d resources and %d instances unmanaged", len(left.Plan.Changes), len(left.Plan.Instances))
+	r.why = condition.Of(condition.ManifestWouldGo, "resources", len(left.Plan.Changes), "instances", len(left.Plan.Instances))
 	first := "To delete the cluster, first commit the annotation quorate.dev/deletion with its name, and remove the folder when it is deleted."
 	if c.want.Policy.Deletion {
 		first = "Its deletion is not finished: remove the folder when the status says that it is."
@@ -192,7 +192,7 @@ func duration(seconds int) string {
 	if seconds == 0 {
 		return ""
 	}
-	return fmt.Sprintf("about %d min", (seconds+59)/60)
+	return render.About(seconds)
 }
 
 // observed stands for what AWS had: 64 hex digits of SHA-256 over resources, ids and instances.
@@ -244,7 +244,7 @@ func (s *Service) show(pr host.PullRequest, p *pull) (all string) {
 		}
 		if r.shownOf != pr.Head {
 			r.link, r.all = s.cfg.Show(Page{
-				Cluster: r.name, Head: pr.Head, Base: pr.BaseCommit, Branch: pr.Base, Pull: pr.Number, Risk: r.risk.String(), Text: r.text,
+				Cluster: r.name, Head: pr.Head, Base: pr.BaseCommit, Branch: pr.Base, Pull: pr.Number, Risk: r.risk.String(), Text: r.why.String(),
 				Notes: r.notes, Plan: r.full, Digest: r.plan, Seen: r.seen, At: r.at,
 			})
 			r.shownOf = pr.Head

@@ -239,7 +239,7 @@ func spans(names []string) string {
 	for _, name := range names {
 		all = append(all, span(name))
 	}
-	return strings.Join(all, ", ")
+	return printable.Some(all, maxListed, ", ")
 }
 
 // Order is a command in a comment that was carried out.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -37,7 +38,7 @@ type Service struct {
 type pull struct {
 	seen    host.PullRequest
 	touched touched
-	refused string
+	refused condition.Condition
 	rows    map[string]row
 	told    string // the comment as it was kept last
 	at      time.Time
@@ -221,14 +222,14 @@ func (s *Service) open(ctx context.Context, pr host.PullRequest) (*pull, error) 
 	t, err := s.touch(ctx, pr)
 	switch {
 	case errors.Is(err, gitrepo.ErrTooLarge):
-		p.refused = "it is larger than is read: " + err.Error()
+		p.refused = condition.Of(condition.PullRequestTooLarge, "why", err)
 	case errors.Is(err, gitrepo.ErrUnrelated):
-		p.refused = "it shares no history with " + pr.Base + ": begin it from there"
+		p.refused = condition.Of(condition.PullRequestUnrelated, "base", pr.Base)
 	case err != nil:
 		return nil, err
 	}
 	if n := len(t.changes); n > s.cfg.MaxClusters {
-		p.refused = fmt.Sprintf("it touches %d clusters, and no more than %d are planned at once: split it", n, s.cfg.MaxClusters)
+		p.refused = condition.Of(condition.TooManyClusters, "count", n, "most", s.cfg.MaxClusters)
 		t.changes = nil
 	}
 	p.touched = t
@@ -290,10 +291,10 @@ func (s *Service) rulesDiffer(fork, head string) (bool, error) {
 // find plans what may be planned.
 func (s *Service) find(ctx context.Context, pr host.PullRequest, p *pull) finding {
 	f := finding{pull: p, pr: pr}
-	if pr.Fork && !s.cfg.Forks && p.permitted != pr.Head && len(p.touched.changes) > 0 && p.refused == "" {
-		f.blocked = "it comes from a fork: it is planned when a user with write access comments /quorate plan"
+	if pr.Fork && !s.cfg.Forks && p.permitted != pr.Head && len(p.touched.changes) > 0 && p.refused.Code == "" {
+		f.blocked = condition.Of(condition.ForkNotPlanned)
 	}
-	if len(p.touched.changes) == 0 || p.refused != "" || f.blocked != "" {
+	if len(p.touched.changes) == 0 || p.refused.Code != "" || f.blocked.Code != "" {
 		p.rows = nil
 		return f
 	}
@@ -326,7 +327,7 @@ func (s *Service) tell(ctx context.Context, p *pull, f finding) error {
 	if body == p.told {
 		return nil
 	}
-	if f.touched.nothing() && f.refused == "" && p.told == "" {
+	if f.touched.nothing() && f.refused.Code == "" && p.told == "" {
 		ours, err := s.cfg.Host.StickyComments(ctx, f.pr.Number)
 		if _, spoken := ours[commentName]; err != nil || !spoken {
 			return err

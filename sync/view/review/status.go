@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -23,7 +24,7 @@ type finding struct {
 	*pull
 	pr host.PullRequest
 	// blocked says why it is not planned until a user with write access asks for it.
-	blocked string
+	blocked condition.Condition
 	// all is where the pages of the plans are; empty if nowhere.
 	all string
 }
@@ -31,17 +32,17 @@ type finding struct {
 // statuses are what is posted on the head: one for each cluster, and the roll-up.
 func (f finding) statuses() []commitstatus.Status {
 	var all []commitstatus.Status
-	add := func(context string, state commitstatus.State, text, link string) {
-		all = append(all, commitstatus.Status{Commit: f.pr.Head, Context: context, State: state, Description: text, URL: link})
+	add := func(context string, state commitstatus.State, why condition.Condition, link string) {
+		all = append(all, commitstatus.Status{Commit: f.pr.Head, Context: context, State: state, Description: commitstatus.Describe(why), URL: link})
 	}
 	for _, name := range f.touched.broken {
-		add(rollUp+"/"+name, commitstatus.Failure, "no plan: its manifests are not valid", "")
+		add(rollUp+"/"+name, commitstatus.Failure, condition.Of(condition.ManifestInvalid, "why", "no plan: its manifests are not valid"), "")
 	}
 	for _, r := range f.sorted() {
-		add(rollUp+"/"+r.name, r.state, r.text, r.link)
+		add(rollUp+"/"+r.name, r.state, r.why, r.link)
 	}
-	state, text := f.verdict()
-	add(rollUp, state, text, f.all)
+	state, why := f.verdict()
+	add(rollUp, state, why, f.all)
 	return all
 }
 
@@ -51,21 +52,26 @@ func (f finding) sorted() []row {
 
 // verdict is the roll-up. It is green only if every cluster that is touched has a plan that may be carried
 // out, or none is touched.
-func (f finding) verdict() (commitstatus.State, string) {
-	switch why := cmp.Or(f.refused, desired.Brief(f.touched.errors())); {
-	case why != "":
-		return commitstatus.Failure, why
-	case f.blocked != "":
+func (f finding) verdict() (commitstatus.State, condition.Condition) {
+	switch problems := f.touched.errors(); {
+	case f.refused.Code != "":
+		return commitstatus.Failure, f.refused
+	case len(problems) > 0:
+		return commitstatus.Failure, condition.Of(condition.ManifestInvalid, "why", desired.Brief(problems))
+	case f.blocked.Code != "":
 		return commitstatus.Pending, f.blocked
 	}
-	state, text := commitstatus.Success, ""
+	state, why := commitstatus.Success, noCondition(f.success())
 	for _, r := range f.sorted() {
 		if severity(r.state) > severity(state) {
-			state, text = r.state, r.name+": "+r.text
+			state, why = r.state, r.why.Prefix(r.name+": ")
 		}
 	}
-	return state, cmp.Or(text, f.success())
+	return state, why
 }
+
+// noCondition is the text of a status that waits for nothing.
+func noCondition(text string) condition.Condition { return condition.Condition{Before: text} }
 
 func severity(s commitstatus.State) int {
 	return slices.Index([]commitstatus.State{commitstatus.Success, commitstatus.Pending, commitstatus.Failure, commitstatus.Error}, s)
@@ -80,7 +86,7 @@ func (f finding) success() string {
 		return "no cluster is touched"
 	case 1:
 		r := f.sorted()[0]
-		return r.name + ": " + r.text
+		return r.name + ": " + r.why.String()
 	}
 	riskiest := slices.MaxFunc(f.sorted(), func(a, b row) int { return cmp.Compare(a.risk, b.risk) })
 	return fmt.Sprintf("%d clusters are planned; the riskiest change is %s, of %s", len(f.rows), riskiest.risk, riskiest.name)

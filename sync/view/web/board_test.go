@@ -160,7 +160,7 @@ func TestAPassIsShownWhileItGoesOnAndAfterIt(t *testing.T) {
 		"3 of 3 healthy, 2 after, 2 needed", "2026-03-01 12:00:00 UTC")
 
 	must(t, trail.Record(t.Context(), ended(audit.Changed, "")))
-	page := shows(t, b, of, "Ada &lt;ada@example.com&gt;", "changed", "1 more stood behind them", "42s", "it leads no etcd cluster")
+	page := shows(t, b, of, "Ada &lt;ada@example.com&gt;", "changed", "1 more stood behind them", "42 s", "it leads no etcd cluster")
 	if strings.Contains(page, "goes on") {
 		t.Error("it is shown as going on")
 	}
@@ -214,6 +214,7 @@ func TestARefusalThatIsSaidAgainIsShownOnce(t *testing.T) {
 	trail := b.heardBy(&paper{})
 	for i, reason := range []string{"the VPC may not move", "the VPC may not move", "the subnet may not move"} {
 		r := begun()
+		r.Code = []string{"VPCRangeImmutable", "VPCRangeImmutable", "SubnetImmutable"}[i]
 		r.Result, r.Reason, r.Steps, r.Began = audit.Refused, reason, nil, noon.Add(time.Duration(i)*time.Minute)
 		must(t, trail.Record(t.Context(), r))
 	}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // stalled is how long the loop may take for one turn. It fetches the repository in it, which takes minutes
@@ -91,7 +93,7 @@ func (h *Health) Alive() error {
 	}
 	for _, turn := range h.turns {
 		if h.overdue(turn) {
-			return fmt.Errorf("a loop has not turned for %s", h.now().Sub(turn).Round(time.Second))
+			return fmt.Errorf("a loop has not turned for %s", printable.Duration(h.now().Sub(turn)))
 		}
 	}
 	return nil

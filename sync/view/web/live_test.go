@@ -44,7 +44,7 @@ func busy(t *testing.T) *Board {
 	b.Reconciled("edge.example.com", raise, whole)
 	b.Reconciled("edge.example.com", raise, reconcile.Result{Err: fmt.Errorf("AWS does not answer: no route to host")})
 	stuck := whole
-	stuck.Report.Settling = []condition.Condition{condition.Of(condition.ApprovalsMissing, "risk", "quorum-affecting", "environment", "production", "needed", 2, "whose", "", "has", 1, "why", "").Begun(time.Now().Add(-50 * time.Minute))}
+	stuck.Report.Settling = []condition.Condition{condition.Of(condition.ApprovalsMissing, "risk", "quorum-affecting", "environment", "production", "needed", 2, "whose", "", "has", 1).Begun(time.Now().Add(-50 * time.Minute))}
 	b.Reconciled("shop.example.com", raise, stuck)
 	return b
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/review"
@@ -41,7 +42,7 @@ func lasting(d time.Duration) string {
 	case d < time.Second:
 		return "under 1 s"
 	}
-	return d.Round(time.Second).String()
+	return printable.Duration(d)
 }
 
 // outcome of a step: what is not known of a reconcile that goes on has not happened yet, as far as it is told.

@@ -70,9 +70,10 @@ func (r *Run) take(o apply.Outcome) {
 // repeats reports that nothing would be learned from the page: a refusal or failure that says what the one
 // before it said, and changed as little.
 func (r Run) repeats(before Run) bool {
+	same := func(a, b audit.Step) bool { return a.Ref == b.Ref && a.Code == b.Code }
 	done := func(s audit.Step) bool { return s.State == "done" }
 	return r.Record.Result != audit.Changed && r.Record.Commit == before.Record.Commit && r.Record.Result == before.Record.Result &&
-		r.Record.Reason == before.Record.Reason && !slices.ContainsFunc(r.Record.Steps, done)
+		r.Record.Code == before.Record.Code && slices.EqualFunc(r.Record.Steps, before.Record.Steps, same) && !slices.ContainsFunc(r.Record.Steps, done)
 }
 
 // planOf is what is told of a plan: counts, the class of its risk, and why steps stand where they stand.
