@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/prices"
@@ -15,7 +16,7 @@ func (p Plan) costLine() string {
 	if c.IsZero() {
 		return ""
 	}
-	if nothingKnown(c.Now) && nothingKnown(c.After) {
+	if (len(c.Now) == 0 || nothingKnown(c.Now)) && nothingKnown(c.After) {
 		return "Cost a month: unknown; " + c.Priced
 	}
 	text := "Cost a month: " + step(c)
@@ -35,13 +36,15 @@ func (p Plan) CostChange() string {
 		return ""
 	case nothingKnown(c.After) || nothingKnown(c.Now):
 		return "unknown"
-	case cents(change) == 0:
+	case cents(change) == 0 && !unpricedChange(c):
 		return "unchanged"
-	case change > 0:
-		return "+" + money(c.Currency, change)
-	default:
-		return money(c.Currency, change)
 	}
+	return difference(c)
+}
+
+// unpricedChange reports that the plan adds, changes or removes something whose price is unknown.
+func unpricedChange(c prices.Comparison) bool {
+	return slices.ContainsFunc(c.Rows(), func(r prices.Row) bool { return !r.Known() && (r.Now == nil || r.After == nil) })
 }
 
 // total is the sum of a bill; one that misses prices says how many.
@@ -56,17 +59,21 @@ func total(c prices.Comparison, b prices.Bill) string {
 // step is the way from one total to the other.
 func step(c prices.Comparison) string {
 	now, after := total(c, c.Now), total(c, c.After)
-	if now == after {
+	if now == after && !unpricedChange(c) {
 		return now + ", unchanged"
 	}
+	return fmt.Sprintf("%s → %s (%s)", now, after, difference(c))
+}
+
+func difference(c prices.Comparison) string {
 	change, of := money(c.Currency, c.After.Total()-c.Now.Total()), ""
 	if c.After.Total() >= c.Now.Total() {
 		change = "+" + change
 	}
-	if len(c.Now.Unknown())+len(c.After.Unknown()) > 0 {
+	if unpricedChange(c) {
 		of = " of what is known"
 	}
-	return fmt.Sprintf("%s → %s (%s%s)", now, after, change, of)
+	return change + of
 }
 
 // signsOf are the symbols of the currencies that AWS bills in.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"flag"
+	"math"
 	"os"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -181,6 +183,18 @@ func TestLongValuesShowWhereTheyDiffer(t *testing.T) {
 	} {
 		if have, want := shown(c.have, c.want); have != c.shownHave || want != c.shownWant {
 			t.Errorf("%q → %q is shown as %q → %q", c.have, c.want, have, want)
+		}
+	}
+}
+
+func TestAChangeWithoutAPriceIsNotCalledFree(t *testing.T) {
+	bill := func(disk string) prices.Bill {
+		return prices.Bill{{What: "instances", Monthly: 70}, {What: disk, Monthly: math.NaN()}}
+	}
+	for after, want := range map[string]string{"20 GiB": "unchanged", "900 GiB": "+$0.00 of what is known"} {
+		p := Plan{Cost: prices.Comparison{Region: "r", Currency: "USD", Now: bill("20 GiB"), After: bill(after)}}
+		if p.CostChange() != want || !strings.Contains(p.costLine(), want) {
+			t.Errorf("%s: %q and %q, want %q", after, p.CostChange(), p.costLine(), want)
 		}
 	}
 }

@@ -36,17 +36,8 @@ func client(t *testing.T, table prices.Table) *pricing.Client {
 	return pricing.NewFromConfig(cfg)
 }
 
-func bundled(t *testing.T) prices.Table {
-	t.Helper()
-	table, err := prices.Bundled()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return table
-}
-
 func TestWhatAWSAsksTodayIsWrittenDown(t *testing.T) {
-	table := bundled(t)
+	table := awssim.ListPrices()
 	table.Regions["us-east-1"].Instances.Prices["m5.large"] = 0.123
 	table.Regions["us-east-1"].Rates.Prices["gp3/mibps"] = 0.05
 	got, missing, err := Fetch(t.Context(), client(t, table), "us-east-1")
@@ -64,7 +55,7 @@ func TestWhatAWSAsksTodayIsWrittenDown(t *testing.T) {
 }
 
 func TestChinaIsInYuanAndLacksWhatTheListLacks(t *testing.T) {
-	got, missing, err := Fetch(t.Context(), client(t, bundled(t)), "cn-north-1")
+	got, missing, err := Fetch(t.Context(), client(t, awssim.ListPrices()), "cn-north-1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +71,7 @@ func TestChinaIsInYuanAndLacksWhatTheListLacks(t *testing.T) {
 }
 
 func TestARegionThatIsNoneIsAnError(t *testing.T) {
-	if _, _, err := Fetch(t.Context(), client(t, bundled(t)), "eu-nowhere-1"); err == nil || !strings.Contains(err.Error(), "no instances in eu-nowhere-1") {
+	if _, _, err := Fetch(t.Context(), client(t, awssim.ListPrices()), "eu-nowhere-1"); err == nil || !strings.Contains(err.Error(), "no instances in eu-nowhere-1") {
 		t.Errorf("error %v", err)
 	}
 }

@@ -47,17 +47,18 @@ func (c Comparison) IsZero() bool { return c.Region == "" }
 // priced tells the age of a region's prices in words.
 func (r Region) priced(name string) string {
 	instances, rest := len(r.Instances.Prices) > 0, len(r.Rates.Prices) > 0
+	how := "; quorate prices refresh --region " + name + " fetches them"
 	switch {
 	case instances && rest && r.Instances.Date == r.Rates.Date:
 		return fmt.Sprintf("%s list prices of %s", name, r.Rates.Date)
 	case instances && rest:
 		return fmt.Sprintf("%s list prices, instances of %s and the rest of %s", name, r.Instances.Date, r.Rates.Date)
 	case instances:
-		return fmt.Sprintf("%s list prices of instances of %s; no others are known", name, r.Instances.Date)
+		return fmt.Sprintf("%s list prices of instances of %s; none of volumes, load balancers, gateways and addresses are known", name, r.Instances.Date) + how
 	case rest:
-		return fmt.Sprintf("%s list prices of %s; none of instances are known", name, r.Rates.Date)
+		return fmt.Sprintf("%s list prices of %s; none of instances are known", name, r.Rates.Date) + how
 	}
-	return "no prices of " + name + " are known; quorate prices refresh --region " + name + " fetches them"
+	return "no prices of " + name + " are known" + how
 }
 
 // A Row is one thing on both bills: Now and After are nil where it is not, and the rest is of what is there last.

@@ -1,7 +1,6 @@
 package prices
 
 import (
-	"math"
 	"strings"
 	"testing"
 )
@@ -29,17 +28,12 @@ func TestTheBundledTableKnowsTheRegionsItNames(t *testing.T) {
 	}
 	for name, region := range table.Regions {
 		for _, s := range []Section{region.Instances, region.Rates} {
-			if len(s.Prices) > 0 && s.Source == "" {
-				t.Errorf("%s has prices without a source", name)
+			if len(s.Prices) > 0 && !strings.Contains(s.Source, "AWS price list API") {
+				t.Errorf("%s has prices that were not fetched from AWS", name)
 			}
 		}
 		if region.Currency != currencyOf(name) {
 			t.Errorf("%s is in %s, want %s", name, region.Currency, currencyOf(name))
-		}
-	}
-	for _, rate := range Rates() {
-		if math.IsNaN(table.Regions["us-east-1"].rate(rate)) {
-			t.Errorf("us-east-1 has no %s", rate)
 		}
 	}
 }

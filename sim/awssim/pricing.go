@@ -17,12 +17,18 @@ var pricingOperations = map[string]operation{"GetProducts": reads((*world).getPr
 
 var pricingProtocol = awsJSON{contentType: "application/x-amz-json-1.1", shapes: "com.amazonaws.pricing"}
 
-// listPrices are the prices that the table carries; it is part of the program.
-func listPrices() prices.Table {
+// ListPrices are the simulated price list: the bundled prices of instances, and made-up rates in us-east-1.
+func ListPrices() prices.Table {
 	table, err := prices.Bundled()
 	if err != nil {
 		panic(err)
 	}
+	region := table.Regions["us-east-1"]
+	region.Rates = prices.Section{Date: region.Instances.Date, Prices: map[string]float64{}}
+	for i, rate := range prices.Rates() {
+		region.Rates.Prices[string(rate)] = float64(i+1) / 1000
+	}
+	table.Regions["us-east-1"] = region
 	return table
 }
 

@@ -77,7 +77,7 @@ func New(cfg Config) *Region {
 		cfg.Zones = []string{cfg.Region + "a", cfg.Region + "b", cfg.Region + "c"}
 	}
 	if len(cfg.Prices.Regions) == 0 {
-		cfg.Prices = listPrices()
+		cfg.Prices = ListPrices()
 	}
 	if cfg.Clock == nil {
 		cfg.Clock = NewScaledClock(1)

@@ -161,7 +161,7 @@ func (o *origins) join(out *origin, l gitrepo.Landing, p merge, c change, first 
 			out.author, out.pullRequest = p.pullRequest.Author, p.pullRequest.URL
 		}
 		if p.stale > 0 {
-			out.uncounted = fmt.Sprintf("%d of pull request %d are for an earlier version of it", p.stale, p.pullRequest.Number)
+			out.uncounted = fmt.Sprintf("pull request %d changed after %d of its approvals", p.pullRequest.Number, p.stale)
 		}
 	}
 	return nil
