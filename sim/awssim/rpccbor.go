@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"path"
 	"reflect"
+
+	"github.com/aws/smithy-go/encoding/cbor"
 )
 
 // rpcCBOR is the protocol of CloudWatch, Smithy's rpcv2Cbor: the operation in the path, CBOR in and out.
@@ -27,11 +29,11 @@ func (rpcCBOR) parse(r *http.Request, body []byte) (string, func(any) error, err
 		if len(body) == 0 {
 			return nil
 		}
-		sent, err := decodeCBOR(body)
+		sent, err := cbor.Decode(body)
 		if err != nil {
 			return refuse("SerializationException", "%v", err)
 		}
-		text, err := json.Marshal(sent)
+		text, err := json.Marshal(fromCBOR(sent))
 		if err != nil {
 			return refuse("SerializationException", "%v", err)
 		}
@@ -46,7 +48,7 @@ func (rpcCBOR) parse(r *http.Request, body []byte) (string, func(any) error, err
 }
 
 func (rpcCBOR) answer(_, requestID string, out any) (response, error) {
-	return cborResponse(http.StatusOK, requestID, encodeCBOR(reflect.ValueOf(out))), nil
+	return cborResponse(http.StatusOK, requestID, out), nil
 }
 
 func (p rpcCBOR) refusal(requestID string, e *apiError) response {
@@ -54,14 +56,14 @@ func (p rpcCBOR) refusal(requestID string, e *apiError) response {
 		Type    string `json:"__type"`
 		Message string `json:"message"`
 	}{p.shapes + "#" + e.Code, e.Message}
-	r := cborResponse(e.Status, requestID, encodeCBOR(reflect.ValueOf(body)))
+	r := cborResponse(e.Status, requestID, body)
 	r.header["X-Amzn-Query-Error"] = cmp.Or(p.legacy[e.Code], e.Code) + ";Sender"
 	return r
 }
 
-func cborResponse(status int, requestID string, body []byte) response {
+func cborResponse(status int, requestID string, body any) response {
 	return response{
-		status: status, contentType: "application/cbor", body: body,
+		status: status, contentType: "application/cbor", body: cbor.Encode(toCBOR(reflect.ValueOf(body))),
 		header: map[string]string{"X-Amzn-RequestId": requestID, "Smithy-Protocol": cborProtocol},
 	}
 }
