@@ -132,21 +132,6 @@ func alone(r topology.Resource) topology.Topology {
 	return t
 }
 
-// table is the decisions by kind, as text in columns.
-func table(all []decision) string {
-	var b strings.Builder
-	for _, kind := range topology.Kinds() {
-		fmt.Fprintf(&b, "%s\n", kind)
-		for _, d := range all {
-			if d.kind == kind {
-				fmt.Fprintf(&b, "%s\n", strings.TrimRight(fmt.Sprintf("  %-22s %-16s %-12s %s", d.field, d.change, d.effect, d.reason), " "))
-			}
-		}
-		b.WriteString("\n")
-	}
-	return strings.TrimSuffix(b.String(), "\n")
-}
-
 const pageHead = `# What a change does
 
 Each field of each kind of resource, and what a difference between the manifest and AWS means.
@@ -187,26 +172,18 @@ func page(all []decision) string {
 }
 
 func TestEveryFieldHasADecidedEffect(t *testing.T) {
-	all := decisions()
-	for name, got := range map[string]string{
-		"testdata/effects.txt":          table(all),
-		"../docs/what-a-change-does.md": page(all),
-	} {
-		if *update {
-			if err := os.MkdirAll("testdata", 0o755); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(name, []byte(got), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		want, err := os.ReadFile(name)
-		if err != nil {
+	name, got := "../docs/what-a-change-does.md", page(decisions())
+	if *update {
+		if err := os.WriteFile(name, []byte(got), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if d := cmp.Diff(string(want), got); d != "" {
-			t.Errorf("%s (-want +got); write it anew with make golden, and read what changed:\n%s", name, d)
-		}
+	}
+	want, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d := cmp.Diff(string(want), got); d != "" {
+		t.Errorf("%s (-want +got); write it anew with make golden, and read what changed:\n%s", name, d)
 	}
 }
 

@@ -15,7 +15,7 @@ repository:
   commit: "" # all 40 digits, rather than either
   path: ""
 
-# The Git host, where it cannot be told by the URL: github, gitlab, gitea or git.
+# The Git host, where it cannot be told by the URL. The kinds are those of quorate run --host.
 host:
   kind: ""
   url: ""

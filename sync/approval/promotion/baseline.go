@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/hosts/host"
 )
 
 // A baseline is the last version of the rules that was approved (ADR 21). Without it, a refused change would get through with
@@ -145,7 +146,7 @@ func (p *Promotion) replay(ctx context.Context, b baseline, head gitrepo.Commit,
 		return b, err // no reviewer approved a rewrite of the branch
 	}
 	moved := map[string]string{}
-	files := append(slices.Clone(rules.OwnersFiles), rules.File)
+	files := append(host.OwnersFiles(), rules.File)
 	for cluster, from := range b.Paths {
 		if to := paths[cluster]; to != "" && to != from {
 			moved[cluster] = to

@@ -284,7 +284,7 @@ func (o *origins) owners(l gitrepo.Landing, c change) ([]string, error) {
 
 // readOwners reads the file of owners that counts at a commit; empty if it has none.
 func readOwners(history History, commit string) ([]byte, error) {
-	for _, name := range rules.OwnersFiles {
+	for _, name := range host.OwnersFiles() {
 		if data, err := history.File(commit, name); !errors.Is(err, fs.ErrNotExist) {
 			return data, err
 		}

@@ -8,9 +8,6 @@ import (
 	"github.com/hmarr/codeowners"
 )
 
-// OwnersFiles are where the Git hosts expect the file of owners, the first that is there.
-var OwnersFiles = []string{".github/CODEOWNERS", ".gitlab/CODEOWNERS", ".gitea/CODEOWNERS", "CODEOWNERS", "docs/CODEOWNERS"}
-
 // Owners are whom a CODEOWNERS file names for any of the paths, sorted. The last line that
 // matches a path counts for it, as on the Git hosts; a line without owners takes them away.
 func Owners(file []byte, paths []string) ([]string, error) {

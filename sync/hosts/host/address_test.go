@@ -1,6 +1,10 @@
 package host
 
-import "testing"
+import (
+	"os"
+	"strings"
+	"testing"
+)
 
 func TestTheHostIsToldByTheAddress(t *testing.T) {
 	for _, c := range []struct{ repository, kind, url, want, path, api string }{
@@ -58,5 +62,12 @@ func TestAnAddressThatCannotBeUsedIsSaid(t *testing.T) {
 		} else {
 			t.Log(err)
 		}
+	}
+}
+
+func TestTheChartTakesEveryKindOfHost(t *testing.T) {
+	schema, err := os.ReadFile("../../../charts/quorate/values.schema.json")
+	if want := `["", "` + strings.Join(Kinds(), `", "`) + `"]`; err != nil || !strings.Contains(string(schema), want) {
+		t.Errorf("the chart's hostKind is not %s (%v)", want, err)
 	}
 }

@@ -16,13 +16,13 @@ import (
 )
 
 // Gitea is Gitea and Forgejo, as on codeberg.org.
-const Gitea Kind = "gitea"
+var Gitea = register("gitea", giteaMake{})
 
 type giteaMake struct{}
 
 // about has GitLab's longest comment, for Gitea has none (models/issues/comment.go: LONGTEXT).
 func (giteaMake) about() about {
-	return about{kind: Gitea, name: "Gitea", proposal: "pull request", domains: []string{"codeberg.org", "gitea.com"}, comment: 1_000_000}
+	return about{kind: Gitea, rank: 3, name: "Gitea", proposal: "pull request", domains: []string{"codeberg.org", "gitea.com"}, comment: 1_000_000}
 }
 
 func (giteaMake) api(web *url.URL) *url.URL { return web.JoinPath("api/v1/") }

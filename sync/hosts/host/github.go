@@ -15,13 +15,13 @@ import (
 )
 
 // GitHub is github.com and GitHub Enterprise.
-const GitHub Kind = "github"
+var GitHub = register("github", gitHubMake{})
 
 type gitHubMake struct{}
 
 // about has the longest comment as GitHub tells it: "Body is too long (maximum is 65536 characters)".
 func (gitHubMake) about() about {
-	return about{kind: GitHub, name: "GitHub", proposal: "pull request", domains: []string{"github.com"}, comment: 65536, login: "x-access-token"}
+	return about{kind: GitHub, rank: 1, name: "GitHub", proposal: "pull request", domains: []string{"github.com"}, comment: 65536, login: "x-access-token"}
 }
 
 // api is in https://docs.github.com/en/rest/using-the-rest-api/getting-started-with-the-rest-api, and for ghe.com in

@@ -18,14 +18,14 @@ import (
 )
 
 // GitLab is gitlab.com and self-managed ones.
-const GitLab Kind = "gitlab"
+var GitLab = register("gitlab", gitLabMake{})
 
 type gitLabMake struct{}
 
 // about has the longest comment of
 // https://docs.gitlab.com/administration/instance_limits/#size-of-comments-and-descriptions-of-issues-merge-requests-and-epics
 func (gitLabMake) about() about {
-	return about{kind: GitLab, name: "GitLab", proposal: "merge request", domains: []string{"gitlab.com"}, nested: true, comment: 1_000_000, login: "oauth2"}
+	return about{kind: GitLab, rank: 2, name: "GitLab", proposal: "merge request", domains: []string{"gitlab.com"}, nested: true, comment: 1_000_000, login: "oauth2"}
 }
 
 func (gitLabMake) api(web *url.URL) *url.URL { return web.JoinPath("api/v4/") }

@@ -3,11 +3,28 @@ package host
 import (
 	"net/http"
 	"net/url"
+	"slices"
 )
 
-// makes are all makes of Git host, in the order in which messages list them. A new one is a file like gitea.go, and
-// a line here.
-var makes = []maker{gitHubMake{}, gitLabMake{}, giteaMake{}}
+// makes are all kinds of Git host, by rank.
+var makes []maker
+
+// register declares a kind of host, in the file that implements it. There is no list in which to forget one: without
+// this call the host has no [Kind] and its file does not compile, and with it the compiler checks every method.
+func register(kind Kind, m maker) Kind {
+	makes = append(makes, m)
+	slices.SortFunc(makes, func(a, b maker) int { return a.about().rank - b.about().rank })
+	return kind
+}
+
+// OwnersFiles are where the hosts keep the file of owners. The first that exists counts.
+func OwnersFiles() []string {
+	var all []string
+	for _, m := range makes {
+		all = append(all, "."+string(m.about().kind)+"/CODEOWNERS")
+	}
+	return append(all, "CODEOWNERS", "docs/CODEOWNERS")
+}
 
 // A maker is what tells one make of host from the others. All of it is in one file, with the [forge] that it opens: what
 // is forgotten there does not compile.
@@ -26,6 +43,7 @@ type maker interface {
 // about is what there is to know of a make before anything is asked.
 type about struct {
 	kind     Kind
+	rank     int      // its place in lists; a new host comes last
 	name     string   // for messages
 	proposal string   // what it calls a pull request
 	domains  []string // that are told by their name alone
