@@ -11,10 +11,13 @@ import (
 // checker compares one document with its schema. What fits is returned as plain Go values, ready to be
 // decoded into structs; what does not fit becomes a problem and is left out.
 type checker struct {
-	file  string
-	at    map[string]Position
-	texts map[string]string
-	found []Problem
+	Source
+	strict bool // the document is Quorate's own, and not kops's
+	found  []Problem
+}
+
+func newChecker(file string) checker {
+	return checker{Source: Source{file: file, start: Position{file, 1, 1}, at: map[string]Position{}, scalars: map[string]*value{}}}
 }
 
 func (c *checker) problem(v *value, path, format string, args ...any) {
@@ -34,7 +37,7 @@ func (c *checker) check(v *value, s *schema, path string) any {
 		c.at[path] = Position{c.file, v.line, v.column}
 	}
 	if v.kind == yaml.ScalarNode {
-		c.texts[path] = v.text
+		c.scalars[path] = v
 	}
 	switch {
 	case s.list != nil:
@@ -107,14 +110,17 @@ const mostSuggestions = 1000
 // unknown reports a field that kops would drop silently: what may be a slip of the pen is an error.
 func (c *checker) unknown(f field, s *schema, path string) {
 	at := &value{line: f.line, column: f.column}
+	// Manifests from older versions of kops are full of these, and kops makes the same cluster without them.
+	severity, whose, remedy := Warning, "kops v1alpha2", "kops would ignore it, so remove it"
+	if c.strict {
+		severity, whose, remedy = Error, "Quorate", "remove it"
+	}
 	if len(c.found) < mostSuggestions {
 		if name, ok := Nearest(f.key, maps.Keys(s.fields)); ok {
-			c.problem(at, path, "kops v1alpha2 has no field %q here; did you mean %q?", abridge(f.key), name)
-			return
+			severity, remedy = Error, fmt.Sprintf("did you mean %q?", name)
 		}
 	}
-	// Manifests from older versions of kops are full of these, and kops makes the same cluster without them.
-	c.report(Warning, at, path, fmt.Sprintf("kops v1alpha2 has no field %q here; kops would ignore it, so remove it", abridge(f.key)))
+	c.report(severity, at, path, fmt.Sprintf("%s has no field %q here; %s", whose, abridge(f.key), remedy))
 }
 
 // describe names a value in a sentence about what was found.

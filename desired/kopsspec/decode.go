@@ -53,7 +53,7 @@ type decoder struct {
 
 // chunk reports false once the file has too many documents to go on.
 func (d *decoder) chunk(c chunk) bool {
-	for node, err := range Nodes(c.text) { // one, unless it uses the "..." marker
+	for node, err := range nodes(c.text) { // one, unless it uses the "..." marker
 		if err != nil {
 			d.found = append(d.found, syntaxProblem(d.file, c.before, err))
 			return true
@@ -90,10 +90,11 @@ func (d *decoder) document(v *value) {
 		d.docs.Objects = append(d.docs.Objects, Object{kind, plainValue(v), Source{file: d.file, start: start}})
 		return
 	}
-	c := checker{file: d.file, at: map[string]Position{}, texts: map[string]string{}}
+	c := newChecker(d.file)
+	c.start = start
 	tree, _ := c.check(v, kinds()[kind], "").(map[string]any)
 	d.found = append(d.found, c.found...)
-	d.keep(kind, tree, Source{file: d.file, start: start, at: c.at, texts: c.texts})
+	d.keep(kind, tree, c.Source)
 }
 
 // kind finds out which schema a document claims to follow.

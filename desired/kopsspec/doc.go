@@ -4,4 +4,6 @@
 // Start with [Decode]. It is stricter than kops on purpose: kops ignores a field that it does not know, and then the
 // cluster differs from what its author reviewed. fields.txt lists every field that kops knows; the structs have those
 // that Quorate itself reads. The package knows nothing of AWS.
+//
+// [Strict] reads Quorate's own YAML files with the same decoder.
 package kopsspec

@@ -48,8 +48,8 @@ func isMarker(line []byte) bool {
 	return ok && (len(rest) == 0 || bytes.IndexByte([]byte(" \t\r\n"), rest[0]) >= 0)
 }
 
-// Nodes reads the documents of a text, up to the first that is no YAML.
-func Nodes(text []byte) iter.Seq2[*yaml.Node, error] {
+// nodes reads the documents of a text, up to the first that is no YAML.
+func nodes(text []byte) iter.Seq2[*yaml.Node, error] {
 	return func(yield func(*yaml.Node, error) bool) {
 		loader, err := yaml.NewLoader(bytes.NewReader(text),
 			yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(MaxDepth))))

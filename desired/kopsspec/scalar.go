@@ -29,6 +29,8 @@ func (c *checker) checkScalar(v *value, s *schema, path string) any {
 
 func (v *value) scalar(typ string) (any, bool) {
 	switch typ {
+	case "text": // a string that needs no quotes around digits
+		return v.text, true
 	case "string":
 		return v.text, v.isString()
 	case "bool":
@@ -81,7 +83,7 @@ var quantity = regexp.MustCompile(`^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[n
 
 func expected(typ string) string {
 	switch typ {
-	case "string":
+	case "string", "text":
 		return "a string"
 	case "bool":
 		return "true or false"

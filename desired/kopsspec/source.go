@@ -17,10 +17,10 @@ type Position struct {
 // Source remembers where each value of a document stands. It lives beside the decoded structs, so
 // that rules written later can point at the line they complain about.
 type Source struct {
-	file  string
-	start Position
-	at    map[string]Position
-	texts map[string]string // of scalars, by path
+	file    string
+	start   Position
+	at      map[string]Position
+	scalars map[string]*value
 }
 
 // At finds the position of the value at a YAML path. A path that the document does not have, such as
@@ -39,6 +39,14 @@ func (s Source) At(path string) Position {
 func (s Source) Has(path string) bool {
 	_, ok := s.at[path]
 	return ok
+}
+
+// TextLine is the line on which the text at a path begins: below the bar, if it is a block.
+func (s Source) TextLine(path string) int {
+	if v := s.scalars[path]; v != nil && v.block {
+		return v.line + 1
+	}
+	return s.At(path).Line
 }
 
 // Problem points a sentence at a path of the document.
@@ -68,8 +76,8 @@ var quoted = regexp.MustCompile(`"([^"]+)"`)
 // Quoted is the path of the first value that a sentence quotes; empty if it quotes none.
 func (s Source) Quoted(sentence string) string {
 	for _, word := range quoted.FindAllStringSubmatch(sentence, -1) {
-		paths := slices.Collect(maps.Keys(s.texts))
-		if paths = slices.DeleteFunc(paths, func(path string) bool { return s.texts[path] != word[1] }); len(paths) > 0 {
+		paths := slices.Collect(maps.Keys(s.scalars))
+		if paths = slices.DeleteFunc(paths, func(path string) bool { return s.scalars[path].text != word[1] }); len(paths) > 0 {
 			return slices.MinFunc(paths, func(a, b string) int {
 				return cmp.Or(cmp.Compare(s.at[a].Line, s.at[b].Line), cmp.Compare(s.at[a].Column, s.at[b].Column), cmp.Compare(a, b))
 			})

@@ -13,6 +13,7 @@ type value struct {
 	kind         yaml.Kind // ScalarNode, SequenceNode or MappingNode
 	tag          string    // short form of the resolved tag, for scalars
 	plain        bool      // a scalar written without quotes
+	block        bool      // a scalar written below | or >
 	text         string
 	fields       []field
 	items        []*value
@@ -44,14 +45,6 @@ type expander struct {
 	most   int
 	full   bool // a limit was hit; what is built from here on is thrown away
 	found  []Problem
-}
-
-// Faults are what is wrong with any document, whatever it is about: keys that are written twice, and more keys and values
-// than most.
-func Faults(file string, n *yaml.Node, most int) []Problem {
-	e := expander{file: file, most: most}
-	e.expand(n, 0)
-	return e.found
 }
 
 func (e *expander) problem(n *yaml.Node, format string, args ...any) {
@@ -103,7 +96,8 @@ func (e *expander) expand(n *yaml.Node, depth int) *value {
 		}
 	default:
 		v.tag, v.text = n.ShortTag(), n.Value
-		v.plain = n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) == 0
+		v.block = n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0
+		v.plain = !v.block && n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) == 0
 	}
 	return v
 }

@@ -22,7 +22,6 @@ var table = map[string]row{
 	"desired/instancetype": {nil, "it is AWS's list of what it sells, and no opinion of ours"},
 	"desired/kopsspec":     {[]string{"internal/printable"}, "it is the manifest format and knows nothing of what we make of it"},
 	"desired/rendering":    {[]string{"topology"}, "it is the question to kops and its answer, which a program of another module shares"},
-	"desired/strictyaml":   {[]string{"desired/kopsspec"}, "it reads files that are no manifests, with the same word for what is wrong with one"},
 
 	"actual":         {[]string{"condition", "internal/awsapi", "internal/kopsstore", "topology"}, noSibling},
 	"actual/history": {[]string{"internal/awsapi"}, "it tells who did something, and knows neither kinds nor plans"},
@@ -78,9 +77,9 @@ var table = map[string]row{
 
 	"sync/git/gitrepo":      {[]string{"internal/printable"}, "it knows Git and files, not what the files mean"},
 	"sync/git/manifests":    {[]string{"desired", "sync/git/gitrepo"}, "it reads what a commit says, and does not know who asks"},
-	"sync/git/repositories": {[]string{"desired", "desired/strictyaml", "sync/git/gitrepo", "sync/hosts/host"}, "it reads what an operator wrote, and opens nothing"},
+	"sync/git/repositories": {[]string{"desired", "desired/kopsspec", "sync/git/gitrepo", "sync/hosts/host"}, "it reads what an operator wrote, and opens nothing"},
 	"sync/git/signature": {
-		[]string{"desired", "desired/strictyaml", "internal/durable", "internal/pathpattern", "sync/git/gitrepo"},
+		[]string{"desired", "desired/kopsspec", "internal/durable", "internal/pathpattern", "sync/git/gitrepo"},
 		"it judges commits as sync/git/gitrepo has read them, and knows no Git itself",
 	},
 
@@ -88,7 +87,7 @@ var table = map[string]row{
 	"sync/hosts/host":         {[]string{"internal/printable", "sync/hosts/commitstatus"}, "it knows Git hosts and what a status is, and nothing of what is said with either"},
 	"sync/hosts/webhook":      {[]string{"sync/hosts/host"}, "it hears what a host says, whose make it must know, and does not know who acts on it"},
 
-	"sync/approval/rules": {[]string{"condition", "desired", "desired/strictyaml", "diff", "internal/pathpattern", "internal/printable"}, "approval is decided from the risk of a plan, without AWS or Git"},
+	"sync/approval/rules": {[]string{"condition", "desired", "desired/kopsspec", "diff", "internal/pathpattern", "internal/printable"}, "approval is decided from the risk of a plan, without AWS or Git"},
 	"sync/approval/promotion": {
 		[]string{"condition", "desired", "diff", "internal/durable", "sync/approval/rules", "sync/git/gitrepo", "sync/hosts/host"},
 		"it knows how far a change has come and who agreed to it; what a reconcile is stays unknown to it",

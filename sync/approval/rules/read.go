@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/strictyaml"
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/pathpattern"
 )
@@ -22,9 +22,7 @@ const version = "quorate.dev/v1"
 func Read(data []byte) (Rules, []desired.Problem) {
 	r := &reader{}
 	var doc document
-	if r.file, r.problems = strictyaml.Parse(File, data); len(r.problems) == 0 {
-		r.problems = r.file.Decode(&doc)
-	}
+	r.file, r.problems = kopsspec.Strict(File, data, "", &doc)
 	if len(r.problems) == 0 {
 		r.check(doc)
 	}
@@ -35,13 +33,13 @@ func Read(data []byte) (Rules, []desired.Problem) {
 }
 
 type reader struct {
-	file     strictyaml.Document
+	file     kopsspec.Source
 	problems []desired.Problem
 	rules    Rules
 }
 
 func (r *reader) problem(path, format string, args ...any) {
-	r.problems = append(r.problems, r.file.Problem(path, format, args...))
+	r.problems = append(r.problems, r.file.Problem(desired.Error, path, fmt.Sprintf(format, args...)))
 }
 
 func (r *reader) check(doc document) {

@@ -61,7 +61,7 @@ func TestEveryProblemOfTheRulesIsToldWithItsPlace(t *testing.T) {
 		{"overrun: finish", "overruns: finish", `quorate.yaml:13:`},
 		{"atOnce: 3", "atOnce: three", `quorate.yaml:20:`},
 		{"atOnce: 3", "atOnce: 3\natOnce: 4", `atOnce`},
-		{"kind: Rules", "kind: [", `it cannot be read as YAML`},
+		{"kind: Rules", "kind: [", `this is not valid YAML`},
 	} {
 		rules, problems := Read([]byte(strings.Replace(good, c.old, c.new, 1)))
 		var told []string

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/strictyaml"
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
@@ -46,7 +46,7 @@ type ref struct {
 
 // reader collects the problems with where they stand.
 type reader struct {
-	file     strictyaml.Document
+	file     kopsspec.Source
 	problems []desired.Problem
 }
 
@@ -55,9 +55,7 @@ type reader struct {
 func Read(file string, data []byte) ([]Repository, []desired.Problem) {
 	r := &reader{}
 	var doc document
-	if r.file, r.problems = strictyaml.Parse(file, data); len(r.problems) == 0 {
-		r.problems = r.file.Decode(&doc)
-	}
+	r.file, r.problems = kopsspec.Strict(file, data, "", &doc)
 	if len(r.problems) > 0 {
 		return nil, r.problems
 	}
@@ -69,7 +67,7 @@ func Read(file string, data []byte) ([]Repository, []desired.Problem) {
 }
 
 func (r *reader) problem(path, format string, args ...any) {
-	r.problems = append(r.problems, r.file.Problem(path, format, args...))
+	r.problems = append(r.problems, r.file.Problem(desired.Error, path, fmt.Sprintf(format, args...)))
 }
 
 func (r *reader) check(doc document) []Repository {
@@ -138,10 +136,10 @@ func (r *reader) pins(path string, e entry) []Pin {
 		at := e.Clusters[name]
 		git := gitrepo.Config{URL: e.URL, Branch: at.Branch, Tag: at.Tag, Commit: at.Commit}
 		if err := git.Check(); err != nil {
-			r.problem(path+"."+name, "%v", err)
+			r.problem(kopsspec.Join(path, name), "%v", err)
 		}
 		if at == (ref{}) {
-			r.problem(path+"."+name, "say what it follows: a branch, a tag or a commit")
+			r.problem(kopsspec.Join(path, name), "say what it follows: a branch, a tag or a commit")
 		}
 		clusters[at] = append(clusters[at], name)
 	}

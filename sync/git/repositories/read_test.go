@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/quorate/quorate/desired/strictyaml"
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
@@ -78,13 +78,13 @@ func TestEveryProblemIsToldWithItsPlace(t *testing.T) {
 			"f.yaml:5:10: repositories[1].name: another repository", "f.yaml:5:18: repositories[1].url: a is this repository, too",
 		}},
 		"pins": {head + "- name: a\n  url: /a\n  clusters:\n    x.example.com: {}\n    y.example.com: {commit: main}\n", []string{
-			"f.yaml:7:20: repositories[0].clusters.x.example.com: say what it follows", `f.yaml:8:20: repositories[0].clusters.y.example.com: commit "main"`,
+			"f.yaml:7:5: repositories[0].clusters[\"x.example.com\"]: say what it follows", `f.yaml:8:5: repositories[0].clusters["y.example.com"]: commit "main"`,
 		}},
 		"credentials twice": {head + "- name: a\n  url: /a\n  git: {tokenFile: a}\n  host: {kind: svn, tokenFile: a, app: {id: 1}}\n", []string{
-			`f.yaml:7:16: repositories[0].host.kind: "svn"`, "f.yaml:7:9: repositories[0].host: give a tokenFile or an app",
+			`f.yaml:7:16: repositories[0].host.kind: "svn"`, "f.yaml:7:3: repositories[0].host: give a tokenFile or an app",
 		}},
 		"a secret in the file": {head + "- name: a\n  url: /a\n  host: {token: hush}\n", []string{"f.yaml:6:10: "}},
-		"too large":            {"#" + strings.Repeat("x", strictyaml.MaxBytes), []string{"f.yaml:1:1: the file has more"}},
+		"too large":            {"#" + strings.Repeat("x", kopsspec.MaxBytes), []string{"f.yaml:1:1: the file has 1048577 bytes"}},
 		"a key over much":      {"? " + strings.Repeat("k", 500_000) + "\n: [" + strings.Repeat("x,", 100_000) + "]\n", []string{"f.yaml:2:"}},
 		"aliases of aliases":   {"a: &a [x,x,x,x,x,x,x,x,x]\nb: &b [*a,*a,*a,*a,*a,*a,*a,*a,*a]\nc: &c [*b,*b,*b,*b,*b,*b,*b,*b,*b]\nd: &d [*c,*c,*c,*c,*c,*c,*c,*c,*c]\ne: [*d,*d,*d,*d,*d,*d,*d,*d,*d]\n", []string{"f.yaml:"}},
 	} {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/strictyaml"
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/pathpattern"
 )
 
@@ -56,20 +56,15 @@ type allowDocument struct {
 // Read makes the policy of a quorate.yaml, none if it says nothing of signatures. file reads the
 // files that it names, from the same commit. With any problem the policy must not be gone by.
 func Read(data []byte, file func(path string) ([]byte, error)) (Policy, []desired.Problem) {
-	whole, problems := strictyaml.Parse(File, data)
-	if len(problems) > 0 {
-		return Policy{}, problems
+	var doc struct {
+		Signatures document `yaml:"signatures"`
 	}
-	section, ok := whole.Section("signatures")
-	if !ok {
-		return Policy{}, nil
-	}
-	var doc document
-	if problems := section.Decode(&doc); len(problems) > 0 {
+	section, problems := kopsspec.Strict(File, data, "signatures", &doc)
+	if len(problems) > 0 || !section.Has("signatures") {
 		return Policy{}, problems
 	}
 	r := &reader{file: file, section: section}
-	p := r.policy(doc)
+	p := r.policy(doc.Signatures)
 	if len(r.problems) > 0 {
 		return Policy{}, r.problems
 	}
@@ -78,12 +73,12 @@ func Read(data []byte, file func(path string) ([]byte, error)) (Policy, []desire
 
 type reader struct {
 	file     func(path string) ([]byte, error)
-	section  strictyaml.Document
+	section  kopsspec.Source
 	problems []desired.Problem
 }
 
 func (r *reader) problem(path, format string, args ...any) {
-	r.problems = append(r.problems, r.section.Problem(path, format, args...))
+	r.problems = append(r.problems, r.section.Problem(desired.Error, path, fmt.Sprintf(format, args...)))
 }
 
 // text is what is written inline, or the file that is named instead; place is where its first line
@@ -93,7 +88,7 @@ func (r *reader) text(path, inline, name string, sources *[]string) (text string
 		r.problem(path, "it is written here and in a file; keep one")
 	}
 	if name == "" {
-		return inline, lines{file: File, before: max(r.section.Text(path)-1, 0), path: path}
+		return inline, lines{file: File, before: r.section.TextLine(path) - 1, path: path}
 	}
 	data, err := r.file(name)
 	if err != nil {

@@ -1,12 +1,10 @@
-package strictyaml
+package kopsspec
 
 import (
 	"fmt"
 	"runtime"
 	"strings"
 	"testing"
-
-	"github.com/quorate/quorate/desired/kopsspec"
 )
 
 type settings struct {
@@ -21,10 +19,7 @@ type settings struct {
 // read is what an author is told.
 func read(text string) (settings, string) {
 	var s settings
-	d, problems := Parse("f.yaml", []byte(text))
-	if len(problems) == 0 {
-		problems = d.Decode(&s)
-	}
+	_, problems := Strict("f.yaml", []byte(text), "", &s)
 	var told []string
 	for _, p := range problems {
 		told = append(told, p.String())
@@ -38,20 +33,20 @@ func TestWhatCannotBeReadIsToldWithItsPlace(t *testing.T) {
 		"with aliases":     {"name: &x x\non: [*x, *x]\n", ""},
 		"empty":            {"", "f.yaml:1:1: it is empty"},
 		"only a comment":   {"# nothing\n", "f.yaml:1:1: it is empty"},
-		"no YAML":          {"name: x\non: [\n", "f.yaml:3:1: it cannot be read as YAML: did not find expected node content"},
-		"no such anchor":   {"name: x\non: *y\n", "f.yaml:2:5: it cannot be read as YAML: unknown anchor 'y' referenced"},
-		"an unknown field": {"name: x\ncall: y\n", `f.yaml:2:1: "call" is no field here`},
+		"no YAML":          {"name: x\non: [\n", "f.yaml:3:1: this is not valid YAML: did not find expected node content"},
+		"no such anchor":   {"name: x\non: *y\n", "f.yaml:2:5: this is not valid YAML: unknown anchor 'y' referenced"},
+		"an unknown field": {"name: x\ncall: y\n", `f.yaml:2:1: call: Quorate has no field "call" here`},
 		"a key twice":      {"name: x\nat: 1\nname: y\n", `f.yaml:3:1: "name" is written twice, first on line 1; keep one of them`},
 		"a key twice below": {
 			"each:\n  a: {size: 1}\n  a: {size: 2}\n", `f.yaml:3:3: "a" is written twice, first on line 2; keep one of them`,
 		},
 		"a list as a key":    {"? [a]\n: 1\n", "f.yaml:1:3: a key must be a plain name"},
-		"another type":       {"at: many\n", `f.yaml:1:5: a text, "many", does not belong here`},
-		"a list":             {"- 1\n", "f.yaml:1:1: a list does not belong here"},
+		"another type":       {"at: many\n", `f.yaml:1:5: at: expected a whole number`},
+		"a list":             {"- 1\n", "f.yaml:1:1: expected a mapping of fields, found a list"},
 		"two documents":      {"name: x\n---\nname: y\n", "f.yaml:2:1: another document begins here; the file holds one"},
-		"a broken second":    {"name: x\n---\nname: [\n", "f.yaml:4:1: it cannot be read as YAML: did not find expected node content"},
-		"not UTF-8":          {"name: \xff\n", "f.yaml:1:1: it cannot be read as YAML: "},
-		"two faults at once": {"call: y\nat: many\n", "f.yaml:1:1: \"call\" is no field here\nf.yaml:2:5: a text, \"many\", does not belong here"},
+		"a broken second":    {"name: x\n---\nname: [\n", "f.yaml:4:1: this is not valid YAML: did not find expected node content"},
+		"not UTF-8":          {"name: \xff\n", "f.yaml:1:7: byte 0xff is not UTF-8"},
+		"two faults at once": {"call: y\nat: many\n", "f.yaml:1:1: call: Quorate has no field \"call\" here; remove it\nf.yaml:2:5: at: expected a whole number"},
 	} {
 		if _, told := read(c.text); !strings.HasPrefix(told, c.want) || (c.want == "") != (told == "") {
 			t.Errorf("%s: %q, want %q", name, told, c.want)
@@ -59,30 +54,22 @@ func TestWhatCannotBeReadIsToldWithItsPlace(t *testing.T) {
 	}
 }
 
-func TestAValueIsFoundByItsPath(t *testing.T) {
-	text := "name: x\neach:\n  a: {size: 1}\n  a.example.com:\n    size: 2\non:\n- &it one\n- *it\nlong: |\n  text\n"
-	d, problems := Parse("f.yaml", []byte(text))
-	if len(problems) > 0 {
-		t.Fatal(problems)
-	}
-	for path, want := range map[string]string{
-		"name": "1:7", "each.a.size": "3:13", "each.a.example.com.size": "5:11", "each.a.example.com.colour": "5:5", "each.b": "3:3",
-		"on[0]": "7:3", "on[1]": "7:3", "on[7]": "7:1", "none": "1:1", "": "1:1", "name.x[3]": "1:7",
+func TestASectionIsCheckedAloneAndKnowsItsLines(t *testing.T) {
+	for text, want := range map[string]struct {
+		has  bool
+		name string
+		line int
+	}{
+		"other: 1\nname: 007\n": {true, "007", 2},
+		"name: |\n  x\n":        {true, "x\n", 2},
+		"name:\n":               {true, "", 1},
+		"other: 1\n":            {false, "", 1},
 	} {
-		p := d.Problem(path, "x")
-		if got := fmt.Sprintf("%d:%d", p.Line, p.Column); got != want || p.Path != path {
-			t.Errorf("%q is at %s, want %s", path, got, want)
+		var s settings
+		d, problems := Strict("f.yaml", []byte(text), "name", &s)
+		if len(problems) > 0 || d.Has("name") != want.has || s.Name != want.name || d.TextLine("name") != want.line {
+			t.Errorf("%q: there: %t, %q on line %d, %v", text, d.Has("name"), s.Name, d.TextLine("name"), problems)
 		}
-	}
-	if inline, literal, none := d.Text("name"), d.Text("long"), d.Text("each.none"); inline != 1 || literal != 10 || none != 0 {
-		t.Errorf("texts begin at %d, %d and %d", inline, literal, none)
-	}
-	section, ok := d.Section("each")
-	if p := section.Problem("each.a.size", "x"); !ok || p.Line != 3 || p.Column != 13 {
-		t.Errorf("in a section: %+v", p)
-	}
-	if _, ok := d.Section("nothing"); ok {
-		t.Error("a section that is not there was found")
 	}
 }
 
@@ -117,11 +104,11 @@ func bombs() map[string]struct{ text, want string } {
 		"a huge key over much":      {"? " + strings.Repeat("k", 500_000) + "\n: [" + strings.Repeat("x,", 100_000) + "]\n", "f.yaml:"},
 		"many anchors":              {anchors.String() + "]\n", values},
 		"many documents":            {strings.Repeat("---\n", 260_000), "another document begins here"},
-		"a huge text":               {"call: " + strings.Repeat("x", MaxBytes-10), `"call" is no field here`},
-		"a huge text of wrong type": {"at: " + strings.Repeat("x", MaxBytes-10), "does not belong here"},
-		"a huge number":             {"at: " + strings.Repeat("9", MaxBytes-10), "does not belong here"},
+		"a huge text":               {"call: " + strings.Repeat("x", MaxBytes-10), `call: Quorate has no field "call" here`},
+		"a huge text of wrong type": {"at: " + strings.Repeat("x", MaxBytes-10), "expected a whole number"},
+		"a huge number":             {"at: " + strings.Repeat("9", MaxBytes-10), "expected a whole number"},
 		"binary":                    {"at: !!binary " + strings.Repeat("A", MaxBytes-20), "f.yaml:1:"},
-		"too large":                 {"#" + strings.Repeat("x", MaxBytes), "the file has more than 1048576 bytes"},
+		"too large":                 {"#" + strings.Repeat("x", MaxBytes), "the file has 1048577 bytes"},
 	}
 }
 
@@ -144,21 +131,16 @@ func TestABombIsRefusedWithItsPlaceInLittleMemory(t *testing.T) {
 	}
 }
 
-// FuzzParse holds that whatever is read has its place, and that what is taken is taken whole.
-func FuzzParse(f *testing.F) {
+// FuzzStrict holds that whatever is read has its place, and that what is taken is taken whole.
+func FuzzStrict(f *testing.F) {
 	f.Add("name: x\nat: 1\non: [a]\n", "on[0]")
 	f.Add("a: &a [*a]\nb: {<<: *a}\n", "a[0][0]")
 	f.Add("? [a]\n: 1\n---\n", "..[")
 	f.Fuzz(func(t *testing.T, text, path string) {
-		d, problems := Parse("f.yaml", []byte(text))
-		if len(problems) == 0 {
-			var s settings
-			problems = append(d.Decode(&s), d.Problem(path, "x"))
-			d.Text(path)
-			d.Section(path)
-		}
+		d, problems := Strict("f.yaml", []byte(text), "", &settings{})
+		problems = append(problems, d.Problem(Error, path, "x"))
 		for _, p := range problems {
-			if p.Line < 1 || p.Column < 1 || p.Severity != kopsspec.Error || p.Message == "" {
+			if p.Line < 1 || p.Column < 1 || p.Severity != Error || p.Message == "" {
 				t.Errorf("%+v", p)
 			}
 		}
