@@ -369,8 +369,8 @@ func TestRulesHaveNamesOfTheirOwn(t *testing.T) {
 }
 
 func TestASyntaxErrorIsToldBeforeWhatFollowsFromIt(t *testing.T) {
-	const group = "apiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\nmetadata: {name: nodes, labels: {kops.k8s.io/cluster: a.example.com}}\n"
-	_, problems := Build([]File{{Path: "a.yaml", Data: []byte(group)}, {Path: "cluster.yaml", Data: []byte("kind: [")}})
+	const cluster = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\n"
+	_, problems := Build([]File{{Name: "cluster.yaml", Data: []byte(cluster)}, {Name: "groups.yaml", Data: []byte("kind: [")}})
 	if got := Brief(problems); len(problems) < 2 || !strings.Contains(got, "not valid YAML") {
 		t.Errorf("%q stands for %v", got, problems)
 	}

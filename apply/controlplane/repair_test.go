@@ -93,9 +93,9 @@ func TestADeadNodeStaysWhileItsTerminationIsUnsafeOrUseless(t *testing.T) {
 		"its data is corrupt":              {trouble{etcd: func(r *health.Report) { r.Corrupt = []string{"b"} }}, condition.MemberDamaged},
 		"one of its members works":         {trouble{etcd: memberIs("events", "b", quorum.Healthy)}, condition.MemberDamaged},
 		"no snapshot can be taken":         {trouble{fails: []string{"BackUp"}}, condition.NodeEnded},
-		"another member is unknown":        {trouble{etcd: memberIs("main", "c", quorum.Unknown)}, condition.NodeEnded},
-		"another member is down":           {trouble{etcd: memberIs("events", "c", quorum.Unhealthy)}, condition.NodeEnded},
-		"another member is a learner":      {trouble{etcd: func(r *health.Report) { r.Members[2].Learner = true }}, condition.NodeEnded},
+		"another member is unknown":        {trouble{etcd: memberIs("main", "c", quorum.Unknown)}, condition.ZoneInProgress},
+		"another member is down":           {trouble{etcd: memberIs("events", "c", quorum.Unhealthy)}, condition.ZoneInProgress},
+		"another member is a learner":      {trouble{etcd: func(r *health.Report) { r.Members[2].Learner = true }}, condition.EtcdLearnerPresent},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, "1")

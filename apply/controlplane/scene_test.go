@@ -64,7 +64,10 @@ func newScene(t *testing.T, version string) *scene {
 
 func (s *scene) wire(r *Run) {
 	r.Reader, r.Etcd, r.Nodes, r.Writer, r.Leadership = s, s, s, s, s
-	r.Digest, r.Paused, r.Rolling = s.digest, s.paused, map[topology.Ref]topology.RollingUpdate{}
+	if s.paused != "" {
+		r.Paused = condition.Of(condition.Paused, "why", s.paused)
+	}
+	r.Digest, r.Rolling = s.digest, map[topology.Ref]topology.RollingUpdate{}
 	for _, l := range letters {
 		r.Rolling[groupIn(l)] = s.pace
 	}
