@@ -110,3 +110,18 @@ func TestTheBootTimeIsRecordedOnceAndOnlyIfItWasWatched(t *testing.T) {
 		}
 	}
 }
+
+func TestABrokenNodeStaysOutOfServiceWhileItsConnectionsDrain(t *testing.T) {
+	s := newScene(t, "1")
+	b := s.sites["b"]
+	b.dead = true
+	s.reach(func() bool { return len(s.backups) > 0 })
+	b.out, s.aws = true, func(f *Facts) { f.Targets[api]["i-2b"] = TargetUnhealthyDraining }
+	if s.minutes(4); !b.out || b.leaving == "" {
+		t.Errorf("it was returned to service:\n%s", s.world)
+	}
+	s.wantEnded()
+	s.aws = nil
+	s.minutes(1)
+	s.wantEnded("i-2b")
+}

@@ -243,3 +243,28 @@ func TestOnlyARefusalMakesARepairFail(t *testing.T) {
 		}
 	}
 }
+
+func TestNothingIsTerminatedAfterQuorumIsLost(t *testing.T) {
+	for _, version := range []string{"1", "2"} {
+		for _, dead := range [][]string{{"a", "b"}, {"b", "c"}, letters} {
+			s := newScene(t, version)
+			for _, l := range dead {
+				s.sites[l].dead = true
+			}
+			s.minutes(25)
+			s.wantEnded()
+			s.wantInService(letters...)
+		}
+	}
+}
+
+func TestAPartialAnswerOfAWSRepairsNothing(t *testing.T) {
+	s := newScene(t, "1")
+	s.sites["b"].dead = true
+	s.reach(func() bool { return len(s.backups) > 0 })
+	s.fails = []string{"Facts"}
+	if err := s.minutes(5); !errors.Is(err, errRefused) {
+		t.Errorf("the outcome is %v", err)
+	}
+	s.wantEnded()
+}

@@ -271,3 +271,29 @@ func TestAWaitForAnotherZoneTellsItsProgressAndItsDeadline(t *testing.T) {
 		t.Errorf("recovering: %v", got)
 	}
 }
+
+func TestWithoutAccessToKubernetesARollSkipsOnlyTheDrain(t *testing.T) {
+	s := newScene(t, "2")
+	s.pods = budget
+	for _, site := range s.sites {
+		site.drained = true // the node termination handler does that
+	}
+	for range 30 {
+		s.reconcile("2", s.wire, func(r *Run) { r.Nodes = nil })
+	}
+	s.wantEnded("i-1a", "i-2b", "i-3c")
+	s.wantVersions("2", "2", "2")
+}
+
+func TestAGroupWithNoInstanceToReplaceGetsItsTemplateBehindTheGate(t *testing.T) {
+	for otherDown, want := range map[bool]string{false: "2", true: "1"} {
+		s := newScene(t, "2")
+		s.sites["b"].dead = otherDown
+		r := s.next()
+		r.Plan.Changes[0].Old = nil
+		if err := s.roll(r, r.Plan.Changes[0]); s.sites["a"].pinned != want || (err != nil) != otherDown || len(s.backups) > 0 {
+			t.Errorf("outcome %v, snapshots %v; want version %s pinned:\n%s", err, s.backups, want, s.world)
+		}
+		s.wantInService(letters...)
+	}
+}

@@ -80,3 +80,25 @@ func TestANewTemplateIsNotBlamedForTheFailedLaunchesOfTheOldOne(t *testing.T) {
 		}
 	}
 }
+
+func TestAGroupBetweenTwoInstancesKeepsItsTagsAndNeedsNoAction(t *testing.T) {
+	another := func(n *Node) { n.Instances = append(n.Instances, Instance{ID: "i-other", Version: "7", Launched: now}) }
+	for name, n := range map[string]Node{
+		"it has two instances for a moment":             master(time.Hour, unhealthy(time.Hour, "i-new"), another),
+		"the way back is recorded, and the pin is next": master(time.Hour, back, rolledFrom6, pinned6, instanceOf6, stepsToo),
+	} {
+		if a := n.Judge(); !a.Nothing() {
+			t.Errorf("%s: %q: %s", name, a.Verb, a.Reason)
+		}
+	}
+}
+
+// A second tag would overwrite the time and the instance of the first.
+func TestAHaltedGroupThatCannotLaunchIsNotHaltedAgain(t *testing.T) {
+	for _, change := range []func(*Node){pinned6, neverGood} {
+		a := master(0, rolledFrom6, haltedAt7, change, launchFails(time.Hour, noRoom)).Judge()
+		if a.Verb != Wait || !a.Reason.Until.IsZero() {
+			t.Errorf("%q until %s: %s", a.Verb, a.Reason.Until, a.Reason)
+		}
+	}
+}

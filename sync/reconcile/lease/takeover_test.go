@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -176,6 +177,30 @@ func TestAnIdleHolderInBetweenDoesNotShortenTheWaitAfterAChange(t *testing.T) {
 				t.Errorf("%s: the next holder waits %s, want %s", name, time.Since(began), c.want)
 			}
 			release(t, l)
+		})
+	}
+}
+
+func TestAProcessThatWakesUpWaitsUntilItKnowsWhetherItStillHasTheLease(t *testing.T) {
+	for name, c := range map[string]struct {
+		meanwhile func(*shelf)
+		want      error
+	}{
+		"nothing happened":        {func(*shelf) {}, nil},
+		"the bucket is away":      {func(s *shelf) { s.goAway(true) }, errAway},
+		"another process took it": {func(s *shelf) { s.Write(t.Context(), []byte(`{"id":"other"}`), "1") }, ErrHeld},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			at, slept, claim := &shelf{}, atomic.Int64{}, by(1, 0)
+			claim.Now = func() time.Time { return time.Now().Add(time.Duration(slept.Load())) }
+			l := take(t, at, claim)
+			slept.Store(int64(time.Hour))
+			c.meanwhile(at)
+			l.Sure(t.Context())
+			if err := l.Guard(t.Context(), "CreateVpc"); !errors.Is(err, c.want) {
+				t.Errorf("%s: a call gets %v, want %v", name, err, c.want)
+			}
+			l.die()
 		})
 	}
 }
