@@ -30,7 +30,7 @@ func (s *scene) wantVersions(a, b, c string) {
 func TestAHaltStepsBackOnceWhicheverCallFails(t *testing.T) {
 	atEveryChange(t, "2", mishaps, func(s *scene) {
 		s.halt()
-		s.minutes(30)
+		s.minutes(12)
 		s.wantVersions("1", "1", "1")
 		s.wantEnded("i-1a", "i-4a")
 	})

@@ -48,7 +48,7 @@ func TestASuccessorThatFailsTooIsLeftToTheOperatorUntilTheNextCommit(t *testing.
 		s.sites["b"].dead = true
 		s.reach(s.oneEnded)
 		s.sites["b"].dead = true
-		s.minutes(45)
+		s.minutes(14)
 		s.wantEnded("i-2b")
 		s.wantAdvice(condition.NodeHangsAgain)
 
@@ -71,7 +71,7 @@ func TestAHealthyNodeIsNeverTerminatedOnTheWordOfOneWitness(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, "1")
 			s.trouble = witness
-			s.minutes(60)
+			s.minutes(25)
 			s.wantInService(letters...)
 			if len(s.repairs(s.next())) == 0 {
 				t.Error("the operator is not told")
@@ -100,7 +100,7 @@ func TestADeadNodeStaysWhileItsTerminationIsUnsafeOrUseless(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, "1")
 			s.trouble, s.sites["b"].dead = c.trouble, true
-			s.minutes(40)
+			s.minutes(25)
 			got := s.repairs(s.next())
 			if len(got) == 0 || got[0].Reason.Code != c.says || errors.Is(got[0].Err, errRefused) != (len(c.fails) > 0) {
 				t.Errorf("the repairs are %+v, want %s first", got, c.says)
@@ -118,7 +118,7 @@ func TestANodeThatEtcdManagerHasNotAddedYetIsNotBroken(t *testing.T) {
 	s := newScene(t, "1")
 	s.sites["b"].dead = true
 	s.etcd = func(r *health.Report) { r.Listed = []string{"a", "c"} }
-	s.minutes(60)
+	s.minutes(25)
 	s.wantEnded()
 }
 

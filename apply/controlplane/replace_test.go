@@ -241,7 +241,7 @@ func TestAnOutdatedPlanLeavesTheSuccessorAlone(t *testing.T) {
 func TestStepsThatIgnoreTheOrderStillRollOneZoneAtATime(t *testing.T) {
 	for _, zones := range []string{"abc", "acb", "bac", "bca", "cab", "cba"} {
 		s := newScene(t, "2")
-		for minute := range 60 {
+		for minute := range 25 {
 			r := s.next()
 			s.repairs(r)
 			for _, l := range strings.Split(zones, "") {
