@@ -15,7 +15,7 @@ repository:
   commit: "" # all 40 digits, rather than either
   path: ""
 
-# The Git host, where it cannot be told by the URL. The kinds are those of quorate run --host.
+# The Git host, where it cannot be told by the URL, such as github or git: see docs/git-hosts.md.
 host:
   kind: ""
   url: ""

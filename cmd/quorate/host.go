@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -26,7 +25,7 @@ type hosting struct {
 
 func (h *hosting) flags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar((*string)(&h.config.Kind), "host", "", "Git host: "+strings.Join(host.Kinds(), ", ")+"; gitea is also Forgejo, and git posts Git notes (default by the repository's URL)")
+	f.StringVar((*string)(&h.config.Kind), "host", "", "Git host, such as github, gitlab, gitea (also Forgejo), or git, which posts Git notes (default by the repository's URL)")
 	f.StringVar(&h.config.URL, "host-url", "", "web address of the Git host, if it is not that of the repository")
 	f.StringVar(&h.config.TokenFile, "host-token-file", "", "file with an access token for the Git host, read anew each time")
 	f.Int64Var(&h.config.App.ID, "host-app-id", 0, "GitHub App to speak as, rather than with a token")
