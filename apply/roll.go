@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -41,6 +42,9 @@ func (r *run) roll(ctx context.Context, s order.Step, out *Outcome) error {
 	if err := r.control.Begin(ctx, group); err != nil {
 		return err
 	}
+	if r.in.Paused.Code != "" { // the group's settings wait; instances that are half drained do not
+		return cmp.Or(r.rollWorkers(ctx, group, out), r.control.Pausing())
+	}
 	out.Acted = true
 	if err := r.Settle(ctx, group); err != nil {
 		return err
@@ -53,7 +57,7 @@ func (r *run) roll(ctx context.Context, s order.Step, out *Outcome) error {
 func (r *run) join(ctx context.Context) error {
 	for _, c := range r.in.Plan.Changes {
 		joins := func(f diff.FieldChange) bool { return f.Path == "targetGroups" || f.Path == "classicLoadBalancers" }
-		if c.Effect != diff.Roll || !slices.ContainsFunc(c.Fields, joins) {
+		if r.in.Paused.Code != "" || c.Effect != diff.Roll || !slices.ContainsFunc(c.Fields, joins) {
 			continue
 		}
 		c.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool { return !joins(f) })

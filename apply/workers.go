@@ -68,7 +68,7 @@ func (r *run) shrink(ctx context.Context, group topology.AutoScalingGroup, surpl
 	if err != nil {
 		return err
 	}
-	return r.carry(ctx, group, workers, pace.Retire(all), nil, out)
+	return r.carry(ctx, group, workers, r.begun(pace.Retire(all), workers), nil, out)
 }
 
 // disband drains the instances of a group of workers that is to be deleted, and waits until none is left.

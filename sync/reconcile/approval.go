@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/apply"
@@ -19,7 +20,7 @@ func (p Reconciler) ask(ctx context.Context, c desired.Cluster, commit string, p
 		return nil
 	}
 	decision := p.Decision(ctx, promotion.Request{
-		Cluster: c.Name, Digest: c.Digest, Commit: commit, Risk: planned.Plan.Risk(),
+		Cluster: c.Name, Digest: c.Digest, Commit: commit, Risk: planned.Plan.Risk(), Risks: slices.Sorted(maps.Keys(planned.Plan.Risks())),
 		Destroys: len(slices.DeleteFunc(slices.Clone(planned.Plan.Changes), func(c diff.Change) bool { return !c.Destroys() })), Resources: planned.State.Topology.Len(), Ends: planned.Plan.EndsCluster(),
 	})
 	return &decision

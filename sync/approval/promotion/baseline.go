@@ -80,7 +80,9 @@ func (p *Promotion) followHead() {
 	if p.book.Broken() != "" {
 		return
 	}
-	b := p.state.Baseline
+	b, known := &p.state.Baseline, p.paths()
+	maps.Copy(known, b.Paths)
+	b.Paths = known // a new cluster cannot bring the rules that exempt it
 	next := b.at(p.head.Hash, p.book, p.paths())
 	if _, readable := b.parse(); b.Commit == "" || !readable || len(b.affected(next)) == 0 {
 		p.state.Baseline = next
@@ -91,7 +93,7 @@ func (p *Promotion) followHead() {
 type judge func(rules.Question) rules.Verdict
 
 // earlierRules judges a change by the baseline. It is nil if the baseline has reached the head.
-func (p *Promotion) earlierRules(ctx context.Context, c change, risk diff.Risk) (judge, error) {
+func (p *Promotion) earlierRules(ctx context.Context, c change, risks []diff.Risk) (judge, error) {
 	b, behind, err := p.advanceBaseline(ctx)
 	if err != nil || !behind {
 		return nil, err
@@ -100,7 +102,7 @@ func (p *Promotion) earlierRules(ctx context.Context, c change, risk diff.Risk) 
 	path := cmp.Or(b.Paths[c.cluster.Name], c.cluster.Path)
 	c.codeowners = &b.Owners
 	origin := p.origins.of(ctx, c)
-	p.origins.addTeams(ctx, &origin, earlier.Named(path, origin.owners, risk))
+	p.origins.addTeams(ctx, &origin, earlier.Named(path, origin.owners, risks...))
 	return func(q rules.Question) rules.Verdict {
 		q.Path, q.Approvals, q.Owners, q.Others = path, origin.approvals, origin.owners, slices.Clone(q.Others)
 		for i, o := range q.Others {

@@ -18,7 +18,9 @@ type Request struct {
 	Cluster string
 	Digest  string // of the manifests that the plan is made from
 	Commit  string
-	Risk    diff.Risk
+	// Risk is that of the riskiest change, and Risks are those of all.
+	Risk  diff.Risk
+	Risks []diff.Risk
 	// Destroys is how many of Resources the plan deletes or replaces.
 	Destroys, Resources int
 	// Ends says that the plan deletes the cluster.
@@ -49,16 +51,16 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	override := head.Trailers.Get(rules.OverrideTrailer)
 	change := change{base: applied, head: r.Commit, touches: c.has, cluster: c}
 	origin := p.origins.of(ctx, change)
-	p.origins.addTeams(ctx, &origin, book.Rules.Named(c.Path, origin.owners, r.Risk))
-	if origin.err != nil && (book.Rules.NeedsApproval(c.Path, r.Risk) || override != "") {
+	p.origins.addTeams(ctx, &origin, book.Rules.Named(c.Path, origin.owners, r.Risks...))
+	if origin.err != nil && (book.Rules.NeedsApproval(c.Path, r.Risks...) || override != "") {
 		return p.block(r.Cluster, askAgain(origin.err))
 	}
-	earlier, err := p.earlierRules(ctx, change, r.Risk)
+	earlier, err := p.earlierRules(ctx, change, r.Risks)
 	if err != nil {
 		return p.block(r.Cluster, askAgain(fmt.Errorf("whether the earlier rules allow their change is unknown: %w", err)))
 	}
 	q := rules.Question{
-		Now: time.Now(), Cluster: r.Cluster, Path: c.Path, Risk: r.Risk,
+		Now: time.Now(), Cluster: r.Cluster, Path: c.Path, Risk: r.Risk, Risks: r.Risks,
 		Author: origin.author, Approvals: origin.approvals, Owners: origin.owners, Unknown: origin.uncounted,
 		Override: override, OverriddenBy: cmp.Or(origin.mergedBy, head.Author), Vouched: origin.mergedBy != "",
 		Destroys: r.Destroys, Resources: r.Resources, Ends: r.Ends,

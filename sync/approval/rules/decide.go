@@ -14,7 +14,9 @@ type Question struct {
 	Cluster string
 	// Path of its manifest.
 	Path string
-	Risk diff.Risk
+	// Risk is that of the riskiest part of the change, and Risks are those of all parts: each needs its approvals.
+	Risk  diff.Risk
+	Risks []diff.Risk
 	// Begun says that part of the change has been carried out.
 	Begun bool
 	// Place is the risk of what is in progress on the cluster already: this change, or one that it takes the place of.
@@ -86,9 +88,14 @@ type Verdict struct {
 	Until time.Time
 }
 
-// NeedsApproval reports whether a change of that risk needs approvals at all.
-func (r Rules) NeedsApproval(path string, risk diff.Risk) bool {
-	return slices.ContainsFunc(r.Of(path).Approvals, func(a Approval) bool { return slices.Contains(a.Risks, risk) })
+// NeedsApproval reports whether a change with these risks needs approvals at all.
+func (r Rules) NeedsApproval(path string, risks ...diff.Risk) bool {
+	return slices.ContainsFunc(r.Of(path).Approvals, func(a Approval) bool { return a.match(risks) >= 0 })
+}
+
+// match is the index of the first of the risks that the rule applies to, or -1.
+func (a Approval) match(risks []diff.Risk) int {
+	return slices.IndexFunc(risks, func(r diff.Risk) bool { return slices.Contains(a.Risks, r) })
 }
 
 // Named are the users and teams whose approval counts for a change with one of the risks: those that the rules name,
@@ -96,7 +103,7 @@ func (r Rules) NeedsApproval(path string, risk diff.Risk) bool {
 func (r Rules) Named(path string, owners []string, risks ...diff.Risk) []string {
 	var names []string
 	for _, a := range r.Of(path).Approvals {
-		if slices.ContainsFunc(a.Risks, func(risk diff.Risk) bool { return slices.Contains(risks, risk) }) {
+		if a.match(risks) >= 0 {
 			names = append(names, a.approvers(owners)...)
 		}
 	}

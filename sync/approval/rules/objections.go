@@ -68,8 +68,10 @@ func (h hearing) destruction() Verdict {
 }
 
 func (h hearing) approvals() Verdict {
+	risks := append([]diff.Risk{h.Risk}, h.Risks...)
 	for _, a := range h.env.Approvals {
-		if !slices.Contains(a.Risks, h.Risk) {
+		i := a.match(risks)
+		if i < 0 {
 			continue
 		}
 		whose := ""
@@ -77,7 +79,7 @@ func (h hearing) approvals() Verdict {
 			whose = " from " + strings.Join(a.From, ", ")
 		}
 		if n := h.approved(a); n < a.Count {
-			why := condition.Of(condition.ApprovalsMissing, "risk", h.Risk, "environment", h.env.Name, "needed", several(a.Count, "approval"), "whose", whose, "has", n)
+			why := condition.Of(condition.ApprovalsMissing, "risk", risks[i], "environment", h.env.Name, "needed", several(a.Count, "approval"), "whose", whose, "has", n)
 			if h.Unknown != "" { // one more approval may not help
 				why = condition.Of(condition.ApprovalsUncounted, "why", h.Unknown).Suffix("; " + why.String())
 			}
