@@ -10,7 +10,7 @@ var autoScalingGroupFields = []field{
 	// They are put right without an instance being replaced; with another template they are written at the
 	// group's turn.
 	by(bootFilesChange),
-	// Instances that run stay what they are; those that come next follow the policy.
+	// Instances that run stay what they are; those that come next follow the policy. But see refuseSpotShare.
 	on(InPlace, "mixed"),
 	// The bounds are not compared while a schedule sets them: see setBySchedule.
 	// The desired capacity within them never is: it is no field.

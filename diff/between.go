@@ -20,6 +20,7 @@ func (p Policy) Between(want, have topology.Topology, instances []topology.Insta
 		w = spread(p.hold(w, h), h, instances)
 		c, differs := p.changeOf(w, h, found, instances)
 		c.refuseSkips(instances)
+		c.refuseSpotShare(instances)
 		c.refuseRename(want, have)
 		if differs && c.excuse(want, have) {
 			c.shrink(instances)

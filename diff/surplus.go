@@ -82,3 +82,30 @@ func rank(b bool) int {
 	}
 	return 0
 }
+
+// refuseSpotShare refuses a policy under which another number of the running instances would be on demand. Auto Scaling would
+// replace them itself (see its reference of UpdateAutoScalingGroup): without the gate, and not at the group's pace.
+func (c *Change) refuseSpotShare(instances []topology.Instance) {
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Path == "mixed" })
+	if i < 0 || want.Mixed.IsZero() {
+		return
+	}
+	if n := len(instancesOf(want, instances)); onDemand(want.Mixed, n) == onDemand(have.Mixed, n) {
+		return
+	}
+	c.Fields[i].Effect, c.Fields[i].Reason = Forbid, condition.Of(condition.SpotShareChanged)
+	if want.Role == topology.ControlPlane {
+		c.Fields[i].Reason = condition.Of(condition.SpotControlPlane)
+	}
+	c.settle()
+}
+
+// onDemand is how many of n instances are no spot instances. AWS rounds in their favour.
+func onDemand(m topology.MixedInstances, n int) int {
+	if m.IsZero() || n <= m.OnDemandBase {
+		return n
+	}
+	return m.OnDemandBase + ((n-m.OnDemandBase)*m.OnDemandPercent+99)/100
+}
