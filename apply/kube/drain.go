@@ -81,6 +81,9 @@ func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpda
 	progress := Progress{Since: node.Draining}
 	force := pace.ForceAfter > 0 && c.now().Sub(node.Draining) >= pace.ForceAfter
 	for _, pod := range list.Pods() {
+		if err := c.guard(ctx, "the eviction of pod "+nameOf(pod)); err != nil {
+			return progress, err
+		}
 		switch blocked, err := c.release(helper, pod, pace, force); {
 		case err != nil:
 			return progress, err
@@ -146,6 +149,9 @@ func (c Cluster) giveBack(ctx context.Context, node Node, setAside any) error {
 }
 
 func (c Cluster) patch(ctx context.Context, name string, annotations map[string]any, excluded any, cordoned bool) error {
+	if err := c.guard(ctx, "the change of node "+name); err != nil {
+		return err
+	}
 	body, err := json.Marshal(map[string]any{
 		"metadata": map[string]any{
 			"annotations": annotations,

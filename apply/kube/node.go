@@ -13,8 +13,9 @@ import (
 
 // Cluster is the Kubernetes API of one cluster.
 type Cluster struct {
-	api kubernetes.Interface
-	now func() time.Time
+	api   kubernetes.Interface
+	now   func() time.Time
+	guard func(ctx context.Context, operation string) error
 }
 
 // New makes no call. A nil clock is the computer's.
@@ -22,7 +23,13 @@ func New(api kubernetes.Interface, now func() time.Time) Cluster {
 	if now == nil {
 		now = time.Now
 	}
-	return Cluster{api, now}
+	return Cluster{api, now, func(context.Context, string) error { return nil }}
+}
+
+// Guarded asks guard before each request that changes a node or removes a pod. After an error the request is not sent.
+func (c Cluster) Guarded(guard func(ctx context.Context, operation string) error) Cluster {
+	c.guard = guard
+	return c
 }
 
 // Node is what Kubernetes knows of an instance.

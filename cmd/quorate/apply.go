@@ -70,7 +70,7 @@ type application struct {
 
 func (a *application) run(ctx context.Context) error {
 	commit := a.cluster.Digest // there is none, and this is what the manifests say
-	held, err := a.r.take(ctx, a.cluster, commit, thisProcess("quorate apply"), nil)
+	held, err := a.r.take(ctx, a.cluster, lease.Claim{Holder: thisProcess("quorate apply"), Commit: commit})
 	if errors.Is(err, lease.ErrHeld) {
 		return err
 	}

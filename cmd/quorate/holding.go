@@ -8,12 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/reconcile/lease"
-	"github.com/quorate/quorate/topology"
 )
 
 // leaseTimeVariable gives all leases of a process another time than the usual. It is for simulated regions, where reads
@@ -78,13 +76,14 @@ func leaseOf(notes kopsstore.Notes, cluster string) lease.Object {
 	return kopsstore.Note{Notes: notes, Key: cluster + "/lease.json"}
 }
 
-// take takes the lease of a cluster; under is that of the leader, if there are leaders.
-func (r *reach) take(ctx context.Context, cluster desired.Cluster, commit string, by lease.Holder, under *lease.Lease) (*lease.Lease, error) {
+// take takes the lease of a cluster.
+func (r *reach) take(ctx context.Context, cluster desired.Cluster, claim lease.Claim) (*lease.Lease, error) {
 	notes, err := r.notes(ctx, cluster)
 	if err != nil {
 		return nil, fmt.Errorf("the lease of %s cannot be read: %w", cluster.Name, err)
 	}
-	held, err := lease.Take(ctx, leaseOf(notes, cluster.Name), lease.Claim{Of: cluster.Name, Holder: by, Commit: commit, Under: under, Time: leaseTime(), Now: leaseClock})
+	claim.Of, claim.Time, claim.Now = cluster.Name, leaseTime(), leaseClock
+	held, err := lease.Take(ctx, leaseOf(notes, cluster.Name), claim)
 	if err != nil {
 		return nil, err
 	}
@@ -105,33 +104,6 @@ func (r *reach) holder(ctx context.Context, cluster desired.Cluster) (string, er
 		return "", err
 	}
 	return fmt.Sprintf("%s, and was last heard of at %s by its clock", p, p.Renewed.Format(time.RFC3339)), nil
-}
-
-// leased is a cluster's Kubernetes in which nodes are drained only under the lease.
-type leased struct {
-	*kube.Cluster
-	guard awsapi.Guard
-}
-
-func (l leased) Drain(ctx context.Context, node kube.Node, pace topology.RollingUpdate) (kube.Progress, error) {
-	if err := l.guard(ctx, "the order to empty "+node.Name); err != nil {
-		return kube.Progress{}, err
-	}
-	return l.Cluster.Drain(ctx, node, pace)
-}
-
-func (l leased) SetAside(ctx context.Context, node kube.Node) error {
-	if err := l.guard(ctx, "the order to set aside "+node.Name); err != nil {
-		return err
-	}
-	return l.Cluster.SetAside(ctx, node)
-}
-
-func (l leased) Release(ctx context.Context, node kube.Node) error {
-	if err := l.guard(ctx, "the order to give back "+node.Name); err != nil {
-		return err
-	}
-	return l.Cluster.Release(ctx, node)
 }
 
 // holds are the leases that a service keeps between reconciles while something is in progress, by cluster.

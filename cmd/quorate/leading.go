@@ -3,16 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io/fs"
-	"maps"
 	"os"
-	"path"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -21,7 +15,6 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/memory"
@@ -42,6 +35,9 @@ type leading struct {
 
 	// notes are those among which the leader is named.
 	notes kopsstore.Notes
+	// seat is where they are, and posted are the other state stores that say so.
+	seat   seat
+	posted sync.Map
 	// asking is for one at a time.
 	asking sync.Mutex
 
@@ -173,6 +169,7 @@ func (l *leading) begin(ctx context.Context, held *lease.Lease) (context.Context
 		return nil, nil, err
 	}
 	term, end := context.WithCancel(ctx)
+	l.posted.Clear()
 	l.mu.Lock()
 	l.held, l.end, l.met = held, end, false
 	l.mu.Unlock()
@@ -260,94 +257,6 @@ func (l *leading) silent(ctx context.Context) bool {
 	}
 }
 
-// folder is where the services that watch the same keep what they share. No cluster has such a name.
-func (l *leading) folder() string {
-	var all []string
-	for _, w := range l.rooms {
-		all = append(all, w.repo.String()+" "+w.git.Follows()+" "+w.path)
-	}
-	slices.Sort(all)
-	sum := sha256.Sum256([]byte(strings.Join(all, "\n")))
-	return fmt.Sprintf("services/%x/", sum[:8])
-}
-
-// place finds the notes among which the leader is named. They are beside one of the state stores that the clusters are
-// in: the first in which a leader was named before, or else the first.
-func (l *leading) place(ctx context.Context) (kopsstore.Notes, error) {
-	stores, failed := l.stores(ctx)
-	if len(stores) > 0 {
-		failed = nil // a repository that cannot be read does not stop work on the others
-	}
-	var first kopsstore.Notes
-	for _, store := range slices.Sorted(maps.Keys(stores)) {
-		notes, err := l.service.reach.notes(ctx, stores[store])
-		if err == nil {
-			_, _, err = notes.Get(ctx, l.folder()+"leader.json")
-		}
-		switch {
-		case err == nil:
-			return notes, nil
-		case !errors.Is(err, fs.ErrNotExist):
-			failed = errors.Join(failed, err)
-		case first == nil:
-			first = notes
-		}
-	}
-	if first != nil && lasting(failed) {
-		return first, nil
-	}
-	if failed == nil {
-		failed = errNoStore
-	}
-	return nil, failed
-}
-
-// lasting reports that trying again would not show more, as there is no error, or no permission to read.
-func lasting(err error) bool {
-	_, denied := awsapi.Denied(err)
-	return err == nil || denied || awsapi.Code(err) == "NoSuchBucket"
-}
-
-// stores are those of all clusters, each with one of them.
-func (l *leading) stores(ctx context.Context) (map[string]desired.Cluster, error) {
-	found := map[string]desired.Cluster{}
-	var failed error
-	for _, w := range l.rooms {
-		clusters, err := w.lastTrusted(ctx)
-		failed = errors.Join(failed, err)
-		for _, c := range clusters {
-			found[path.Dir(strings.TrimRight(c.ConfigBase, "/"))] = c
-		}
-	}
-	return found, failed
-}
-
-// lastTrusted are the clusters of the last commit that was trusted, where commits must be signed, and else of the newest.
-func (w *watched) lastTrusted(ctx context.Context) ([]desired.Cluster, error) {
-	commit, err := w.repo.Peek(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if anchor := w.signatures.Anchor; anchor.InForce {
-		commit = anchor.Commit
-	}
-	listing, err := w.repo.Units(commit, w.path)
-	if err != nil {
-		return nil, err
-	}
-	book, _ := w.repo.File(commit, rules.File) // without one, each manifest names its store
-	var all []desired.Cluster
-	for _, u := range listing.Units {
-		var files []desired.File
-		for _, f := range u.Files {
-			files = append(files, desired.File{Name: f.Path, Data: f.Data})
-		}
-		clusters, _ := desired.BuildIn(storeIn(book), files, nil) // what is wrong with others is told by who applies them
-		all = append(all, clusters...)
-	}
-	return all, nil
-}
-
 // voice is a Git host to which a service says something only while no other one does.
 type voice struct {
 	host.Host
@@ -398,24 +307,21 @@ func (w *watched) hold(ctx context.Context, c desired.Cluster, commit string) (*
 		return kept, nil
 	}
 	by := thisProcess("quorate run")
-	held, err := w.service.reach.take(ctx, c, commit, by, under)
+	held, err := w.service.reach.take(ctx, c, lease.Claim{Holder: by, Commit: commit, Under: under, Admit: func(ctx context.Context, before lease.Paper) error {
+		if err := l.signpost(ctx, c); err != nil || before.Commit == "" || before.Commit == commit || before.Holder == by {
+			return err
+		}
+		newer, err := w.repo.Overtaken(ctx, commit, before.Commit)
+		if newer {
+			return fmt.Errorf("%w: %s was at work for commit %.10s, which is newer than %.10s; the next poll of the repository brings it",
+				lease.ErrHeld, before.Holder, before.Commit, commit)
+		}
+		return err
+	}})
 	if err != nil && !errors.Is(err, lease.ErrHeld) && ctx.Err() == nil {
 		err = fmt.Errorf("nothing is changed without the cluster's lease: %s", apply.Explain(err))
 	}
-	if err != nil {
-		return nil, err
-	}
-	if before := held.Before(); before.Commit != "" && before.Commit != commit && before.Holder != by {
-		newer, err := w.repo.Overtaken(ctx, commit, before.Commit)
-		if newer {
-			err = fmt.Errorf("%w: %s was at work for commit %.10s, which is newer than %.10s; the next poll of the repository brings it",
-				lease.ErrHeld, before.Holder, before.Commit, commit)
-		}
-		if err != nil {
-			return nil, errors.Join(err, held.Release(ctx))
-		}
-	}
-	return held, nil
+	return held, err
 }
 
 // leave gives a lease back after a reconcile, or keeps it for the next where something is in progress: no other process may come in

@@ -59,6 +59,8 @@ type Claim struct {
 	// Time is how long it holds unrenewed; zero means [Time]. Only simulated regions, where time runs faster, take less.
 	Time time.Duration
 	Now  func() time.Time // nil means time.Now
+	// Admit, if set, is asked what the last holder wrote before it is overwritten. After an error the lease stays as it is.
+	Admit func(ctx context.Context, before Paper) error
 	// Waits, if set, hears whose lease is waited for, and when that ends unless it is renewed; again and again meanwhile.
 	Waits func(held Paper, end time.Time)
 }
@@ -94,6 +96,9 @@ func Take(ctx context.Context, at Object, c Claim) (*Lease, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
+	if c.Admit == nil {
+		c.Admit = func(context.Context, Paper) error { return nil }
+	}
 	if c.Time == 0 {
 		c.Time = Time
 	}
@@ -126,6 +131,9 @@ func (l *Lease) take(ctx context.Context) error {
 		}
 		switch {
 		case there.Free, l.inherits(there), now.Sub(since) >= there.time():
+			if err := l.claim.Admit(ctx, there); err != nil {
+				return err
+			}
 			if err := l.follow(ctx, there, tag); !errors.Is(err, ErrHeld) {
 				return err
 			} // another process was quicker
@@ -230,6 +238,7 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Pap
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
+		next.Commit = l.paper.Commit // For may have been called meanwhile
 		l.paper, l.tag, l.sent = next, tag, sent
 		return nil
 	}
