@@ -24,6 +24,7 @@ var (
 	VolumeInUse       = code("VolumeInUse", Operator, "{attachment} and may write to it: {do}", "A volume is taken only from an instance that certainly does not run.", "end that instance, or detach the volume by hand")
 	VolumeKept        = code("VolumeKept", AWS, "but the instance is {state} now, and keeps it", "It changed its state since it was judged.", "")
 	WorkerEnded       = code("WorkerEnded", Service, "instance {instance} of {group} did not join within {limit} ({why}); it is ended, and the group makes another", "Another instance mostly joins.", "")
+	WorkerMissed      = code("WorkerMissed", Service, "instance {instance} of {group} {why}; it is ended if that lasts", "One answer of Kubernetes is not enough to end an instance that has run for long.", "")
 	WorkersNeverJoin  = code("WorkersNeverJoin", Operator, "instance {instance} of {group} never joined ({why}), as {count} before it that were ended for that; nothing more is done about it until {do}", "What keeps every new one from joining is not repaired by more of them.", "a commit changes the cluster, or you end the instance")
 	WorkersStepBack   = code("WorkersStepBack", Service, "{story}; its instances go back to version {version}", "The launch template version worked before.", "")
 	ZoneDown          = code("ZoneDown", AWS, "zone {zone} is down, AWS says; its control-plane node recovers with it, and no other zone is touched until then", "Nothing in the zone can be repaired before AWS has.", "")

@@ -83,15 +83,23 @@ func (o Observer) Observe(ctx context.Context, want topology.Topology) (Status, 
 		o.seat(&s, want)
 	}
 	s.asked = s.members()
+	o.askEtcd(ctx, &s)
+	if o.hear(ctx, s); s.old() { // a slow witness must not make old answers of etcd count as new
+		o.askEtcd(ctx, &s)
+	}
+	s.hearMembers()
+	s.conclude()
+	s.At = o.Now()
+	return s, nil
+}
+
+func (o Observer) askEtcd(ctx context.Context, s *Status) {
 	if o.Etcd == nil {
 		s.Etcd = unreached(s.asked)
 	} else {
 		s.Etcd = o.Etcd.Observe(ctx, s.asked)
 	}
-	o.hear(ctx, s)
-	s.conclude()
-	s.At, s.known = o.Now(), time.Now()
-	return s, nil
+	s.known = time.Now()
 }
 
 // ask asks AWS and Kubernetes side by side. That Kubernetes does not answer is a fact and no error: the instance that is to

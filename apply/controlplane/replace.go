@@ -147,11 +147,10 @@ func (p *replacement) judge(s Status) {
 	}
 }
 
-// recovered reports that an instance that was to end for being broken is no longer known to be. Of a roll that halted, it has
-// to be ready altogether.
+// recovered reports that an instance that was to end for being broken is no longer known to be.
 func (n Node) recovered(halted bool) bool {
 	if halted {
-		return n.Ready()
+		return !repair.Failing(n.witnesses)
 	}
 	return !repair.Condemned(n.witnesses)
 }

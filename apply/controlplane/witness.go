@@ -16,26 +16,38 @@ import (
 // witnessLimit bounds the question to one API server.
 const witnessLimit = 5 * time.Second
 
-// hear asks the witnesses about each instance that lacks something. A member of which nothing is heard, and
-// that no other witness finds broken, is unknown from here on: our own way to it may be cut.
+// hear asks the witnesses other than etcd about each instance that lacks something.
 func (o Observer) hear(ctx context.Context, s Status) {
+	for i, n := range s.Nodes {
+		if n.Instance != "" && len(s.lacks(n)) > 0 {
+			s.Nodes[i].witnesses = o.witnesses(ctx, s, n)
+		}
+	}
+}
+
+// hearMembers adds the word of etcd. A member of which nothing is heard, and that no other witness finds broken, is unknown
+// from here on: our own way to it may be cut.
+func (s Status) hearMembers() {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		if n.Instance == "" || len(s.lacks(*n)) == 0 {
 			continue
 		}
-		n.witnesses = o.witnesses(ctx, s, *n)
+		n.witnesses = slices.Insert(n.witnesses, 0, s.membersSay(*n))
 		if !repair.Condemned(n.witnesses) {
 			s.doubtSilence(*n)
 		}
 	}
 }
 
-// witnesses begins with those that cost nothing. Once one calls the instance healthy, no other can change what follows.
+// witnesses begins with those that cost nothing, and ends when they settle it.
 func (o Observer) witnesses(ctx context.Context, s Status, n Node) []repair.Witness {
-	all := []repair.Witness{s.membersSay(n), s.balancersSay(n), s.kubeletSays(n)}
+	all := []repair.Witness{s.balancersSay(n), s.kubeletSays(n)}
+	says := func(word repair.Word) bool {
+		return slices.ContainsFunc(all, func(w repair.Witness) bool { return w.Says == word })
+	}
 	for _, ask := range []func(context.Context, Status, Node) repair.Witness{o.serverSays, o.cloudSays} {
-		if slices.ContainsFunc(all, func(w repair.Witness) bool { return w.Says == repair.Healthy }) {
+		if says(repair.Healthy) && !says(repair.Unhealthy) {
 			break
 		}
 		all = append(all, ask(ctx, s, n))

@@ -46,7 +46,7 @@ func (n Node) stepsBack() Advice {
 		return n.Group.stepBack(n.Zone)
 	}
 	instance, one := n.instance()
-	if !one || instance.Version == n.Pinned || len(n.Missing) == 0 {
+	if !one || instance.Version == n.Pinned || len(n.Missing) == 0 || !Failing(n.Witnesses) {
 		return Advice{}
 	}
 	reason := condition.Of(condition.InstanceStepsBack, "story", n.Group.story(n.Zone), "instance", instance.ID, "group", n.Ref, "version", n.Pinned)
@@ -68,12 +68,14 @@ func (n Node) halted() Advice {
 	switch {
 	case good == "":
 		return n.Group.haltAdvice(n.Zone, "it stays on that version, for no version is known to have worked"+n.others())
-	case len(n.Missing) > 0:
+	case len(n.Missing) > 0 && (instance.Version == good || instance.ID == "" || n.Now.Sub(instance.Launched) < n.Limit):
 		a := n.Group.haltAdvice(n.Zone, fmt.Sprintf("it goes back to version %s: %s", good, n.Missing[0]))
 		if n.Now.Sub(instance.Launched) < n.Limit || instance.ID == "" {
 			a.Reason.Who = condition.AWS
 		}
 		return a
+	case len(n.Missing) > 0:
+		return n.Group.haltAdvice(n.Zone, fmt.Sprintf("it stays on that version until a second witness is against it: %s", n.Missing[0]))
 	}
 	state := "it recovered later, and stays on that version"
 	if instance.Version == good {

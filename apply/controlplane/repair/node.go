@@ -245,7 +245,7 @@ func (n Node) away(instance Instance) condition.Condition {
 
 func (n Node) badTemplate() Advice {
 	instance, _ := n.instance()
-	if !n.unproven() || instance.Version != n.Pinned || !Condemned(n.Witnesses) {
+	if !n.unproven() || instance.Version != n.Pinned || !Failing(n.Witnesses) {
 		return Advice{}
 	}
 	return n.halt(instance, n.Zone, instance.Launched, n.Missing[0].String())

@@ -28,14 +28,16 @@ const (
 // Condemned reports whether an instance may be ended for being broken: two witnesses say that it is, and none says that
 // it is well. All else is neither healthy nor unhealthy, and waits.
 func Condemned(all []Witness) bool {
+	return Failing(all) && !slices.ContainsFunc(all, func(w Witness) bool { return w.Says == Healthy })
+}
+
+// Failing reports that two witnesses are against an instance, whatever the others say. That is enough against a new template:
+// with a wrong flag of the API server, etcd is healthy on a node that serves no client.
+func Failing(all []Witness) bool {
 	against := 0
 	for _, w := range all {
-		switch w.Says {
-		case Healthy:
-			return false
-		case Unhealthy:
+		if w.Says == Unhealthy {
 			against++
-		case Unknown:
 		}
 	}
 	return against > 1

@@ -126,6 +126,9 @@ func (w Workers) waits() Advice {
 	return Advice{}
 }
 
+// established is the age, in limits, at which an instance that never joined would have been ended long ago.
+const established = 4
+
 // neverJoined ends one instance at a time, when no other is on its way, and only a few in a row: what
 // keeps every new one from joining is not repaired by more of them.
 func (w Workers) neverJoined() Advice {
@@ -146,6 +149,16 @@ func (w Workers) neverJoined() Advice {
 	if w.Marks.Ended.Count >= endings && w.Marks.Ended.Instance != m.ID {
 		reason := condition.Of(condition.WorkersNeverJoin, "instance", m.ID, "group", w.Ref, "why", m.Why, "count", w.Marks.Ended.Count)
 		return Advice{Verb: Wait, Instance: m.ID, Reason: reason.Begun(m.Launched)}
+	}
+	// An old instance has probably worked, and only Kubernetes says that it does not: it gets its time from now on.
+	if seen := w.Marks.Unhealthy; w.Now.Sub(m.Launched) > established*w.Limit && w.Marks.Ended.Instance != m.ID {
+		reason := condition.Of(condition.WorkerMissed, "instance", m.ID, "group", w.Ref, "why", m.Why)
+		if seen.Instance != m.ID {
+			return Advice{Verb: Notice, Instance: m.ID, Reason: reason.Lasting(w.Now, w.Now.Add(w.Limit))}
+		}
+		if w.Now.Sub(seen.At) < w.Limit {
+			return Advice{Verb: Wait, Instance: m.ID, Reason: reason.Lasting(seen.At, seen.At.Add(w.Limit))}
+		}
 	}
 	reason := condition.Of(condition.WorkerEnded, "instance", m.ID, "group", w.Ref, "limit", w.Limit, "why", m.Why)
 	return Advice{Verb: End, Instance: m.ID, Reason: reason.Begun(m.Launched)}
