@@ -58,6 +58,8 @@ type Report struct {
 	Repairs []controlplane.Repair
 	// Halted means that a roll of these manifests halted: nothing rolls until an author changes them.
 	Halted bool
+	// Recovering means that the plan is refused, and that a roll or repair from before has not come to a safe point yet.
+	Recovering bool
 	// Paused is why nothing of the plan was begun; empty if it was.
 	Paused   condition.Condition
 	Outcomes []Outcome

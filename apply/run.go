@@ -2,10 +2,12 @@ package apply
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -93,17 +95,19 @@ type Input struct {
 	// why nothing more is to be begun; see desired.Policy.
 	Digest, Resume string
 	Paused         condition.Condition
+	// Recover says that Have is all of the right cluster. Groups are then repaired even if the plan is refused.
+	Recover bool
 	// Progress, if set, is told each outcome as it comes; it may be called from
 	// several goroutines.
 	Progress func(Outcome)
 }
 
 // Run carries the plan as far as it goes now. When ctx ends, no further step begins;
-// the calls in progress are finished, so that nothing is left half-known. A plan with
-// a forbidden change is not touched.
+// the calls in progress are finished, so that nothing is left half-known. Of a plan with
+// a forbidden change no step is made; see [Input.Recover].
 func (a *Applier) Run(ctx context.Context, in Input) Report {
 	if forbidden := in.Plan.Forbidden(); len(forbidden) > 0 {
-		return refused(forbidden)
+		return a.refuse(ctx, in, forbidden)
 	}
 	ctx = withObservedAt(ctx, in.Observed)
 	r := a.begin(in)
@@ -131,8 +135,15 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	return report
 }
 
-func refused(forbidden []diff.Change) Report {
+// refuse makes no step. A roll that was begun still comes to a safe point, by a run that wants what AWS has.
+func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change) Report {
 	var report Report
+	if in.Recover && len(in.Marks) > 0 {
+		in.Plan, in.Steps, in.Want = diff.Plan{}, nil, in.Have
+		in.Status = nil // it was observed for the refused manifests
+		report = a.Run(ctx, in)
+		report.Recovering = report.Acted() || slices.ContainsFunc(report.Waits(), func(c condition.Condition) bool { return !c.Who.Person() })
+	}
 	for _, c := range forbidden {
 		report.Outcomes = append(report.Outcomes, Outcome{Ref: c.Ref, Effect: c.Effect, State: Failed, Reason: c.Reason.Prefix("not allowed: ")})
 	}
@@ -144,6 +155,8 @@ type run struct {
 	applier *Applier
 	in      Input
 	control *controlplane.Run
+	// nodes are those by which the workers were judged.
+	nodes map[string]kube.Node
 
 	mu  sync.Mutex
 	ids topology.Bindings

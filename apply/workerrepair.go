@@ -27,7 +27,27 @@ func (r *run) repair(ctx context.Context) []controlplane.Repair {
 	if err != nil {
 		return nil // whatever comes next asks the same, and tells
 	}
-	return append(repairs, r.control.Follow(ctx, r.judgeWorkers(ctx, r.control.Seen().Ready()), r.repairWorkers)...)
+	repairs = append(repairs, r.control.Follow(ctx, r.judgeWorkers(ctx, r.control.Seen().Ready()), r.repairWorkers)...)
+	if len(repairs) > 0 {
+		return repairs // they may be draining nodes
+	}
+	return r.uncordon(ctx)
+}
+
+// uncordon gives back the nodes that Quorate began to drain and that the plan no longer ends: the commit was taken back.
+func (r *run) uncordon(ctx context.Context) (failed []controlplane.Repair) {
+	for _, m := range r.in.Instances {
+		node := r.nodes[m.ID]
+		if node.Draining.IsZero() && !node.SetAside || !m.InService() || r.whyOld(m) != "" {
+			continue
+		}
+		r.control.Changed()
+		if err := r.applier.nodes.Release(ctx, node); err != nil {
+			advice := repair.Advice{Verb: repair.Wait, Group: m.Group, Reason: condition.Of(condition.NodeNotGivenBack)}
+			failed = append(failed, controlplane.Repair{Advice: advice}.With(err))
+		}
+	}
+	return failed
 }
 
 // hasControlPlane reports that the cluster is more than about to be made.
@@ -88,6 +108,7 @@ func (r *run) judgeWorkers(ctx context.Context, whole bool) iter.Seq[controlplan
 	return func(yield func(controlplane.Judgement) bool) {
 		nodes, asked, err := r.nodesToJudgeBy(ctx)
 		whole := whole && err == nil
+		r.nodes = nodes
 		for _, group := range topology.Of[topology.AutoScalingGroup](r.in.Want) {
 			have, exists := r.in.Have.Get(group.Ref())
 			if group.Role == topology.ControlPlane || !exists {

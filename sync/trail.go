@@ -104,6 +104,11 @@ func recordOf(r reconcile.Result) (audit.Record, bool) {
 		refused = refused || audit.GateRefused(o)
 		record.Steps = append(record.Steps, audit.StepOf(o, len(r.Planned.Plan.Forbidden()) > 0))
 	}
+	for _, m := range r.Report.Repairs {
+		if m.Acted {
+			changed, record.Reason, record.Code = true, m.Reason.String(), string(m.Reason.Code)
+		}
+	}
 	switch {
 	case refused && !changed, r.Blocked():
 		record.Result, record.Reason, record.Code = audit.Refused, r.Reason(), string(r.Why().Code)

@@ -71,6 +71,8 @@ type Planned struct {
 	// Warnings are sentences that stop nothing: what the preflight could not ask or did not
 	// like, and what a rehearsal of evictions found.
 	Warnings []string
+
+	compared bool // kops took the manifests, so that State has the state store, too
 }
 
 // Plan observes AWS and plans. It makes describing calls and dry runs only.
@@ -138,7 +140,7 @@ func (p Planner) compare(ctx context.Context, c desired.Cluster, state actual.St
 			return planned, err
 		}
 		policy := diff.Policy{KeepUnwanted: !c.Policy.Prune, Now: at, Rolling: next.cluster.Rolling, Marked: marked, Deferred: next.deferred, Network: c.Policy.Network}
-		planned.Cluster, planned.State = next.cluster, next.state
+		planned.Cluster, planned.State, planned.compared = next.cluster, next.state, true
 		planned.Plan = policy.Between(next.cluster.Topology, next.state.Topology, next.state.Instances)
 		planned.Plan.UpgradeStep = next.upgradeStep
 	}

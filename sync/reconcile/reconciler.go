@@ -94,7 +94,7 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 		paused = condition.Of(condition.Paused, "why", c.Policy.Paused)
 	}
 	return apply.Input{
-		Plan: p.Plan, Steps: p.Steps, Want: p.Cluster.Topology, Have: p.State.Topology,
+		Plan: p.Plan, Steps: p.Steps, Recover: p.compared && len(p.Home.Refused) == 0, Want: p.Cluster.Topology, Have: p.State.Topology,
 		Bindings: p.State.Bindings, Instances: p.State.Instances, Rolling: p.Cluster.Rolling,
 		Marks: p.State.Facts.Marks, Status: p.Status, Observed: p.At, Digest: c.Digest, Resume: c.Policy.Resume, Paused: paused,
 	}

@@ -31,7 +31,7 @@ func (r Result) settled() bool {
 
 // Idle reports that nothing more happens before the next commit, or the next check for drift.
 func (r Result) Idle() bool {
-	return r.Err == nil && (len(r.Planned.Plan.Forbidden()) > 0 || r.settled() || r.Report.Stopped() && !r.Report.Acted())
+	return r.Err == nil && (len(r.Planned.Plan.Forbidden()) > 0 && !r.Report.Recovering || r.settled() || r.Report.Stopped() && !r.Report.Acted())
 }
 
 // Failed reports that the cluster should be tried again, after longer and longer pauses.
