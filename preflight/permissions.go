@@ -84,7 +84,7 @@ var permits = map[topology.Kind]permit{
 		update: map[string]string{"": "ec2:CreateLaunchTemplateVersion ec2:ModifyLaunchTemplate"},
 	},
 	topology.KindIAMRole: {
-		on: on(func(r topology.IAMRole) string { return "iam:role/" + r.Name }), create: "iam:CreateRole iam:TagRole", remove: "iam:DeleteRole",
+		on: on(func(r topology.IAMRole) string { return "iam:role/" + r.Name }), create: "iam:CreateRole iam:TagRole iam:PutRolePolicy", remove: "iam:DeleteRole",
 		update: map[string]string{"inlinePolicies": "iam:PutRolePolicy", "managedPolicies": "iam:AttachRolePolicy", "trustPolicy": "iam:UpdateAssumeRolePolicy"},
 	},
 	topology.KindInstanceProfile: {
@@ -116,6 +116,7 @@ var permits = map[topology.Kind]permit{
 		on: on(func(r topology.AutoScalingGroup) string { return groupName(r.Name) }), create: "autoscaling:CreateAutoScalingGroup", remove: "autoscaling:DeleteAutoScalingGroup",
 		update: map[string]string{
 			"": "autoscaling:UpdateAutoScalingGroup", "instances": "autoscaling:TerminateInstanceInAutoScalingGroup", "surplus": "autoscaling:TerminateInstanceInAutoScalingGroup",
+			"template": "autoscaling:CreateOrUpdateTags autoscaling:DeleteTags", "suspendedProcesses": "autoscaling:SuspendProcesses autoscaling:ResumeProcesses",
 		},
 	},
 }
@@ -148,25 +149,61 @@ func (p permit) actions(c Change) []string {
 // task is what the first change of a kind needs, which stands for the others.
 type task struct {
 	change  Change
+	on      string         // see permit
 	actions map[string]int // how many changes need each
 }
 
-func tasksOf(changes []Change) map[topology.Kind]*task {
-	tasks := map[topology.Kind]*task{}
-	for _, c := range changes {
-		for _, action := range permits[c.Ref.Kind].actions(c) {
-			if tasks[c.Ref.Kind] == nil {
-				tasks[c.Ref.Kind] = &task{c, map[string]int{}}
-			}
-			tasks[c.Ref.Kind].actions[action]++
+// tasks are by kind. Instances are no kind of the topology; they have the tags of their group.
+type tasks map[topology.Kind]*task
+
+func (t tasks) add(kind topology.Kind, c Change, on string, actions ...string) {
+	for _, action := range actions {
+		if t[kind] == nil {
+			t[kind] = &task{c, on, map[string]int{}}
+		}
+		t[kind].actions[action]++
+	}
+}
+
+func (t tasks) need(c Change, actions ...string) {
+	if len(actions) > 0 {
+		t.add(c.Ref.Kind, c, permits[c.Ref.Kind].on(c.either()), actions...)
+	}
+}
+
+func tasksOf(in Input) tasks {
+	t := tasks{}
+	for _, c := range in.Changes {
+		t.need(c, permits[c.Ref.Kind].actions(c)...)
+		if group, is := c.Want.(topology.AutoScalingGroup); is && c.has("instances") {
+			t.roll(c, group, in.Want)
 		}
 	}
-	return tasks
+	return t
+}
+
+// roll adds what the replacement of instances needs on its way.
+func (t tasks) roll(c Change, group topology.AutoScalingGroup, want topology.Topology) {
+	if group.Role != topology.ControlPlane {
+		t.need(c, "autoscaling:DetachInstances")
+		t.add("instance", c, "ec2:instance/i-"+anyID, "ec2:CreateTags", "ec2:TerminateInstances")
+		return
+	}
+	t.add("instance", c, "ec2:instance/i-"+anyID, "ec2:CreateTags", "ec2:DeleteTags")
+	if volumes := topology.EtcdVolumes(want); len(volumes) > 0 {
+		t.need(Change{Ref: volumes[0].Ref(), Want: volumes[0]}, "ec2:CreateSnapshot")
+	}
+	for _, ref := range group.TargetGroups {
+		if target, found := want.Get(ref); found && topology.Owner(target) == topology.Owned {
+			t.need(Change{Ref: ref, Want: target}, "elasticloadbalancing:DeregisterTargets", "elasticloadbalancing:RegisterTargets")
+			return
+		}
+	}
 }
 
 // checkPermissions asks IAM once for every kind.
 func checkPermissions(ctx context.Context, c Clients, in Input, f *Findings) error {
-	tasks := tasksOf(in.Changes)
+	tasks := tasksOf(in)
 	if len(tasks) == 0 {
 		return nil
 	}
@@ -221,7 +258,7 @@ func principal(ctx context.Context, c Clients) (string, error) {
 func (t *task) ask(ctx context.Context, api policyReader, in Input, who string) ([]string, error) {
 	r := t.change.either()
 	part := strings.SplitN(who, ":", 6) // arn:PARTITION:iam::ACCOUNT:NAME
-	service, name, _ := strings.Cut(permits[r.Ref().Kind].on(r), ":")
+	service, name, _ := strings.Cut(t.on, ":")
 	if strings.HasSuffix(name, "/") {
 		name += cmp.Or(in.Have.Bindings[r.Ref()], anyID)
 	}

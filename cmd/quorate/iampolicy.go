@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/permissions"
+	"github.com/quorate/quorate/topology"
 )
 
 // policyRequest is what the iam-policy command is asked for.
@@ -95,8 +97,8 @@ func (r policyRequest) scope(c *cobra.Command) (permissions.Scope, error) {
 	scope := permissions.Scope{Account: r.account}
 	if len(r.paths) == 0 {
 		store := strings.TrimSuffix(r.store, "/")
-		if r.cluster != "" && store != "" {
-			store += "/" + r.cluster
+		if store != "" {
+			store += "/" + cmp.Or(r.cluster, "*")
 		}
 		if r.cluster+r.where+store != "" {
 			scope.Clusters = []permissions.Cluster{{Name: r.cluster, Region: r.where, Folder: store}}
@@ -122,7 +124,11 @@ func (r policyRequest) scope(c *cobra.Command) (permissions.Scope, error) {
 		err = noCluster(r.paths...)
 	}
 	for _, c := range clusters {
-		scope.Clusters = append(scope.Clusters, permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, Topology: c.Topology})
+		cluster := permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, Topology: c.Topology}
+		for _, v := range topology.EtcdVolumes(c.Topology) {
+			cluster.BackupStores = append(cluster.BackupStores, c.BackupStore(v.EtcdCluster))
+		}
+		scope.Clusters = append(scope.Clusters, cluster)
 	}
 	return scope, err
 }

@@ -118,13 +118,17 @@ var observing = []grant{
 	{id: "ReadLogs", actions: "s3:GetBucketLocation s3:GetBucketPolicy", on: within("s3", Cluster.logs)},
 	{id: "FindState", actions: "s3:GetBucketLocation s3:ListBucket", on: within("s3", func(c Cluster) []string {
 		folder, _ := c.store()
-		bucket, _, _ := strings.Cut(folder, "/")
-		return []string{bucket}
+		buckets := append(c.elsewhere("cluster-*"), folder)
+		for i, name := range buckets {
+			buckets[i], _, _ = strings.Cut(name, "/")
+		}
+		return buckets
 	})},
 	{id: "ReadState", actions: "s3:GetObject", on: inStore([]string{
 		"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*", "config", "igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
 		"pki/issued/*", "pki/ssh/public/*",
 	}, []string{"home.json", "lease.json", "pki/*"})},
+	{id: "ReadElsewhere", actions: "s3:GetObject", on: within("s3", func(c Cluster) []string { return c.elsewhere("cluster-*") })},
 }
 
 // changing is what applying needs besides.
@@ -254,8 +258,8 @@ var changing = []grant{
 		return Conditions{"ForAllValues:StringLike": {"route53:ChangeResourceRecordSetsNormalizedRecordNames": names}}
 	}},
 	{id: "ChangeWhoSeesNames", actions: "route53:AssociateVPCWithHostedZone route53:DisassociateVPCFromHostedZone", on: within("route53", fixed("hostedzone/*"))},
-	{id: "WriteState", actions: "s3:PutObject", on: join(inStore([]string{"*"}, []string{"*"}), within("s3", Cluster.published))},
-	{id: "ReadKeys", actions: "s3:GetObject", on: inStore([]string{"pki/private/*"}, []string{"*"})},
+	{id: "WriteState", actions: "s3:PutObject", on: join(inStore([]string{"*"}, []string{"*"}), within("s3", func(c Cluster) []string { return c.elsewhere("cluster-spec") }))},
+	{id: "ReadKeys", actions: "s3:GetObject", on: inStore([]string{"pki/private/*", topology.EncryptionConfig}, []string{"*"})},
 	{id: "RemoveState", actions: "s3:DeleteObject", on: inStore([]string{"instancegroup/*"}, nil)},
 	// Services that watch the same repositories agree there which of them leads, and what it must know.
 	{id: "LeadServices", actions: "s3:DeleteObject s3:GetObject s3:PutObject", on: within("s3", func(c Cluster) []string {

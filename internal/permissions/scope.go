@@ -22,6 +22,8 @@ type Cluster struct {
 	Region string
 	// Folder is the cluster's in its state store, as in s3://BUCKET/CLUSTER.
 	Folder string
+	// BackupStores are those of its etcd clusters, as URLs.
+	BackupStores []string
 	// Topology tells what else the manifests name; empty where there are none yet.
 	Topology topology.Topology
 }
@@ -209,13 +211,19 @@ func (c Cluster) store() (folder, beside string) {
 	return folder, path.Join(path.Dir(folder), ".quorate", path.Base(folder))
 }
 
-// published is where the documents of an issuer of tokens are, if that is in a bucket.
-func (c Cluster) published() []string {
+// elsewhere are the objects that kops keeps outside of the cluster's folder: the documents of an issuer of tokens, and those
+// control files of etcd-manager whose names end so.
+func (c Cluster) elsewhere(control string) []string {
 	var names []string
+	for _, store := range c.BackupStores {
+		if !strings.HasPrefix(store, c.Folder+"/backups/etcd/") {
+			names = append(names, path.Join(strings.TrimPrefix(store, "s3://"), "control/etcd-"+control))
+		}
+	}
 	for _, p := range topology.Of[topology.OIDCProvider](c.Topology) {
 		bucket, rest, inS3 := strings.Cut(strings.TrimPrefix(p.Issuer, "https://"), ".s3.")
 		if _, folder, _ := strings.Cut(rest, "/"); inS3 {
-			names = append(names, path.Join(bucket, folder, "*"))
+			names = append(names, path.Join(bucket, folder, ".well-known/*"), path.Join(bucket, folder, "openid/*"))
 		}
 	}
 	return names
