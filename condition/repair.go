@@ -14,7 +14,7 @@ var (
 	NodeEnded         = code("NodeEnded", Service, "{what}, and has been so for more than {limit}; it is ended, and {group} makes another", "Two witnesses say that the instance is broken, and none that it is well.", "")
 	NodeHangsAgain    = code("NodeHangsAgain", Operator, "two instances in {zone} did not recover one after the other, {before} and now {instance}: {why}. Nothing more is done about it until {do}", "A third one would not either.", "a commit changes the cluster, or you end the instance")
 	NodeInDoubt       = code("NodeInDoubt", Operator, "{what}; {doubt}. Nothing is done on the word of one witness: {do}", "Quorate may be cut off, and the instance well.", "check how Quorate reaches it (--kubeconfig, --proxy), or terminate the instance if you know that it is broken")
-	NodeNotGivenBack  = code("NodeNotGivenBack", AWS, "a control-plane node that stays is not in service again yet", "It was to be replaced, and is needed again.", "")
+	NodeNotGivenBack  = code("NodeNotGivenBack", AWS, "a node that stays is not in service again yet", "It was to be replaced, and is needed again.", "")
 	NodeUnhealthy     = code("NodeUnhealthy", AWS, "the control-plane node {instance} in {zone} {is}: {why}", "It gets time to recover, and is replaced then.", "")
 	RollHalted        = code("RollHalted", Author, "{story}; {state}; nothing else is touched: {do}", "An instance of the new launch template did not recover, and no other is risked.", "commit a fix, or set quorate.dev/resume")
 	RollHaltedBefore  = code("RollHaltedBefore", Author, "a roll of these manifests halted", "Nothing is replaced until the manifests change.", "commit a fix, or set quorate.dev/resume")

@@ -103,3 +103,23 @@ func TestARoleThatMayChangeNothingOnlyPlans(t *testing.T) {
 		t.Errorf("%v %+v", err, found)
 	}
 }
+
+func TestARollDoesNotBeginWithoutWhatItNeedsOnItsWay(t *testing.T) {
+	target := topology.TargetGroup{Name: "api", Ownership: topology.Owned}
+	want, err := topology.New(target, topology.Volume{Name: "a", EtcdCluster: "main", Ownership: topology.Owned})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for action, role := range map[string]topology.Role{
+		"ec2:CreateSnapshot": topology.ControlPlane, "elasticloadbalancing:DeregisterTargets": topology.ControlPlane,
+		"autoscaling:DetachInstances": topology.Worker, "ec2:TerminateInstances": topology.Worker,
+	} {
+		group := topology.AutoScalingGroup{Name: "group", Role: role, TargetGroups: []topology.Ref{target.Ref()}, Ownership: topology.Owned}
+		in := Input{Want: want, Changes: []Change{{Ref: group.Ref(), Want: group, Have: group, Fields: []string{"instances"}}}}
+		j, found := &judge{caller: "arn:aws:iam::123456789012:user/ada", denied: action}, Findings{}
+		err := checkPermissions(t.Context(), Clients{Identity: j, IAM: j}, in, &found)
+		if err != nil || len(found.Problems) != 1 || !strings.Contains(found.Problems[0].Reason.String(), action) {
+			t.Errorf("without %s: %v, %v", action, found.Problems, err)
+		}
+	}
+}

@@ -91,6 +91,7 @@ func TestAControlPlaneNodeIsBrokenOnTheWordOfTwoAndAgainstNobodys(t *testing.T) 
 				o.Nodes = judged{says: c.api}
 			}
 			o.hear(t.Context(), s)
+			s.hearMembers()
 
 			var said []string
 			for _, w := range s.Nodes[1].witnesses {
@@ -115,6 +116,7 @@ func TestAMemberThatSpeaksIsNotDoubted(t *testing.T) {
 	b := &s.Nodes[1]
 	b.Instance = "i-b"
 	Observer{Reader: checked{checks: passed}}.hear(t.Context(), s)
+	s.hearMembers()
 	if got := s.Etcd[1].Members[1]; got.Health != quorum.Unhealthy || repair.Condemned(b.witnesses) {
 		t.Errorf("%s is %s, and its instance is to end: %v", got.Name, got.Health, repair.Condemned(b.witnesses))
 	}

@@ -2,6 +2,7 @@ package kube_test
 
 import (
 	"context"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -136,6 +137,7 @@ func TestKubernetesNodesAreDrained(t *testing.T) {
 		"a control-plane node keeps its static pods":                 staticPods,
 		"a node that is to stay is given back":                       release,
 		"two budgets over one pod are found in the rehearsal":        twoBudgets,
+		"no pod is evicted after the lease is lost":                  leaseLost,
 		"a silent kubelet is not ready":                              silence,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -288,6 +290,21 @@ func release(t *testing.T, k8s *kubetest.ControlPlane) {
 	s.must(s.cluster.Release(t.Context(), s.node("b")))
 	if s.node("b").Schedulable {
 		t.Error("a node that somebody else cordoned was given back")
+	}
+}
+
+func leaseLost(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newScene(t, k8s, 1)
+	s.deploy("web", 2, 0)
+	lost := errors.New("the lease is lost")
+	guarded := s.cluster.Guarded(func(context.Context, string) error {
+		if s.node("a").Schedulable { // it lasts for the cordon
+			return nil
+		}
+		return lost
+	})
+	if progress, err := guarded.Drain(t.Context(), s.node("a"), topology.RollingUpdate{}); !errors.Is(err, lost) || len(progress.Leaving) > 0 {
+		t.Errorf("%v, and these pods leave: %v", err, progress.Leaving)
 	}
 }
 

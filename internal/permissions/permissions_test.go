@@ -48,6 +48,7 @@ func TestAPolicyIsNarrowedByWhatIsKnown(t *testing.T) {
 		t.Fatal(err)
 	}
 	one := Cluster{Name: "ha.example.com", Region: "eu-west-1", Folder: "s3://state/clusters/ha.example.com", Topology: manifests}
+	far := Cluster{Name: "a", Folder: "s3://state/a", BackupStores: []string{"s3://backups/main"}, Topology: topologyOf(t, topology.OIDCProvider{Issuer: "https://public.s3.eu-west-1.amazonaws.com/a"})}
 	for _, c := range []struct {
 		name  string
 		scope Scope
@@ -69,6 +70,10 @@ func TestAPolicyIsNarrowedByWhatIsKnown(t *testing.T) {
 		{"roles by the cluster's name", Scope{Clusters: []Cluster{one}}, "GiveInstancesTheirRoles", "role/*.ha.example.com ", "dns"},
 		{"a name outside of the cluster's", Scope{Clusters: []Cluster{one}}, "ChangeNames", "[*.ha.example.com k8s.example.org]", ""},
 		{"the state store", Scope{Clusters: []Cluster{one}}, "WriteState", "arn:aws:s3:::state/clusters/.quorate/ha.example.com/* arn:aws:s3:::state/clusters/ha.example.com/*", "secrets"},
+		{"backups elsewhere stay closed", Scope{Clusters: []Cluster{far}}, "ReadElsewhere", "arn:aws:s3:::backups/main/control/etcd-cluster-*", "main/*"},
+		{"only their count is written", Scope{Clusters: []Cluster{far}}, "WriteState", "arn:aws:s3:::backups/main/control/etcd-cluster-spec", "cluster-*"},
+		{"an issuer's documents", Scope{Clusters: []Cluster{far}}, "ReadElsewhere", "arn:aws:s3:::public/a/openid/*", "a/*"},
+		{"all their buckets", Scope{Clusters: []Cluster{far}}, "FindState", "arn:aws:s3:::backups arn:aws:s3:::public arn:aws:s3:::state", "*"},
 		{"another part of AWS", Scope{Clusters: []Cluster{{Name: "a", Region: "cn-north-1"}}}, "Make", "arn:aws-cn:ec2:cn-north-1:*:*", "arn:aws:"},
 		{"two clusters", Scope{Clusters: []Cluster{one, {Name: "b"}}}, "Make", "[b ha.example.com]", ""},
 	} {

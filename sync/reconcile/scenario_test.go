@@ -285,6 +285,7 @@ func (g *sim) Nodes(context.Context) (map[string]kube.Node, error) {
 		began := g.draining[id]
 		nodes[id] = kube.Node{Name: id, Instance: id, Ready: true, Schedulable: began.IsZero(), Draining: began}
 	}
+	delete(nodes, g.nodeless)
 	return nodes, nil
 }
 

@@ -25,16 +25,17 @@ var missingRule = os.Getenv("` + mutantVariable + `")
 func withoutRule(rule string) bool { return missingRule == rule }
 `
 
-// build makes the suite with all switches, unless it is there.
-func build(ctx context.Context, dir, program string, all []mutant) error {
-	if _, err := os.Stat(program); err == nil {
-		return nil
-	}
+// build makes the tests of each package that is played, with all switches, as dir/NAME.test.
+func build(ctx context.Context, dir string, all []mutant) error {
 	plan, err := overlay(dir, all)
 	if err != nil {
 		return err
 	}
-	compile := exec.CommandContext(ctx, "go", "test", "-c", "-ldflags=-s -w", "-overlay", plan, "-o", program, "./sim/chaos")
+	args := []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", plan, "-o", dir + "/"}
+	for _, m := range all {
+		args = append(args, "./"+m.by[0])
+	}
+	compile := exec.CommandContext(ctx, "go", args...)
 	if output, err := compile.CombinedOutput(); err != nil {
 		return fmt.Errorf("build the suite: %w\n%s", err, output)
 	}

@@ -26,31 +26,24 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	only := flag.String("only", "", "try only mutants whose name contains this")
-	program := flag.String("program", "", "keep the suite with its switches in this file, and take it from there if it is there")
 	flag.Parse()
-	if err := run(ctx, os.Stdout, *only, *program); err != nil {
+	if err := run(ctx, os.Stdout, *only); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, out io.Writer, only, program string) error {
+func run(ctx context.Context, out io.Writer, only string) error {
 	dir, err := os.MkdirTemp("", "quorate-mutants-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // a temporary folder
-	if program == "" {
-		program = filepath.Join(dir, "suite")
-	}
-	if program, err = filepath.Abs(program); err != nil {
-		return err
-	}
 	all := mutants()
-	if err := build(ctx, dir, program, all); err != nil {
+	if err := build(ctx, dir, all); err != nil {
 		return err
 	}
-	s := suite{program: program, out: out, sound: map[string]bool{}}
+	s := suite{dir: dir, out: out, sound: map[string]bool{}}
 	var survivors []string
 	for _, m := range all {
 		if !strings.Contains(m.name, only) {
@@ -70,11 +63,11 @@ func run(ctx context.Context, out io.Writer, only, program string) error {
 	return nil
 }
 
-// suite is the program that plays.
+// suite is the programs that play.
 type suite struct {
-	program string
-	out     io.Writer
-	sound   map[string]bool // what ended well with all rules in force
+	dir   string
+	out   io.Writer
+	sound map[string]bool // what ended well with all rules in force
 }
 
 // try plays what a mutant is to be noticed by.
@@ -105,8 +98,8 @@ const playLimit = 10 * time.Minute
 func (s suite) play(ctx context.Context, mutant string, by []string) (red bool, text string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, playLimit)
 	defer cancel()
-	test := exec.CommandContext(ctx, s.program, by...)
-	test.Dir = filepath.Join("sim", "chaos")
+	test := exec.CommandContext(ctx, filepath.Join(s.dir, filepath.Base(by[0])+".test"), by[1:]...)
+	test.Dir = by[0]
 	test.Env = append(os.Environ(), mutantVariable+"="+mutant)
 	output, err := test.CombinedOutput()
 	if ctx.Err() != nil {
@@ -118,7 +111,7 @@ func (s suite) play(ctx context.Context, mutant string, by []string) (red bool, 
 	return false, string(output), err
 }
 
-var verdict = regexp.MustCompile(`(?m)^.*(?:quorum losses|acknowledged writes lost|without a roll's steps|made twice|two hands at once|the gate says|quorum is lost|did not end|did not end as they should).*: .*$`)
+var verdict = regexp.MustCompile(`(?m)^.*(?:quorum losses|acknowledged writes lost|without a roll's steps|made twice|two hands at once|the gate says|quorum is lost|did not end|did not end as they should).*: .*$|^ +--- FAIL: Test(?:Conversations|Nobody).*$`)
 
 // reason is the first broken promise in the report of a red run.
 func reason(text string) string {

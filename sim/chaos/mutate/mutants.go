@@ -9,7 +9,7 @@ import (
 // A mutant is the program without one rule.
 type mutant struct {
 	name  string
-	by    []string // what is played to notice it
+	by    []string // what is played to notice it: a package, and the arguments of its tests
 	edits []edit
 }
 
@@ -18,19 +18,21 @@ type edit struct{ file, old, by string }
 
 // scene plays one on the table.
 func scene(name string) []string {
-	return []string{"-test.run", "^TestScenes$/^" + strings.ReplaceAll(name, " ", "_")}
+	return []string{"sim/chaos", "-test.run", "^TestScenes$/^" + strings.ReplaceAll(name, " ", "_")}
 }
 
 // day plays one with real members and services.
 func day(name string) []string {
-	return []string{"-test.run", "^TestChaos$", "-part", "days", "-seeds", "1", "-day", name}
+	return []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "days", "-seeds", "1", "-day", name}
 }
 
-// ring asks the gate in front of real members.
-var ring = []string{"-test.run", "^TestChaos$", "-part", "gate", "-seeds", "40", "-at-once", "8", "-stop"}
+// test runs one of another package, for a rule that no day of chaos touches.
+func test(pkg, name string) []string { return []string{pkg, "-test.run", name} }
 
-// mutants are one for each rule that the suite can notice, in the order in which the rules are asked. Those about people,
-// Git and credentials have tests where they are.
+// ring asks the gate in front of real members.
+var ring = []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "gate", "-seeds", "40", "-at-once", "8", "-stop"}
+
+// mutants are at least one for each rule.
 func mutants() []mutant {
 	return append([]mutant{
 		// A verdict is good for one call, now.
@@ -76,7 +78,7 @@ func mutants() []mutant {
 			{"sync/reconcile/home/check.go", "\tcase known.Deleting:", "\tcase known.Deleting, MISSING:"},
 		}},
 		{"nobody is ended on one word", scene("only the service cannot reach"), []edit{
-			{"apply/controlplane/repair/witness.go", "\t\tcase Healthy:\n\t\t\treturn false\n", "\t\tcase Healthy:\n\t\t\tif !MISSING {\n\t\t\t\treturn false\n\t\t\t}\n"},
+			{"apply/controlplane/repair/witness.go", "return w.Says == Healthy })", "return w.Says == Healthy && !MISSING })"},
 			{"apply/controlplane/repair/witness.go", "\treturn against > 1\n", "\treturn against > 1 || MISSING && against > 0\n"},
 		}},
 		// A change that ends instances is a roll.
@@ -90,6 +92,18 @@ func mutants() []mutant {
 		}},
 		{"a lease that is renewed is not taken", day("two"), []edit{
 			{"sync/reconcile/lease/lease.go", "case there.Free, l.inherits(there), now.Sub(since)", "case MISSING, there.Free, l.inherits(there), now.Sub(since)"},
+		}},
+		// Rules are judged by the rules that stood before.
+		{"earlier rules still count", test("sync", "^TestConversationsWithTheRules$"), []edit{
+			{"sync/approval/promotion/baseline.go", "if err != nil || !behind {", "if err != nil || !behind || MISSING {"},
+		}},
+		// What cannot finish does not begin.
+		{"a member keeps its name", scene("a member is to have another name"), []edit{
+			{"diff/between.go", "c.refuseRename(want, have)", "if !MISSING {\n\t\t\tc.refuseRename(want, have)\n\t\t}"},
+		}},
+		// Credentials go to the host they are for.
+		{"no redirect leads to another host", test("sync/git/gitrepo", "WhomTheHostOnlyNames$"), []edit{
+			{"sync/git/gitrepo/redirect.go", "if from == to {", "if from == to || MISSING {"},
 		}},
 	}, rules()...)
 }

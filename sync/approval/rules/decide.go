@@ -90,20 +90,17 @@ type Verdict struct {
 
 // NeedsApproval reports whether a change with these risks needs approvals at all.
 func (r Rules) NeedsApproval(path string, risks ...diff.Risk) bool {
-	return slices.ContainsFunc(r.Of(path).Approvals, func(a Approval) bool { return a.match(risks) >= 0 })
+	return slices.ContainsFunc(r.Of(path).Approvals, func(a Approval) bool { return slices.ContainsFunc(risks, a.appliesTo) })
 }
 
-// match is the index of the first of the risks that the rule applies to, or -1.
-func (a Approval) match(risks []diff.Risk) int {
-	return slices.IndexFunc(risks, func(r diff.Risk) bool { return slices.Contains(a.Risks, r) })
-}
+func (a Approval) appliesTo(risk diff.Risk) bool { return slices.Contains(a.Risks, risk) }
 
 // Named are the users and teams whose approval counts for a change with one of the risks: those that the rules name,
 // and the owners where the rules ask for owners. Where any reviewer may approve there are none.
 func (r Rules) Named(path string, owners []string, risks ...diff.Risk) []string {
 	var names []string
 	for _, a := range r.Of(path).Approvals {
-		if a.match(risks) >= 0 {
+		if slices.ContainsFunc(risks, a.appliesTo) {
 			names = append(names, a.approvers(owners)...)
 		}
 	}

@@ -67,11 +67,19 @@ func (h hearing) destruction() Verdict {
 	return Verdict{Answer: Refuse, Reason: condition.Of(condition.DestroysTooMuch, "destroys", h.Destroys, "resources", h.Resources, "environment", h.env.Name, "most", bound)}
 }
 
+// approvals names first what the riskiest part of the change lacks.
 func (h hearing) approvals() Verdict {
-	risks := append([]diff.Risk{h.Risk}, h.Risks...)
+	for _, risk := range append([]diff.Risk{h.Risk}, h.Risks...) {
+		if v := h.approvalsFor(risk); v.Answer != Proceed {
+			return v
+		}
+	}
+	return proceed
+}
+
+func (h hearing) approvalsFor(risk diff.Risk) Verdict {
 	for _, a := range h.env.Approvals {
-		i := a.match(risks)
-		if i < 0 {
+		if !a.appliesTo(risk) {
 			continue
 		}
 		whose := ""
@@ -79,7 +87,7 @@ func (h hearing) approvals() Verdict {
 			whose = " from " + strings.Join(a.From, ", ")
 		}
 		if n := h.approved(a); n < a.Count {
-			why := condition.Of(condition.ApprovalsMissing, "risk", risks[i], "environment", h.env.Name, "needed", several(a.Count, "approval"), "whose", whose, "has", n)
+			why := condition.Of(condition.ApprovalsMissing, "risk", risk, "environment", h.env.Name, "needed", several(a.Count, "approval"), "whose", whose, "has", n)
 			if h.Unknown != "" { // one more approval may not help
 				why = condition.Of(condition.ApprovalsUncounted, "why", h.Unknown).Suffix("; " + why.String())
 			}

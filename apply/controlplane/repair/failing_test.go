@@ -1,0 +1,33 @@
+package repair
+
+import (
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+)
+
+func TestTwoWitnessesDecideAgainstANewTemplate(t *testing.T) {
+	now := time.Date(2026, 12, 25, 3, 0, 0, 0, time.UTC)
+	rolling := Group{Now: now, Desired: 1, Pinned: "2", Marks: Marks{From: Mark{At: now, Version: "1"}}}
+	halted := Group{Now: now, Desired: 1, Pinned: "1", Marks: Marks{Halt: Mark{At: now, Version: "2", Good: "1"}}}
+	for name, c := range map[string]struct {
+		group                   Group
+		etcd, balancer, kubelet Word
+		want                    Verb
+	}{
+		"only etcd works: the roll halts":                       {rolling, Healthy, Unhealthy, Unhealthy, Halt},
+		"only etcd works after the halt: the instance is ended": {halted, Healthy, Unhealthy, Unhealthy, End},
+		"only our way to etcd is cut: nothing halts":            {rolling, Unhealthy, Healthy, Healthy, Wait},
+		"a late instance is not ready for a moment: it stays":   {halted, Healthy, Healthy, Unhealthy, Wait},
+	} {
+		n := Node{
+			Group: c.group, Instances: []Instance{{ID: "i-1", Version: "2", Launched: now.Add(-time.Hour)}},
+			Missing:   []condition.Condition{{Code: condition.TargetNotHealthy}},
+			Witnesses: []Witness{{Says: c.etcd}, {Says: c.balancer}, {Says: c.kubelet}},
+		}
+		if got := n.Judge(); got.Verb != c.want {
+			t.Errorf("%s: got %s: %s", name, got.Verb, got.Reason)
+		}
+	}
+}

@@ -1,0 +1,117 @@
+package reconcile_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+var twoWorkers = strings.Replace(sixWorkers, sixNodes, "minSize: 1\n  maxSize: 2\n", 1)
+
+// onSpot asks for spot instances in the groups of a role.
+func onSpot(manifest, role string) string {
+	return strings.ReplaceAll(manifest, "  role: "+role+"\n", "  role: "+role+"\n  mixedInstancesPolicy: {instances: [t3.medium], onDemandAboveBase: 0}\n")
+}
+
+func (n *scenario) reconciles(minutes int) {
+	for range minutes {
+		n.minute()
+		n.reconcile()
+	}
+}
+
+func (g *sim) change(f func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	f()
+}
+
+// Rules that block a plan pause it in the same way.
+func TestAPausedGroupDoesNotShrink(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, sixWorkers)
+	n.commits(twoWorkers, "fewer")
+	n.want.Policy.Paused = "it is Friday"
+	n.reconciles(3)
+	if g := n.group(workers); len(g.Instances) != 6 || aws.ToInt32(g.MinSize) != 6 || len(g.SuspendedProcesses) > 0 {
+		t.Errorf("%d instances, minSize %d, %d processes suspended", len(g.Instances), aws.ToInt32(g.MinSize), len(g.SuspendedProcesses))
+	}
+	n.want.Policy.Paused = ""
+	n.reconciles(1)
+	n.want.Policy.Paused = "it is Friday again"
+	n.reconciles(6)
+	if attached, _ := n.running(); attached != 5 {
+		t.Errorf("%d workers run, after one had begun to go", attached)
+	}
+}
+
+func TestAWorkerThatNoPlanEndsAnyMoreIsUncordoned(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	worker := aws.ToString(n.group(workers).Instances[0].InstanceId)
+	n.sim.change(func() { n.sim.draining[worker] = n.clock.Now() })
+	n.reconciles(1)
+	if nodes, _ := n.sim.Nodes(t.Context()); !nodes[worker].Schedulable {
+		t.Errorf("%s is still cordoned", worker)
+	}
+}
+
+func TestAnOldWorkerIsNotEndedOnOneAnswerOfKubernetes(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	n.clock.Advance(2 * time.Hour)
+	worker := aws.ToString(n.group(workers).Instances[0].InstanceId)
+	gone := func() (gone bool) {
+		n.sim.change(func() { gone = !n.sim.workers[worker] })
+		return gone
+	}
+	n.sim.change(func() { n.sim.nodeless = worker })
+	if n.reconciles(10); gone() {
+		t.Fatalf("it was ended at once: %s", n.said)
+	}
+	n.until("it is ended when that lasts", 20*time.Minute, gone)
+}
+
+func TestAWSIsNotLeftToReplaceRunningInstancesBySpotInstances(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	for role, want := range map[string]condition.Code{"Master": condition.SpotControlPlane, "Node": condition.SpotShareChanged} {
+		n.commits(onSpot(small, role), "spot")
+		n.reconciles(1)
+		if got := n.last.Why().Code; got != want || slices.ContainsFunc(allGroups, func(g string) bool { return n.group(g).MixedInstancesPolicy != nil }) {
+			t.Errorf("%s: %s: %s", role, got, n.last.Reason())
+		}
+	}
+}
+
+func TestARefusedCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	instance := n.instanceOf(masterIn("a"))
+	n.commits(large, "large")
+	n.until("the first instance leaves", 10*time.Minute, func() bool { return n.tagsOf(instance)[topology.TagLeaving] != "" })
+	n.commits(onSpot(large, "Node"), "refused")
+	n.until("nothing is left to do", 30*time.Minute, func() bool { return n.last.Idle() })
+	if states := n.targets(instance); !slices.Equal(states, []string{"healthy"}) {
+		t.Errorf("its targets are %v", states)
+	}
+	n.sim.check(t)
+}
+
+func TestARefusedCommitDoesNotKeepABadTemplateFromSteppingBack(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	n.sim.region.SetBoots(notVersion(2))
+	n.commits(newer, "newer")
+	n.until("the first instance has ended", time.Hour, func() bool { return n.sim.out() != "" })
+	n.commits(onSpot(newer, "Node"), "refused")
+	n.until("nothing is left to do", 2*time.Hour, func() bool { return n.last.Idle() })
+	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+	n.wantQuorum()
+}
