@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -97,6 +99,29 @@ func (s *stateStore) put(ctx context.Context, at object, content string, only bo
 		return &condition.WaitError{Reason: busyWith("the same file for another client"), Refused: true}
 	}
 	return err
+}
+
+// republish overwrites an object, and keeps it public if its ACL made it so. kops publishes that way where the bucket has no
+// public policy, and S3 resets the ACL with every write.
+func (s *stateStore) republish(ctx context.Context, at object, content string) error {
+	region, err := s.in(ctx, at.bucket)
+	if err != nil {
+		return err
+	}
+	acl, err := s.api.GetObjectAcl(ctx, &s3.GetObjectAclInput{Bucket: &at.bucket, Key: &at.key}, region)
+	if err != nil {
+		return err
+	}
+	in := &s3.PutObjectInput{Bucket: &at.bucket, Key: &at.key, Body: strings.NewReader(content)}
+	if slices.ContainsFunc(acl.Grants, readableByAll) {
+		in.ACL = s3types.ObjectCannedACLPublicRead
+	}
+	_, err = s.api.PutObject(ctx, in, region)
+	return err
+}
+
+func readableByAll(g s3types.Grant) bool {
+	return g.Permission == s3types.PermissionRead && g.Grantee != nil && aws.ToString(g.Grantee.URI) == "http://acs.amazonaws.com/groups/global/AllUsers"
 }
 
 func (s *stateStore) get(ctx context.Context, at object) (string, error) {

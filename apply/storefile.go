@@ -18,6 +18,9 @@ func (e env) storeFiles(store *stateStore) row {
 		if err != nil {
 			return err
 		}
+		if t.have.Path != "" && published(t.want.Path) {
+			return store.republish(ctx, at, t.want.Content)
+		}
 		return store.put(ctx, at, t.want.Content, false)
 	}
 	return handled(handler[topology.StoreFile]{
@@ -38,6 +41,11 @@ func (e env) storeFiles(store *stateStore) row {
 			return store.remove(ctx, at)
 		},
 	})
+}
+
+// published are the documents by which AWS checks the tokens of service accounts.
+func published(path string) bool {
+	return strings.HasSuffix(path, "/openid/v1/jwks") || strings.HasSuffix(path, "/.well-known/openid-configuration")
 }
 
 // untouchable have what no plan may remove, whatever it says.

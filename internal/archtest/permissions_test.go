@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/permissions"
+	"github.com/quorate/quorate/topology"
 )
 
 // callers are the packages that call AWS. Fetching list prices is left out: any credentials will do for that.
@@ -18,9 +19,9 @@ var callers = []string{"actual", "actual/history", "actual/vitals", "apply", "cm
 
 // implied are what AWS asks for besides the actions of the calls: an Auto Scaling group starts instances in the name of
 // who made it, the first one of an account, like the first load balancer, makes a role of AWS's own, and EC2 uses keys
-// for who has a volume encrypted.
+// for who has a volume encrypted. A write with an ACL is two actions.
 var implied = []string{
-	"ec2:RunInstances", "iam:CreateServiceLinkedRole", "iam:PassRole",
+	"ec2:RunInstances", "iam:CreateServiceLinkedRole", "iam:PassRole", "s3:PutObjectAcl",
 	"kms:CreateGrant", "kms:Decrypt", "kms:DescribeKey", "kms:GenerateDataKeyWithoutPlaintext",
 }
 
@@ -72,7 +73,8 @@ func services(file *ast.File) map[string]string {
 // granted are the actions of policies.
 func granted(t *testing.T, policies func(permissions.Scope) ([]permissions.Document, error)) map[string]bool {
 	t.Helper()
-	documents, err := policies(permissions.Scope{})
+	issuer, _ := topology.New(topology.OIDCProvider{Issuer: "https://public.s3.us-east-1.amazonaws.com/a"})
+	documents, err := policies(permissions.Scope{Clusters: []permissions.Cluster{{}, {Topology: issuer}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -259,6 +259,7 @@ var changing = []grant{
 	}},
 	{id: "ChangeWhoSeesNames", actions: "route53:AssociateVPCWithHostedZone route53:DisassociateVPCFromHostedZone", on: within("route53", fixed("hostedzone/*"))},
 	{id: "WriteState", actions: "s3:PutObject", on: join(inStore([]string{"*"}, []string{"*"}), within("s3", func(c Cluster) []string { return c.elsewhere("cluster-spec") }))},
+	{id: "KeepIssuerPublic", actions: "s3:GetObjectAcl s3:PutObjectAcl", on: within("s3", Cluster.published)},
 	{id: "ReadKeys", actions: "s3:GetObject", on: inStore([]string{"pki/private/*", topology.EncryptionConfig}, []string{"*"})},
 	{id: "RemoveState", actions: "s3:DeleteObject", on: inStore([]string{"instancegroup/*"}, nil)},
 	// Services that watch the same repositories agree there which of them leads, and what it must know.

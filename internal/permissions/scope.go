@@ -214,12 +214,18 @@ func (c Cluster) store() (folder, beside string) {
 // elsewhere are the objects that kops keeps outside of the cluster's folder: the documents of an issuer of tokens, and those
 // control files of etcd-manager whose names end so.
 func (c Cluster) elsewhere(control string) []string {
-	var names []string
+	names := c.published()
 	for _, store := range c.BackupStores {
 		if !strings.HasPrefix(store, c.Folder+"/backups/etcd/") {
 			names = append(names, path.Join(strings.TrimPrefix(store, "s3://"), "control/etcd-"+control))
 		}
 	}
+	return names
+}
+
+// published are the documents of an issuer of tokens, if they are in a bucket.
+func (c Cluster) published() []string {
+	var names []string
 	for _, p := range topology.Of[topology.OIDCProvider](c.Topology) {
 		bucket, rest, inS3 := strings.Cut(strings.TrimPrefix(p.Issuer, "https://"), ".s3.")
 		if _, folder, _ := strings.Cut(rest, "/"); inS3 {
