@@ -72,6 +72,9 @@ func (r *run) join(ctx context.Context) error {
 // Settle writes what is no matter of instances, then the pin with what instances boot from. What would make AWS end
 // instances at once, whatever runs on them, waits until those are gone: a lower maxSize, and a shorter life.
 func (r *run) Settle(ctx context.Context, group topology.AutoScalingGroup) error {
+	if r.in.Paused.Code != "" {
+		return nil // what is left to write came with a commit that may not proceed
+	}
 	c := r.in.Plan.Change(group.Ref())
 	c.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool {
 		return f.Path == "max" && len(surplusOf(c)) > 0 || f.Path == "maxInstanceLifetime" && len(c.Old) > 0

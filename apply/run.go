@@ -1,12 +1,14 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
@@ -138,16 +140,32 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 // refuse makes no step. A roll that was begun still comes to a safe point, by a run that wants what AWS has.
 func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change) Report {
 	var report Report
-	if in.Recover && len(in.Marks) > 0 {
-		in.Plan, in.Steps, in.Want = diff.Plan{}, nil, in.Have
+	begun := false
+	for _, tags := range in.Marks {
+		begun = begun || len(repair.Read(tags, "").Old) > 0
+		in.Digest = cmp.Or(repair.HaltedFor(tags), in.Digest) // refused manifests are no new chance
+	}
+	if in.Recover && begun {
+		in.Plan, in.Steps, in.Want, in.Rolling = diff.Plan{}, nil, in.Have, withoutForce(in.Rolling)
 		in.Status = nil // it was observed for the refused manifests
 		report = a.Run(ctx, in)
-		report.Recovering = report.Acted() || slices.ContainsFunc(report.Waits(), func(c condition.Condition) bool { return !c.Who.Person() })
+		byItself := func(c condition.Condition) bool { return !c.Who.Person() }
+		report.Recovering = report.Acted() || slices.ContainsFunc(report.Waits(), byItself)
 	}
 	for _, c := range forbidden {
 		report.Outcomes = append(report.Outcomes, Outcome{Ref: c.Ref, Effect: c.Effect, State: Failed, Reason: c.Reason.Prefix("not allowed: ")})
 	}
 	return report
+}
+
+// withoutForce is the pace of manifests that may not be applied: they cannot have pods deleted that a drain would spare.
+func withoutForce(all map[topology.Ref]topology.RollingUpdate) map[topology.Ref]topology.RollingUpdate {
+	gentle := map[topology.Ref]topology.RollingUpdate{}
+	for group, pace := range all {
+		pace.ForceAfter, pace.Unmanaged = 0, false
+		gentle[group] = pace
+	}
+	return gentle
 }
 
 // run is the state of one [Applier.Run].
@@ -164,6 +182,9 @@ type run struct {
 
 // begin makes a run that can change nothing of the control plane yet.
 func (a *Applier) begin(in Input) *run {
+	if in.Paused.Code != "" {
+		in.Rolling = withoutForce(in.Rolling)
+	}
 	r := &run{applier: a, in: in, ids: in.Bindings.Clone()}
 	r.control = &controlplane.Run{
 		Observer: a.observer(a.etcd, a.nodes, in.Rolling, r.known),

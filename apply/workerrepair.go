@@ -28,18 +28,18 @@ func (r *run) repair(ctx context.Context) []controlplane.Repair {
 		return nil // whatever comes next asks the same, and tells
 	}
 	repairs = append(repairs, r.control.Follow(ctx, r.judgeWorkers(ctx, r.control.Seen().Ready()), r.repairWorkers)...)
-	if len(repairs) > 0 {
-		return repairs // they may be draining nodes
-	}
-	return r.uncordon(ctx)
+	return append(repairs, r.uncordon(ctx, repairs)...)
 }
 
 // uncordon gives back the nodes that Quorate began to drain and that the plan no longer ends: the commit was taken back.
-func (r *run) uncordon(ctx context.Context) (failed []controlplane.Repair) {
+func (r *run) uncordon(ctx context.Context, repairs []controlplane.Repair) (failed []controlplane.Repair) {
 	for _, m := range r.in.Instances {
 		node := r.nodes[m.ID]
 		if node.Draining.IsZero() && !node.SetAside || !m.InService() || r.whyOld(m) != "" {
 			continue
+		}
+		if slices.ContainsFunc(repairs, func(done controlplane.Repair) bool { return done.Group == m.Group }) {
+			continue // a repair drains, too
 		}
 		r.control.Changed()
 		if err := r.applier.nodes.Release(ctx, node); err != nil {

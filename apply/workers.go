@@ -45,9 +45,11 @@ func (r *run) rollWorkers(ctx context.Context, group topology.AutoScalingGroup, 
 	if err != nil {
 		return err
 	}
-	reasons, err := r.renewWarm(ctx, group)
-	if err != nil {
-		return err
+	var reasons []condition.Condition
+	if r.in.Paused.Code == "" {
+		if reasons, err = r.renewWarm(ctx, group); err != nil {
+			return err
+		}
 	}
 	return r.carry(ctx, group, workers, r.begun(decision, workers), reasons, out)
 }

@@ -105,8 +105,10 @@ func recordOf(r reconcile.Result) (audit.Record, bool) {
 		record.Steps = append(record.Steps, audit.StepOf(o, len(r.Planned.Plan.Forbidden()) > 0))
 	}
 	for _, m := range r.Report.Repairs {
-		if m.Acted {
-			changed, record.Reason, record.Code = true, m.Reason.String(), string(m.Reason.Code)
+		if m.Acted && m.Err == nil && m.Reason.Code != "" {
+			step := audit.StepOf(apply.Outcome{Ref: m.Group, State: apply.Done, Reason: m.Reason, Acted: true}, false)
+			step.Effect = "repair"
+			changed, record.Steps = true, append(record.Steps, step)
 		}
 	}
 	switch {

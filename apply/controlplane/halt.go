@@ -101,8 +101,12 @@ func (r *Run) Pausing() error {
 // waitsForPause reports that the cluster is paused, and the roll of the group has not begun. One that has goes on until the
 // group is whole; the instances of workers, until none is half-way.
 func (r *Run) waitsForPause(group topology.AutoScalingGroup, marks repair.Marks) bool {
-	if r.Paused.Code == "" || marks.From.Set() {
+	if r.Paused.Code == "" {
 		return false
+	}
+	if marks.From.Set() { // another template, or the end of the successor, would be the roll of a later commit
+		old, _ := r.old(group.Ref())
+		return group.Role == topology.ControlPlane && (r.Plan.Change(group.Ref()).MovesPin() || old.Launched.After(marks.From.At))
 	}
 	return group.Role == topology.ControlPlane || r.Plan.Change(group.Ref()).MovesPin()
 }

@@ -140,7 +140,8 @@ func (w *world) run(version string, change ...func(*Run)) *Run {
 		if s.version != version {
 			old := diff.OldInstance{Instance: topology.Instance{ID: s.id, Group: groupIn(l), Zone: "1" + l}}
 			group, _ := w.want.Get(groupIn(l))
-			r.Plan.Changes = append(r.Plan.Changes, diff.Change{Ref: groupIn(l), Effect: diff.Roll, Want: group, Have: group, Fields: []diff.FieldChange{{Path: "template"}}, Old: []diff.OldInstance{old}})
+			field := map[bool]string{true: diff.InstancesField, false: "template"}[s.pinned == version]
+			r.Plan.Changes = append(r.Plan.Changes, diff.Change{Ref: groupIn(l), Effect: diff.Roll, Want: group, Have: group, Fields: []diff.FieldChange{{Path: field}}, Old: []diff.OldInstance{old}})
 		}
 	}
 	for _, c := range change {

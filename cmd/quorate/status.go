@@ -236,7 +236,8 @@ func (r remote) get(ctx context.Context, board any) error {
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
-	answer, err := (&http.Client{Timeout: 30 * time.Second}).Do(request)
+	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // the token is for this address alone
+	answer, err := (&http.Client{Timeout: 30 * time.Second, CheckRedirect: stay}).Do(request)
 	if err != nil {
 		return err
 	}

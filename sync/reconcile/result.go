@@ -3,8 +3,10 @@ package reconcile
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval/promotion"
@@ -41,6 +43,9 @@ func (r Result) Failed() bool {
 
 // InProgress reports that something was begun that the next reconciles bring to its end, and these come soon.
 func (r Result) InProgress() bool {
+	if r.Report.Recovering {
+		return !slices.ContainsFunc(r.Report.Repairs, func(m controlplane.Repair) bool { return m.Err != nil })
+	}
 	return !r.Idle() && !r.Failed() && !(r.BlockedByRules() && r.rests())
 }
 

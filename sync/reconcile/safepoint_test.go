@@ -111,7 +111,11 @@ func TestARefusedCommitDoesNotKeepABadTemplateFromSteppingBack(t *testing.T) {
 	n.commits(newer, "newer")
 	n.until("the first instance has ended", time.Hour, func() bool { return n.sim.out() != "" })
 	n.commits(onSpot(newer, "Node"), "refused")
-	n.until("nothing is left to do", 2*time.Hour, func() bool { return n.last.Idle() })
+	n.until("nothing is left to do", 2*time.Hour, func() bool { return !n.last.InProgress() })
 	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 	n.wantQuorum()
+	n.commits(onSpot(newest, "Node"), "refused again")
+	if n.reconciles(2); !n.last.Report.Halted {
+		t.Error("a refused commit lifted the halt")
+	}
 }

@@ -109,3 +109,6 @@ func (m Mark) of(digest string) Mark {
 	}
 	return m
 }
+
+// HaltedFor is the digest of the manifests whose roll the tags of a group say has halted; empty if none did.
+func HaltedFor(tags topology.Tags) string { return parse(tags[topology.TagHalted]).Digest }

@@ -110,6 +110,9 @@ func (w Workers) attached() []Worker {
 // healthy takes the marks away when all instances that the group wants have joined.
 func (w Workers) healthy() Advice {
 	attached := w.attached()
+	if w.Marks.Unhealthy.Set() && slices.ContainsFunc(attached, func(m Worker) bool { return m.Joined && m.ID == w.Marks.Unhealthy.Instance }) {
+		return Advice{Verb: Forget} // if it is missed again, its time begins anew
+	}
 	if len(attached) < w.Needed || slices.ContainsFunc(attached, func(m Worker) bool { return !m.Joined }) {
 		return Advice{}
 	}

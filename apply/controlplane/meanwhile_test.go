@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/condition"
 )
 
 // throttled is an EC2 that takes half a minute for a status check, in which zone b fails.
@@ -30,4 +31,18 @@ func TestTheGateKnowsOfAZoneThatFailedWhileAWitnessWasSlow(t *testing.T) {
 			t.Errorf("the gate says %s; too old to act on: %t", v.Answer, s.old())
 		}
 	})
+}
+
+func TestAPausedCommitDoesNotRideOnTheRollOfTheOneBefore(t *testing.T) {
+	w := newWorld(t)
+	w.works["3"] = true
+	for i := 0; i < 10 && w.sites["a"].pinned != "2"; i++ {
+		w.reconcile("2")
+	}
+	for range 20 {
+		w.reconcile("3", func(r *Run) { r.Paused = condition.Of(condition.Paused, "why", "not approved") })
+	}
+	if len(w.ended) > 1 || w.sites["a"].pinned != "2" || !w.ready() {
+		t.Errorf("ended %v; zone a is pinned to %s; ready: %t", w.ended, w.sites["a"].pinned, w.ready())
+	}
 }
