@@ -29,6 +29,9 @@ CLIENTS := github.com/aws/aws-sdk-go-v2/service github.com/Azure/azure-sdk-for-g
 export GOFLAGS += -trimpath -gcflags=all=-dwarf=false $(CLIENTS:%='-gcflags=%/...=-dwarf=false -l')
 export CGO_ENABLED := 0
 
+# The linters include go vet. go test would run it again, over every dependency, and once more for the race detector.
+export GOFLAGS += -vet=off
+
 # The product and its simulated region are two modules, compiled and tested together. All others are built alone.
 export GOWORK := $(CURDIR)/all.work
 ALONE := GOWORK=off go
@@ -53,7 +56,7 @@ bin/quorate: $(RENDERER) # go knows what changed
 	go build -ldflags '-s -w -X main.version=$(VERSION)' -o $@ ./cmd/quorate
 
 $(RENDERER): $(wildcard desired/kops/* desired/rendering/*.go)
-	@echo "building kops, which says what a cluster is (some minutes, once)"
+	@echo "building kops, which says what a cluster is (once: 5 to 8 minutes on 2 cores); then quorate (2 to 3)"
 	@# The first time, the standard library is compiled while all modules come.
 	($(ALONE) list -C desired/kops -deps . && go list -deps ./cmd/quorate) >/dev/null & go build std; wait $$!
 	$(ALONE) build -C desired/kops -ldflags '-s -w' -o $(CURDIR)/$@ .
@@ -68,7 +71,7 @@ story: build ## Play the demo to its end, which fails if anything of it did not 
 	bin/quorate demo --exit
 
 .PHONY: test
-test: vet lint archtest $(RENDERER) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE) unit race kops long image-test story days contract ## Everything that CI runs
+test: lint archtest $(RENDERER) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE) unit race kops long image-test story days contract ## Everything that CI runs
 
 # The tests called TestKubernetes… run against the real thing, built from a module of its own. CI=true
 # makes its absence a failure rather than a skip.
