@@ -207,6 +207,9 @@ func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reas
 	s.audit(ctx, head, reason, want, result, began)
 	s.plan(want.Name, result)
 	s.learn(ctx, head, want, result)
+	if state == commitstatus.Error { // a status may have no room for all of it
+		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
+	}
 	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", commit, "reason", reason, "state", state,
 		"changes", len(result.Planned.Plan.Changes), "text", text, "code", result.Why().Code)
 	if s.cfg.OnResult != nil {
