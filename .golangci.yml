@@ -3,7 +3,7 @@
 version: "2"
 
 run:
-  timeout: 15m # a cold cache on two cores
+  timeout: 30m # a cold cache on two cores
 
 linters:
   default: none

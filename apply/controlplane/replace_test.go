@@ -244,7 +244,7 @@ func TestStepsThatIgnoreTheOrderStillRollOneZoneAtATime(t *testing.T) {
 		for minute := range 25 {
 			r := s.next()
 			s.repairs(r)
-			for _, l := range strings.Split(zones, "") {
+			for l := range strings.SplitSeq(zones, "") {
 				if s.sites[l].version == "2" {
 					continue
 				}

@@ -48,24 +48,24 @@ func newRepository(dir string) (*repository, error) {
 }
 
 // push writes a file, commits it and pushes.
-func (r *repository) push(path, content, message string) error {
-	full := filepath.Join(r.clone, path)
+func (r *repository) push(content, message string) error {
+	full := filepath.Join(r.clone, manifestPath)
 	if err := os.MkdirAll(filepath.Dir(full), 0o755); err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
+		return fmt.Errorf("write %s: %w", manifestPath, err)
 	}
 	if err := os.WriteFile(full, []byte(content), 0o644); err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
+		return fmt.Errorf("write %s: %w", manifestPath, err)
 	}
 	tree, err := r.work.Worktree()
 	if err != nil {
-		return fmt.Errorf("commit %s: %w", path, err)
+		return fmt.Errorf("commit %s: %w", manifestPath, err)
 	}
-	if _, err := tree.Add(path); err != nil {
-		return fmt.Errorf("commit %s: %w", path, err)
+	if _, err := tree.Add(manifestPath); err != nil {
+		return fmt.Errorf("commit %s: %w", manifestPath, err)
 	}
 	author := &object.Signature{Name: "Demo", Email: "demo@example.com", When: time.Now()}
 	if _, err := tree.Commit(message, &git.CommitOptions{Author: author}); err != nil {
-		return fmt.Errorf("commit %s: %w", path, err)
+		return fmt.Errorf("commit %s: %w", manifestPath, err)
 	}
 	if err := r.work.Push(&git.PushOptions{RemoteName: "origin"}); err != nil {
 		return fmt.Errorf("push: %w", err)

@@ -141,7 +141,7 @@ func (s *story) play(ctx context.Context) (Summary, error) {
 
 	s.chapter("Commit a cluster: three control-plane nodes in three zones, three workers")
 	manifest := string(s.cfg.Manifest)
-	if err := s.stage.repo.push(manifestPath, manifest, "Add the ha cluster"); err != nil {
+	if err := s.stage.repo.push(manifest, "Add the ha cluster"); err != nil {
 		return Summary{}, err
 	}
 	built, err := s.until(ctx, "the cluster is built", func(r result) bool { return r.Converged() })
@@ -157,7 +157,7 @@ func (s *story) play(ctx context.Context) (Summary, error) {
 	defer witnesses.close()
 
 	s.chapter("Commit another instance type for them, while a client writes to etcd")
-	if err := s.stage.repo.push(manifestPath, withControlPlaneType(manifest, "m5.large"), "Give the control-plane nodes m5.large"); err != nil {
+	if err := s.stage.repo.push(withControlPlaneType(manifest, "m5.large"), "Give the control-plane nodes m5.large"); err != nil {
 		return Summary{}, err
 	}
 	if _, err := s.until(ctx, "the control-plane nodes are rolled", func(r result) bool { return r.Converged() && len(s.zones()) == 3 }); err != nil {

@@ -68,7 +68,7 @@ func TestAfterTheStoryTheDemoReportsTheUsersCommits(t *testing.T) {
 	running.Go(func() { s.stay(ctx) })
 	out.await(ctx, t, "git push")
 
-	check(repo.push(manifestPath, "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata:\n  name: a: b\n", "Break it"))
+	check(repo.push("apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata:\n  name: a: b\n", "Break it"))
 	running.Go(func() {
 		service.New(service.Config{
 			Repository: mirror, Path: serving.Path, Schedule: pace, Poster: posterFunc(serving.OnStatus), Log: slog.New(slog.DiscardHandler),
@@ -79,7 +79,7 @@ func TestAfterTheStoryTheDemoReportsTheUsersCommits(t *testing.T) {
 	})
 	out.await(ctx, t, "failure: .*"+manifestPath+":4:")
 
-	check(repo.push(manifestPath, string(examples.HA), "Repair it"))
+	check(repo.push(string(examples.HA), "Repair it"))
 	head, err := repo.work.Head()
 	check(err)
 	out.await(ctx, t, head.Hash().String()[:7]+" quorate/apply/ha.example.com: success")

@@ -57,7 +57,7 @@ func TestABadImageIsExplainedUntilTheNextCommitRepairsIt(t *testing.T) {
 	n.wantExplained("halted,", `ha.example.com waits for one thing
 
   `+halted+`
-    since … (…)
+    since … (… min)
     who can unblock it: author: commit a fix, or set quorate.dev/resume
     code: RollHalted
 `)

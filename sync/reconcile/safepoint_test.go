@@ -109,7 +109,7 @@ func TestARefusedCommitDoesNotKeepABadTemplateFromSteppingBack(t *testing.T) {
 	n := newScenario(t, small)
 	n.sim.region.SetBoots(notVersion(2))
 	n.commits(newer, "newer")
-	n.until("the first instance has ended", time.Hour, func() bool { return n.sim.out() != "" })
+	n.until("the first instance has ended", time.Hour, func() bool { return strings.HasPrefix(n.sim.out(), "us-east-1a taken out") })
 	n.commits(onSpot(newer, "Node"), "refused")
 	n.until("nothing is left to do", 2*time.Hour, func() bool { return !n.last.InProgress() })
 	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")

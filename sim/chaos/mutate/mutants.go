@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -33,8 +34,10 @@ func test(pkg, name string) []string { return []string{pkg, "-test.run", name} }
 var ring = []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "gate", "-seeds", "40", "-at-once", "8", "-stop"}
 
 // mutants are at least one for each rule.
-func mutants() []mutant {
-	return append([]mutant{
+func mutants() []mutant { return slices.Concat(ofRolls(), ofTheService(), rules()) }
+
+func ofRolls() []mutant {
+	return []mutant{
 		// A verdict is good for one call, now.
 		{"a termination is sent once", scene("a zone fails while AWS throttles"), []edit{
 			{"internal/awsapi/verdict.go", "return taking[operation] }", "return taking[operation] && !MISSING }"},
@@ -85,6 +88,11 @@ func mutants() []mutant {
 		{"fewer workers is a roll", scene("a group is to have fewer workers"), []edit{
 			{"diff/between.go", "c.shrink(instances)", "if !MISSING {\n\t\t\t\tc.shrink(instances)\n\t\t\t}"},
 		}},
+	}
+}
+
+func ofTheService() []mutant {
+	return []mutant{
 		// One hand on a cluster.
 		{"whoever was stopped does nothing more", day("stopped"), []edit{
 			{"sync/reconcile/lease/lease.go", "operation string) error {\n\tif l.claim.Under != nil {", "operation string) error {\n\tif MISSING {\n\t\treturn nil\n\t}\n\tif l.claim.Under != nil {"},
@@ -105,7 +113,7 @@ func mutants() []mutant {
 		{"no redirect leads to another host", test("sync/git/gitrepo", "WhomTheHostOnlyNames$"), []edit{
 			{"sync/git/gitrepo/redirect.go", "if from == to {", "if from == to || MISSING {"},
 		}},
-	}, rules()...)
+	}
 }
 
 const backups = "\tp.facts.Backups = p.status.backups(p.backups, p.mine, p.Now())\n"

@@ -96,9 +96,6 @@ func Take(ctx context.Context, at Object, c Claim) (*Lease, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	if c.Admit == nil {
-		c.Admit = func(context.Context, Paper) error { return nil }
-	}
 	if c.Time == 0 {
 		c.Time = Time
 	}
@@ -131,10 +128,8 @@ func (l *Lease) take(ctx context.Context) error {
 		}
 		switch {
 		case there.Free, l.inherits(there), now.Sub(since) >= there.time():
-			if err := l.claim.Admit(ctx, there); err != nil {
-				return err
-			}
-			if err := l.follow(ctx, there, tag); !errors.Is(err, ErrHeld) {
+			err := l.follow(ctx, there, tag)
+			if _, lost := errors.AsType[*HeldError](err); !lost {
 				return err
 			} // another process was quicker
 		case renewed:
@@ -152,6 +147,11 @@ func (l *Lease) take(ctx context.Context) error {
 
 // follow writes our name in the place of what is there.
 func (l *Lease) follow(ctx context.Context, there Paper, tag string) error {
+	if l.claim.Admit != nil {
+		if err := l.claim.Admit(ctx, there); err != nil {
+			return err
+		}
+	}
 	l.before, l.tag = there, tag
 	if there.Free && !there.Settled { // the next holder must wait for those calls too, even if this one makes none
 		l.acted = there.Renewed.Add(time.Second / 2) // it is rounded, and only of use if the clock was ours
