@@ -264,6 +264,16 @@ func TestOldPagesMakePlaceForNewOnes(t *testing.T) {
 }
 
 // TestAPageThatCannotBeKeptStopsNothing has a file where the folder should be.
+func TestAServiceStartsAfterOneThatWasKilledWhileItWroteAPage(t *testing.T) {
+	s, run := shelf{t.TempDir()}, Run{Record: begun()}
+	run.Record.ID = "ONE"
+	file, err := s.file(run)
+	must(t, err, s.write(run), os.WriteFile(file+".new", []byte("{"), 0o600), s.open())
+	if runs := s.runs(ha, 2); len(runs) != 1 || runs[0].Record.Result != audit.Interrupted {
+		t.Errorf("the pages have %+v", runs)
+	}
+}
+
 func TestAPageThatCannotBeKeptStopsNothing(t *testing.T) {
 	dir := t.TempDir()
 	var said bytes.Buffer
