@@ -107,6 +107,7 @@ func ofTheService() []mutant {
 		}},
 		// What cannot finish does not begin.
 		{"a member keeps its name", scene("a member is to have another name"), []edit{
+			{"diff/membership.go", "case slices.Contains(want, member):", "case slices.Contains(want, member), MISSING:"},
 			{"diff/between.go", "c.refuseRename(want, have)", "if !MISSING {\n\t\t\tc.refuseRename(want, have)\n\t\t}"},
 		}},
 		// Credentials go to the host they are for.
