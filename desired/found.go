@@ -18,3 +18,14 @@ func (c Cluster) Found(have topology.Topology) Cluster {
 	}
 	return c
 }
+
+// DefaultImages are the launch templates whose image kops has chosen: neither the manifest nor [Cluster.Found] gave one.
+func (c Cluster) DefaultImages() (templates []topology.LaunchTemplate) {
+	for _, g := range c.manifest.groups {
+		name := topology.Ref{Kind: topology.KindLaunchTemplate, Name: c.manifest.groupRef(g).Name}
+		if template, wanted := topology.Find[topology.LaunchTemplate](c.Topology, name); wanted && g.Spec.Image == "" {
+			templates = append(templates, template)
+		}
+	}
+	return templates
+}
