@@ -224,7 +224,9 @@ func TestAGroupWithoutAnInstanceSaysWhy(t *testing.T) {
 		condition.GroupNotJudged:    func(s *scene, _ *Group) { s.fails = []string{"LastLaunch"} },
 	} {
 		s := newScene(t, "1")
-		s.aws = groupIs("b", func(g *Group) { g.Instances = nil; cause(s, g) })
+		empty := Group{Desired: 1}
+		cause(s, &empty) // not in the hook: AWS and Kubernetes are asked side by side
+		s.aws = groupIs("b", func(g *Group) { g.Instances, g.Desired, g.Suspended = nil, empty.Desired, empty.Suspended })
 		if got := s.wantAdvice(code); got.Acted || got.Group != groupIn("b") {
 			t.Errorf("%s: %+v", code, got)
 		}
