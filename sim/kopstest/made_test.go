@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -46,15 +47,18 @@ func reconciles(t *testing.T, w *kopstest.World, manifest string) (step func() b
 		t.Fatalf("%d clusters, want 1", len(clusters))
 	}
 	kops := furnisher(t, w)
+	// In the last seconds of each quarter of an hour, a reconcile creates nothing (apply/token.go).
+	began := time.Now().Truncate(time.Hour)
+	now := func() time.Time { return began }
 	p := reconcile.Reconciler{
 		Planner: reconcile.Planner{
 			Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 				return actual.Observe(ctx, w.Clients, scope)
 			},
-			Kops: kops,
+			Kops: kops, Now: now,
 		},
 		NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
-			return apply.New(apply.Config{Clients: w.Clients, Cluster: c.Name, Commit: commit, Etcd: nobody{}, Keys: kops.Keys(c)})
+			return apply.New(apply.Config{Clients: w.Clients, Cluster: c.Name, Commit: commit, Etcd: nobody{}, Keys: kops.Keys(c), Now: now})
 		},
 	}
 	return func() bool {
@@ -68,6 +72,7 @@ func reconciles(t *testing.T, w *kopstest.World, manifest string) (step func() b
 				t.Fatalf("%s %s: %s\n%s", o.Effect, o.Ref, o.Reason, changesOf(result))
 			}
 		}
+		t.Logf("%d changes: %s", len(result.Planned.Plan.Changes), result.Report.Reason())
 		return result.Planned.Plan.Empty()
 	}
 }
@@ -90,7 +95,7 @@ func finish(t *testing.T, reconcile func() bool) {
 			return
 		}
 	}
-	t.Fatalf("after %d passes there is still a difference", enough)
+	t.Fatalf("after %d reconciles there is still a difference", enough)
 }
 
 // wantNoChanges asks kops.
