@@ -2,13 +2,16 @@ package main
 
 import (
 	"embed"
-	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 	"unsafe"
 
-	"k8s.io/kops/pkg/apis/kops/util"
+	"k8s.io/kops/pkg/apis/kops"
+	"k8s.io/kops/pkg/assets"
+	"k8s.io/kops/pkg/model/components"
+	"k8s.io/kops/upup/pkg/fi"
+	"k8s.io/kops/util/pkg/vfs"
 )
 
 // checksums are the files in which kops has those of published programs by heart. It reads all of them again for each
@@ -20,7 +23,7 @@ var checksums embed.FS
 // embedded is a file as the compiler lays it out in an [embed.FS], which has nothing but a list of them.
 type embedded struct {
 	name string
-	data string //nolint:unused // it is copied with the rest
+	data string
 	_    [16]byte
 }
 
@@ -34,17 +37,40 @@ func laidOut() bool {
 	return file.Size() == unsafe.Sizeof(embedded{}) && file.Field(0).Name == "name" && file.Field(1).Name == "data"
 }
 
-// forgetChecksums leaves those of one version of Kubernetes, and of what has versions of its own.
-func forgetChecksums(kubernetesVersion string) {
-	version, err := util.ParseKubernetesVersion(kubernetesVersion)
-	if err != nil || !laidOut() {
-		return
-	}
+// forgetChecksums leaves those of the versions of Kubernetes, containerd and runc that the cluster runs, and those of
+// all other programs.
+func forgetChecksums(cluster *kops.Cluster) {
 	files := (**[]embedded)(unsafe.Pointer(&checksums))
-	if *files == nil {
+	if !laidOut() || *files == nil {
 		return
 	}
-	mine := fmt.Sprintf("k8s-%d.%d.yaml", version.Major, version.Minor)
-	left := slices.DeleteFunc(slices.Clone(**files), func(f embedded) bool { return strings.HasPrefix(f.name, "k8s-") && f.name != mine })
+	versions := versionsOf(cluster.DeepCopy())
+	var left []embedded
+	for _, f := range **files {
+		program, _, _ := strings.Cut(strings.TrimSuffix(f.name, ".yaml"), "-")
+		if version, known := versions[program]; known {
+			const entry = "\n- name: "
+			head, entries, _ := strings.Cut(f.data, entry)
+			used := slices.DeleteFunc(strings.Split(entries, entry), func(e string) bool { return !strings.HasPrefix(e, "v"+version) })
+			if len(used) == 0 {
+				continue
+			}
+			f.data = head + entry + strings.Join(used, entry)
+		}
+		left = append(left, f)
+	}
 	*files = &left
+}
+
+// versionsOf fills in kops's defaults, and returns versions by the names of their files. It is nil where they are not
+// known.
+func versionsOf(c *kops.Cluster) map[string]string {
+	options, err := components.NewOptionsContext(c, assets.NewAssetBuilder(vfs.Context, nil, true), "")
+	if err != nil || (&components.ContainerdOptionsBuilder{OptionsContext: options}).BuildOptions(c) != nil ||
+		c.Spec.Containerd.Runc == nil || options.ControlPlaneKubernetesVersion().IsBaseURL() {
+		return nil
+	}
+	return map[string]string{
+		"k8s": strings.TrimPrefix(c.Spec.KubernetesVersion, "v"), "containerd": fi.ValueOf(c.Spec.Containerd.Version), "runc": fi.ValueOf(c.Spec.Containerd.Runc.Version),
+	}
 }

@@ -66,7 +66,6 @@ func worldOf(ctx context.Context, request rendering.Request) (*world, error) {
 	if w.cluster.Spec.ConfigStore.Base == "" {
 		w.cluster.Spec.ConfigStore.Base = strings.TrimSuffix(request.StateStore, "/") + "/" + w.cluster.Name
 	}
-	forgetChecksums(w.cluster.Spec.KubernetesVersion)
 	w.cloud = newCloud(request, w.cluster.Name)
 	if zone, found := defaultZone(request.HostedZones, w.cluster); found && w.cluster.Spec.DNSZone == "" && w.cluster.PublishesDNSRecords() {
 		w.cluster.Spec.DNSZone = zone.ID
@@ -81,6 +80,7 @@ func worldOf(ctx context.Context, request rendering.Request) (*world, error) {
 	}
 	w.outside = newOutside(request)
 	w.outside.replace()
+	forgetChecksums(w.cluster)
 	folder, is := strings.CutPrefix(w.cluster.Spec.ConfigStore.Base, "s3://")
 	if !is && request.Sketch {
 		fs.ResetMemfsContext(true) // kops's own examples have their store there

@@ -273,7 +273,7 @@ func (r *Renderer) run(ctx context.Context, path string, args []string, in []byt
 	defer cancel()
 	var out, complaint bytes.Buffer
 	command := exec.CommandContext(ctx, path, args...)
-	command.Env = []string{"HOME=/nonexistent"}
+	command.Env = []string{"HOME=/nonexistent", "GOGC=400"} // it lives for a second, and collecting garbage was a fifth of that
 	command.Stdin, command.Stdout, command.Stderr = bytes.NewReader(in), &out, &complaint
 	if err := command.Run(); err != nil {
 		return nil, fmt.Errorf("run %s: %w: %s", filepath.Base(path), err, gist(complaint.String()))
