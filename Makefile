@@ -59,7 +59,8 @@ $(RENDERER): $(wildcard desired/kops/* desired/rendering/*.go)
 	@echo "building kops, which says what a cluster is (once: 5 to 8 minutes on 2 cores); then quorate (2 to 3)"
 	@# The first time, the standard library is compiled while all modules come.
 	($(ALONE) list -C desired/kops -deps . && go list -deps ./cmd/quorate) >/dev/null & go build std; wait $$!
-	$(ALONE) build -C desired/kops -ldflags '-s -w' -o $(CURDIR)/$@ .
+	@# Its answers are kept by its digest, which a commit must not change.
+	$(ALONE) build -C desired/kops -buildvcs=false -ldflags '-s -w' -o $(CURDIR)/$@ .
 	touch $@
 
 .PHONY: demo
@@ -71,7 +72,13 @@ story: build ## Play the demo to its end, which fails if anything of it did not 
 	bin/quorate demo --exit
 
 .PHONY: test
-test: lint archtest $(RENDERER) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE) unit race kops long image-test story days contract ## Everything that CI runs
+test: lint archtest build $(KOPS) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE) ## Everything that CI runs
+	@# Each of the first leaves a processor idle at times. The others run etcd in real time, and need all processors.
+	$(MAKE) --jobs 2 --output-sync=line contract unit race long image-test
+	$(MAKE) kops story days
+
+# No test talks to the real AWS, and each client would parse all certificates again.
+test: export AWS_CA_BUNDLE :=
 
 # The tests called TestKubernetes… run against the real thing, built from a module of its own. CI=true
 # makes its absence a failure rather than a skip.

@@ -90,6 +90,7 @@ func setup(env *testscript.Env) error {
 		"AWS_ACCESS_KEY_ID":         "script", "AWS_SECRET_ACCESS_KEY": "script",
 		"AWS_ENDPOINT_URL":  "http://127.0.0.1:1", // nobody, until there is a region
 		leaseTimeVariable:   "4s",                 // so that nobody waits long for those that are killed
+		"GOGC":              os.Getenv("GOGC"),
 		"GIT_CONFIG_GLOBAL": os.DevNull, "GIT_CONFIG_SYSTEM": os.DevNull,
 		"GIT_AUTHOR_NAME": "Ada", "GIT_AUTHOR_EMAIL": "ada@example.com",
 		"GIT_COMMITTER_NAME": "Ada", "GIT_COMMITTER_EMAIL": "ada@example.com",

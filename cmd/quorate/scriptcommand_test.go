@@ -164,6 +164,9 @@ func eventuallyCommand(ts *testscript.TestScript, neg bool, args []string) {
 			ts.Logf("%s", found)
 			return
 		}
+		if cmd.ProcessState != nil { // a costly question is asked less often
+			pause = max(pause, min(10*(cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()), time.Second))
+		}
 	}
 	ts.Fatalf("no %q after %s; at last %s said:\n%s", args[0], patience, args[1], said)
 }

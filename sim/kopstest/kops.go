@@ -74,7 +74,7 @@ func (w *World) setEnv(t testing.TB, region string) {
 	home := t.TempDir()
 	w.Downloads = Downloads()
 	w.Env = []string{
-		"HOME=" + home, "KUBECONFIG=" + filepath.Join(home, "kubeconfig"), "PATH=" + os.Getenv("PATH"),
+		"HOME=" + home, "KUBECONFIG=" + filepath.Join(home, "kubeconfig"), "PATH=" + os.Getenv("PATH"), "GOGC=" + os.Getenv("GOGC"),
 		"AWS_ENDPOINT_URL=" + w.URL, "AWS_ACCESS_KEY_ID=" + id, "AWS_SECRET_ACCESS_KEY=" + secret, "AWS_REGION=" + region, "AWS_EC2_METADATA_DISABLED=true",
 		"S3_ENDPOINT=" + w.URL, "S3_REGION=" + region, "S3_ACCESS_KEY_ID=" + id, "S3_SECRET_ACCESS_KEY=" + secret,
 		"KOPS_STATE_STORE=s3://" + Bucket, "KOPS_BASE_URL=http://" + w.Downloads + "/1.36.2",

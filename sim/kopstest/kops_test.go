@@ -77,7 +77,7 @@ func (c hasty) AfterFunc(d time.Duration, f func()) {
 func start(t *testing.T) *kopstest.World {
 	t.Helper()
 	w := kopstest.Start(t, awssim.Config{
-		Clock: hasty{awssim.NewScaledClock(10000)}, Seed: 1, // the same ids each time
+		Clock: hasty{awssim.NewScaledClock(1000)}, Seed: 1, // the same ids each time
 		Zones: []string{"us-east-1a", "us-east-1b", "us-east-1c", "us-east-1d", "us-east-1e"},
 	})
 	makeZone(t, w)
@@ -123,11 +123,9 @@ func TestKopsMakesClustersWithAnEmptyPlan(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := start(t)
 			w.Make(t, name, with(t, created(t, w, c.flags), c.edits)+c.object)
-			if again := w.Run(t, "update", "cluster", "--name="+name); !strings.Contains(again, "No changes need to be applied") {
-				t.Errorf("kops would change more:\n%s", again)
-			}
 			wantEmpty(t, w, name)
-			if i == 0 { // which takes as long as the rest
+			if i == 0 { // each of these takes as long as the rest, and judges the region rather than Quorate
+				wantNoChanges(t, w)
 				w.Run(t, "delete", "cluster", "--name="+name, "--yes")
 			}
 		})
