@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -112,26 +113,29 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 		return a.refuse(ctx, in, forbidden)
 	}
 	ctx = withObservedAt(ctx, in.Observed)
+	if in.Steps == nil {
+		in.Steps = order.Steps(in.Plan, nil)
+	}
 	r := a.begin(in)
+	if in.Paused.Code != "" {
+		r = a.begin(in.onlyBegun())
+	}
 	r.control.Leadership = a.etcd
 	r.control.Writer = writer{r, a.groups, a.balancersBy(r.known), backups{a.clients.EC2, a.cluster, a.now}, repairer{a.clients.EC2, r.known}}
-	if in.Plan.EndsCluster() {
+	if in.Plan.EndsCluster() && in.Paused.Code == "" {
 		return r.end(ctx)
 	}
 	a.keys.expect(in.Plan)
-	report := Report{Repairs: append(r.reboot(ctx), r.repair(ctx)...)}
-	report.Halted = r.control.Halted()
+	report := Report{Repairs: slices.Concat(r.liftHalts(ctx), r.reboot(ctx), r.repair(ctx))}
+	report.Halted = r.control.Halted() && r.in.Digest == in.Digest // a later commit waits for its turn, not for a fix
 	if seen := r.control.Seen(); seen != nil {
 		report.Status, report.Etcd = seen, seen.Quorum()
 	}
 	if !in.Plan.Empty() {
 		report.Paused = in.Paused
 	}
-	if in.Steps == nil {
-		in.Steps = order.Steps(in.Plan, nil)
-	}
 	report.Outcomes = r.steps(ctx, in.Steps)
-	if ctx.Err() == nil && report.State() == Done {
+	if ctx.Err() == nil && (report.State() == Done || in.Paused.Code != "" && r.hasControlPlane()) {
 		report.Settling = r.settling(ctx)
 	}
 	return report
@@ -143,13 +147,11 @@ func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change)
 	begun := false
 	for _, tags := range in.Marks {
 		begun = begun || len(repair.Read(tags, "").Old) > 0
-		in.Digest = cmp.Or(repair.HaltedFor(tags), in.Digest) // refused manifests are no new chance
 	}
-	if in.Recover && begun {
-		in.Plan, in.Steps, in.Want, in.Rolling = diff.Plan{}, nil, in.Have, withoutForce(in.Rolling)
-		in.Status = nil // it was observed for the refused manifests
-		report = a.Run(ctx, in)
-		byItself := func(c condition.Condition) bool { return !c.Who.Person() }
+	if in.Recover && (begun || a.draining(ctx)) {
+		in.Plan, in.Steps = diff.Plan{}, nil
+		report = a.Run(ctx, in.onlyBegun())
+		byItself := func(c condition.Condition) bool { return !c.Who.Person() || !c.Until.IsZero() }
 		report.Recovering = report.Acted() || slices.ContainsFunc(report.Waits(), byItself)
 	}
 	for _, c := range forbidden {
@@ -158,14 +160,44 @@ func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change)
 	return report
 }
 
-// withoutForce is the pace of manifests that may not be applied: they cannot have pods deleted that a drain would spare.
-func withoutForce(all map[topology.Ref]topology.RollingUpdate) map[topology.Ref]topology.RollingUpdate {
-	gentle := map[topology.Ref]topology.RollingUpdate{}
-	for group, pace := range all {
-		pace.ForceAfter, pace.Unmanaged = 0, false
-		gentle[group] = pace
+// draining reports that a node is half drained. A group of workers has no mark once its template is proven.
+func (a *Applier) draining(ctx context.Context) bool {
+	nodes, _, _ := a.nodesToJudgeBy(ctx) // without an answer no node can be uncordoned either
+	return slices.ContainsFunc(slices.Collect(maps.Values(nodes)), func(n kube.Node) bool { return !n.Draining.IsZero() })
+}
+
+// onlyBegun is the input for manifests that may not proceed. The run wants what AWS has, keeps a halt, and forces no drain.
+// A roll that needs another step or a new size first cannot finish: it leaves the plan, so its nodes return to service.
+func (in Input) onlyBegun() Input {
+	in.Want, in.Status, in.Rolling = in.Have, nil, maps.Clone(in.Rolling)
+	if slices.ContainsFunc(in.Plan.Changes, func(c diff.Change) bool { return c.MovesPin() && repair.Read(in.Marks[c.Ref], "").From.Set() }) {
+		in.Digest = "earlier" // if the template of an earlier commit halts now, that does not count against this one
 	}
-	return gentle
+	in.Plan.Changes = slices.DeleteFunc(slices.Clone(in.Plan.Changes), func(c diff.Change) bool {
+		behind := func(s order.Step) bool { return s.Change.Ref == c.Ref && len(s.After) > 0 }
+		return c.Effect != diff.Roll || c.Has("min") || slices.ContainsFunc(in.Steps, behind)
+	})
+	for _, tags := range in.Marks {
+		in.Digest = cmp.Or(repair.HaltedFor(tags), in.Digest)
+	}
+	for group, pace := range in.Rolling {
+		pace.ForceAfter, pace.Unmanaged = 0, false
+		pace.BackWithin = cmp.Or(repair.Read(in.Marks[group], "").From.Limit, max(pace.BackWithin, topology.DefaultBackWithin))
+		in.Rolling[group] = pace
+	}
+	return in
+}
+
+// liftHalts removes the halts of earlier manifests. Otherwise a pause would revive them in the middle of the next roll.
+func (r *run) liftHalts(ctx context.Context) (failed []controlplane.Repair) {
+	for group, tags := range r.in.Marks {
+		if halted := repair.HaltedFor(tags); halted != "" && halted != r.in.Digest {
+			if err := r.control.Writer.Unmark(ctx, group.Name, []string{topology.TagHalted}); err != nil {
+				failed = append(failed, controlplane.Repair{Advice: repair.Advice{Verb: repair.Forget, Group: group, Reason: ReasonOf(err)}, Err: err})
+			}
+		}
+	}
+	return failed
 }
 
 // run is the state of one [Applier.Run].
@@ -182,9 +214,6 @@ type run struct {
 
 // begin makes a run that can change nothing of the control plane yet.
 func (a *Applier) begin(in Input) *run {
-	if in.Paused.Code != "" {
-		in.Rolling = withoutForce(in.Rolling)
-	}
 	r := &run{applier: a, in: in, ids: in.Bindings.Clone()}
 	r.control = &controlplane.Run{
 		Observer: a.observer(a.etcd, a.nodes, in.Rolling, r.known),

@@ -149,7 +149,7 @@ func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) error {
 // mayBegin holds every step back while the cluster is paused, but those of rolls: these come to their
 // next safe point; see [controlplane.Run.Begin].
 func (r *run) mayBegin(c diff.Change) error {
-	if r.in.Paused.Code == "" || c.Effect == diff.Roll {
+	if r.in.Paused.Code == "" || r.in.Plan.Change(c.Ref).Effect == diff.Roll {
 		return nil
 	}
 	return r.control.Pausing()

@@ -18,7 +18,7 @@ import (
 // repair does the next thing about the groups that are there and broken. Control-plane nodes come first: workers can only be
 // judged by a control plane that is ready.
 func (r *run) repair(ctx context.Context) []controlplane.Repair {
-	if ctx.Err() != nil || !r.hasControlPlane() {
+	if ctx.Err() != nil || !r.hasControlPlane() || r.in.Plan.EndsCluster() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepLimit)
@@ -106,7 +106,7 @@ func (r *run) returnWorkers(ctx context.Context, group topology.AutoScalingGroup
 // is paused, no instance of theirs is touched.
 func (r *run) judgeWorkers(ctx context.Context, whole bool) iter.Seq[controlplane.Judgement] {
 	return func(yield func(controlplane.Judgement) bool) {
-		nodes, asked, err := r.nodesToJudgeBy(ctx)
+		nodes, asked, err := r.applier.nodesToJudgeBy(ctx)
 		whole := whole && err == nil
 		r.nodes = nodes
 		for _, group := range topology.Of[topology.AutoScalingGroup](r.in.Want) {
@@ -134,11 +134,11 @@ func (r *run) judgeGroup(ctx context.Context, have topology.Resource, group topo
 }
 
 // nodesToJudgeBy are asked of Kubernetes; who cannot ask it goes by AWS's word.
-func (r *run) nodesToJudgeBy(ctx context.Context) (map[string]kube.Node, bool, error) {
-	if r.applier.nodes == nil {
+func (a *Applier) nodesToJudgeBy(ctx context.Context) (map[string]kube.Node, bool, error) {
+	if a.nodes == nil {
 		return nil, false, nil
 	}
-	nodes, err := r.applier.nodes.Nodes(ctx)
+	nodes, err := a.nodes.Nodes(ctx)
 	return nodes, len(nodes) > 0, err
 }
 

@@ -13,7 +13,9 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -118,6 +120,25 @@ func TestARecordTellsTheStepsAndWhatTheGateSaw(t *testing.T) {
 	}}}
 	if d := cmp.Diff(want, record); d != "" {
 		t.Errorf("record (-want +got):\n%s", d)
+	}
+}
+
+func TestOnlyARepairThatChangedSomethingIsAStepInTheTrail(t *testing.T) {
+	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}
+	advice := repair.Advice{Group: group, Reason: because("it hangs")}
+	step := audit.Step{Ref: group.String(), Effect: "repair", State: "done", Reason: "it hangs", Code: "RequestFailed"}
+	for name, c := range map[string]struct {
+		repair controlplane.Repair
+		want   audit.Record
+	}{
+		"done":    {controlplane.Repair{Advice: advice, Acted: true}, audit.Record{Result: audit.Changed, Steps: []audit.Step{step}}},
+		"waiting": {controlplane.Repair{Advice: advice}, audit.Record{}},
+		"denied":  {controlplane.Repair{Advice: advice, Acted: true, Err: errors.New("denied")}, audit.Record{Result: audit.Failed, Reason: step.Reason, Code: step.Code}},
+	} {
+		record, tells := recordOf(reconcile.Result{Report: apply.Report{Repairs: []controlplane.Repair{c.repair}}})
+		if d := cmp.Diff(c.want, record); d != "" || tells != (c.want.Result != "") {
+			t.Errorf("%s: recorded: %t (-want +got):\n%s", name, tells, d)
+		}
 	}
 }
 

@@ -62,7 +62,7 @@ func (r Result) rests() bool {
 			return false
 		}
 	}
-	return !r.Report.Acted()
+	return !r.Report.Acted() && len(r.Report.Settling) == 0
 }
 
 // Blocked reports that the end of a cluster waits until an operator has removed what Quorate did not make.

@@ -42,6 +42,8 @@ type scenario struct {
 	keeper *drift.Keeper
 	// outside is set for a service that has no access to Kubernetes.
 	outside bool
+	// unapproved makes the rules block every plan.
+	unapproved bool
 	// ids are those of what the cluster was made of.
 	ids topology.Bindings
 }
@@ -96,11 +98,15 @@ func (n *scenario) reconcile() {
 	applier := apply.New(config)
 	planner := n.life.knowing(n, n.sim, n.want)
 	planner.Drift = n.keeper
-	n.last = reconcile.Reconciler{
+	reconciler := reconcile.Reconciler{
 		Planner:    planner,
 		NewApplier: func(desired.Cluster, string) reconcile.Applier { return applier },
 		Mark:       applier.MarkApplied,
-	}.Run(n.Context(), n.want, n.commit)
+	}
+	if n.unapproved {
+		reconciler.Decision = notApproved
+	}
+	n.last = reconciler.Run(n.Context(), n.want, n.commit)
 	if n.last.Err != nil && !n.life.killed.Load() {
 		n.Fatalf("pass: %v", n.last.Err)
 	}
@@ -292,12 +298,15 @@ func (g *sim) Nodes(context.Context) (map[string]kube.Node, error) {
 // Readiness is not known: the instances have no API servers.
 func (g *sim) Readiness(context.Context, string) kube.Readiness { return kube.Readiness{} }
 
-// Empty finds no pods.
-func (g *sim) Drain(_ context.Context, node kube.Node, _ topology.RollingUpdate) (kube.Progress, error) {
+// Drain finds no pods, unless a budget protects one.
+func (g *sim) Drain(_ context.Context, node kube.Node, pace topology.RollingUpdate) (kube.Progress, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.draining[node.Instance].IsZero() {
 		g.draining[node.Instance] = g.clock.Now()
+	}
+	if g.budget && pace.ForceAfter == 0 && !pace.Unmanaged {
+		return kube.Progress{Since: g.draining[node.Instance], Blocked: []kube.Blocked{{}}}, nil
 	}
 	return kube.Progress{Since: g.draining[node.Instance]}, nil
 }

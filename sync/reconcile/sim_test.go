@@ -50,6 +50,7 @@ type sim struct {
 	starting map[string]bool       // instances whose programs start
 	draining map[string]time.Time  // when their node was begun to be drained
 	cut      map[string]bool       // zones whose members who asks cannot reach
+	budget   bool                  // every node has a pod that only a forced drain removes
 	nodeless string                // an instance whose Node was deleted
 	between  func()                // called once, when leadership is handed over: before the last check of an instance that goes
 }

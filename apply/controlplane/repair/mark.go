@@ -37,6 +37,8 @@ type Mark struct {
 	Image string
 	// Count is how many instances were ended in a row.
 	Count int
+	// Limit is the back-within of the manifests that began a roll.
+	Limit time.Duration
 	// Doubt is set while it is unknown whether the instance is broken.
 	Doubt bool
 }
@@ -49,8 +51,9 @@ func (m Mark) String() string {
 	words := []string{"at=" + m.At.UTC().Format(time.RFC3339)}
 	for _, w := range []struct{ key, value string }{
 		{"for", m.Digest}, {"machine", m.Instance}, {"version", m.Version}, {"good", m.Good}, {"image", m.Image}, {"count", strconv.Itoa(m.Count)},
+		{"limit", m.Limit.String()},
 	} {
-		if w.value != "" && w.value != "0" {
+		if w.value != "" && w.value != "0" && w.value != "0s" {
 			words = append(words, w.key+"="+w.value)
 		}
 	}
@@ -73,6 +76,8 @@ func parse(value string) Mark {
 			m.At, _ = time.Parse(time.RFC3339, text)
 		case key == "count":
 			m.Count, _ = strconv.Atoi(text)
+		case key == "limit":
+			m.Limit, _ = time.ParseDuration(text)
 		case key == "doubt":
 			m.Doubt = text == "true"
 		}

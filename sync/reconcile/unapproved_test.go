@@ -1,0 +1,152 @@
+package reconcile_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/topology"
+)
+
+func notApproved(context.Context, promotion.Request) promotion.Decision {
+	return promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.Paused, "why", "not approved")}}
+}
+
+// proposes commits manifests that the rules block.
+func (n *scenario) proposes(manifest string) {
+	n.commits(manifest, "unapproved")
+	n.unapproved = true
+}
+
+// comesToRest reconciles for as long as the service would.
+func (n *scenario) comesToRest(limit time.Duration) {
+	n.Helper()
+	n.until("nothing is in progress", limit, func() bool { return !n.last.InProgress() })
+}
+
+func (n *scenario) untilTheFirstInstanceHasEnded() {
+	n.Helper()
+	first := n.instanceOf(masterIn("a"))
+	n.until("the first instance has ended", time.Hour, func() bool {
+		return len(n.group(masterIn("a")).Instances) == 0 || n.instanceOf(masterIn("a")) != first
+	})
+}
+
+func (n *scenario) cordoned() (count int) {
+	n.sim.change(func() { count = len(n.sim.draining) })
+	return count
+}
+
+func withAnnotation(manifest, name, annotation string) string {
+	return strings.Replace(manifest, "\n  name: "+name+"\n", "\n  name: "+name+"\n  annotations: {quorate.dev/"+annotation+"}\n", 1)
+}
+
+func withWorkerSpec(manifest, line string) string {
+	return strings.Replace(manifest, "  role: Node\n", "  role: Node\n  "+line+"\n", 1)
+}
+
+func TestAnUnapprovedCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	instance := n.instanceOf(masterIn("a"))
+	n.sim.change(func() { n.sim.budget = true })
+	for _, deletion := range []bool{false, true} {
+		n.commits(newer, "newer")
+		n.unapproved = false
+		n.until("the first node is drained", 10*time.Minute, func() bool { return n.cordoned() > 0 })
+		n.proposes(newest)
+		n.want.Policy.Deletion = deletion
+		n.comesToRest(10 * time.Minute)
+		if states := n.targets(instance); !slices.Equal(states, []string{"healthy"}) || n.cordoned() > 0 || n.tagsOf(instance)[topology.TagLeaving] != "" {
+			t.Errorf("deletion %t: its targets are %v, and %d nodes are cordoned", deletion, states, n.cordoned())
+		}
+		n.wantVersions("2 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+	}
+}
+
+func TestAnUnapprovedCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	n.sim.region.SetBoots(notVersion(2))
+	n.commits(withAnnotation(newer, "ha.example.com", "back-within: 8m"), "newer")
+	n.untilTheFirstInstanceHasEnded()
+	fix := withAnnotation(newest, "ha.example.com", "back-within: 100h")
+	n.proposes(fix)
+	n.comesToRest(30 * time.Minute)
+	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+	n.wantHeard("did not recover within 8 min")
+	if n.reconciles(2); !strings.Contains(n.last.Reason(), "not approved; halted") || n.last.Idle() {
+		t.Errorf("idle: %t; %s", n.last.Idle(), n.last.Reason())
+	}
+
+	// The approval lifts the halt for good: a window that closes does not revive it.
+	n.unapproved = false
+	n.untilTheFirstInstanceHasEnded()
+	n.unapproved = true
+	n.comesToRest(30 * time.Minute)
+	n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
+	n.wantQuorum()
+}
+
+func TestATemplateThatLaunchesNothingStepsBackAfterARefusedCommit(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	n.sim.region.SetLaunches(func(l awssim.Launch) awssim.LaunchFate {
+		if l.Version == 2 {
+			return awssim.TypeNotInZone
+		}
+		return awssim.Launches
+	})
+	n.commits(newer, "newer")
+	n.untilTheFirstInstanceHasEnded()
+	n.commits(onSpot(newer, "Node"), "refused")
+	n.comesToRest(time.Hour)
+	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+}
+
+func TestACommitThatMayNotProceedForcesNoDrainAndLeavesNoWorkerCordoned(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, sixWorkers)
+	n.sim.change(func() { n.sim.budget = true })
+	for _, c := range []struct {
+		name, manifest string
+		goesOn         bool
+	}{
+		{"a forced drain", withAnnotation(twoWorkers, "nodes", "drain-force-after: 5m"), true},
+		{"unmanaged pods", withAnnotation(twoWorkers, "nodes", `drain-unmanaged: "true"`), true},
+		{"another template", withWorkerSpec(twoWorkers, "rootVolumeSize: 200"), false},
+		{"another size", strings.Replace(sixWorkers, sixNodes, "minSize: 0\n  maxSize: 1\n", 1), false},
+		{"a refused change", onSpot(twoWorkers, "Node"), false},
+	} {
+		n.commits(twoWorkers, "fewer")
+		n.unapproved = false
+		n.until("a worker is drained", 10*time.Minute, func() bool { return n.cordoned() > 0 })
+		n.proposes(c.manifest)
+		n.reconciles(2)
+		if attached, _ := n.running(); attached != 6 || !c.goesOn && n.cordoned() > 0 {
+			t.Errorf("%s: %d workers run, %d are cordoned", c.name, attached, n.cordoned())
+		}
+	}
+}
+
+func TestAWarmPoolIsNotRenewedWhileTheClusterIsPaused(t *testing.T) {
+	t.Parallel()
+	warm := withWorkerSpec(small, "warmPool: {minSize: 1}")
+	n := newScenario(t, warm)
+	n.reconciles(3)
+	n.commits(withAnnotation(warm, "nodes", `roll-at: "`+n.clock.Now().Format(time.RFC3339)+`"`), "roll")
+	n.want.Policy.Paused = "it is Friday"
+	n.sim.region.ResetCalls()
+	if n.reconciles(1); n.sim.region.MutatingCalls() > 0 {
+		t.Errorf("%d calls changed AWS", n.sim.region.MutatingCalls())
+	}
+	n.want.Policy.Paused = ""
+	n.reconciles(1)
+	n.wantHeard("warm pool")
+}
