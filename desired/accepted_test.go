@@ -10,11 +10,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// given puts the cluster into subnets that exist, of which the manifest says no more than their ids.
+// given puts the cluster into subnets that exist, of which the manifest says no more than their ids and zones.
 var given = []edit{
 	{"  cloudProvider: aws\n", "  cloudProvider: aws\n  networkID: vpc-1\n"},
 	{"  networkCIDR: 172.20.0.0/16\n", ""},
-	{"{name: a, zone: eu-west-1a, type: Private, cidr: 172.20.32.0/19}", "{name: a, type: Private, id: subnet-a}"},
+	{"cidr: 172.20.32.0/19", "id: subnet-a"},
 	{"cidr: 172.20.64.0/19", "id: subnet-b"},
 	{"cidr: 172.20.96.0/19", "id: subnet-c"},
 	{"cidr: 172.20.0.0/22", "id: subnet-d"},
@@ -25,15 +25,23 @@ var given = []edit{
 // TestWhatKopsAcceptsIsAccepted is about manifests that are no mistakes, though they look like some.
 func TestWhatKopsAcceptsIsAccepted(t *testing.T) {
 	for name, edits := range map[string][]edit{
-		"subnets with capitals":                 {{"{name: utility-a,", "{name: Utility-subnetA,"}, {"[utility-a,", "[Utility-subnetA,"}},
-		"subnets with underscores":              {{"{name: utility-a,", "{name: dev_k8s_pub_a,"}, {"[utility-a,", "[dev_k8s_pub_a,"}},
-		"subnets with spaces and dots":          {{"{name: utility-a,", "{name: public 1.a,"}, {"[utility-a,", "[public 1.a,"}},
-		"groups with versions in their names":   {{"  name: nodes\n", "  name: nodes-1.34.2-a\n"}},
-		"groups with underscores and capitals":  {{"  name: nodes\n", "  name: infra_Prod_k8s-node\n"}},
-		"subnets whose range and zone AWS says": given,
-		"images by parameter":                   {{"image: ami-0123456789abcdef0", "image: ssm:/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id"}},
+		"subnets with capitals":                {{"{name: utility-a,", "{name: Utility-subnetA,"}, {"[utility-a,", "[Utility-subnetA,"}},
+		"subnets with underscores":             {{"{name: utility-a,", "{name: dev_k8s_pub_a,"}, {"[utility-a,", "[dev_k8s_pub_a,"}},
+		"subnets with spaces and dots":         {{"{name: utility-a,", "{name: public 1.a,"}, {"[utility-a,", "[public 1.a,"}},
+		"groups with versions in their names":  {{"  name: nodes\n", "  name: nodes-1.34.2-a\n"}},
+		"groups with underscores and capitals": {{"  name: nodes\n", "  name: infra_Prod_k8s-node\n"}},
+		"subnets whose range AWS says":         given,
+		"images by parameter":                  {{"image: ami-0123456789abcdef0", "image: ssm:/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id"}},
 	} {
 		t.Run(name, func(t *testing.T) { buildOne(t, edits...) })
+	}
+}
+
+// kops reads the range of a given subnet from AWS, but never its zone: it derives the region from the zones before it calls AWS.
+func TestASubnetGivenByIDNeedsItsZone(t *testing.T) {
+	clusters, problems := buildEdited(t, append(slices.Clone(given), edit{"{name: a, zone: eu-west-1a,", "{name: a,"})...)
+	if got := listProblems(problems); len(clusters) != 0 || len(problems) != 1 || !strings.Contains(got, "spec.subnets[0].zone: subnet a has no zone") {
+		t.Errorf("got %d clusters, and:\n%s", len(clusters), got)
 	}
 }
 

@@ -66,7 +66,7 @@ func newManifest(c kopsspec.Cluster, docs kopsspec.Documents) manifest {
 			m.brought = append(m.brought, o)
 		}
 	}
-	if i := slices.IndexFunc(c.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.Zone != "" || s.ID == "" }); i >= 0 {
+	if i := slices.IndexFunc(c.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.Zone != "" }); i >= 0 {
 		m.region = regionOf(c.Spec.Subnets[i].Zone)
 	}
 	return m

@@ -29,8 +29,8 @@ func zoneRule(m manifest, r *report) {
 	}
 	for i, s := range m.Spec.Subnets {
 		switch path := subnetPath(i, "zone"); {
-		case s.ID != "" && s.Zone == "":
-			// AWS knows it
+		case s.Zone == "":
+			r.errorf(m.Source, path, "subnet %s has no zone, and kops needs one even for a subnet given by id; write one such as us-east-1a", s.Name)
 		case !zoneName.MatchString(s.Zone):
 			r.errorf(m.Source, path, "%q is not an availability zone; write one such as us-east-1a", s.Zone)
 		case regionOf(s.Zone) != m.region:
