@@ -43,7 +43,7 @@ func observeOIDCProviders(ctx context.Context, o *observation) error {
 // mayIssue tells whether an issuer, without its scheme, is wanted or names the cluster
 // as kops does: in a part of its path, or at the end of its host.
 func (o *observation) mayIssue(issuer string) bool {
-	if slices.Contains(o.wanted(topology.KindOIDCProvider), issuer) {
+	if slices.ContainsFunc(o.wanted(topology.KindOIDCProvider), func(w string) bool { return topology.InAnyRegion(w) == topology.InAnyRegion(issuer) }) {
 		return true
 	}
 	return slices.ContainsFunc(strings.Split(issuer, "/"), func(part string) bool {

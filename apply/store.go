@@ -101,23 +101,37 @@ func (s *stateStore) put(ctx context.Context, at object, content string, only bo
 	return err
 }
 
-// republish overwrites an object, and keeps it public if its ACL made it so. kops publishes that way where the bucket has no
-// public policy, and S3 resets the ACL with every write.
-func (s *stateStore) republish(ctx context.Context, at object, content string) error {
+// publish writes a document of an issuer. As with kops, a new one gets a public ACL unless the bucket's policy is public.
+// An existing one gets its public ACL again, because S3 resets the ACL with every write.
+func (s *stateStore) publish(ctx context.Context, at object, content string, exists bool) error {
 	region, err := s.in(ctx, at.bucket)
 	if err != nil {
 		return err
 	}
-	acl, err := s.api.GetObjectAcl(ctx, &s3.GetObjectAclInput{Bucket: &at.bucket, Key: &at.key}, region)
+	needed, err := s.needsACL(ctx, at, exists, region)
 	if err != nil {
 		return err
 	}
-	in := &s3.PutObjectInput{Bucket: &at.bucket, Key: &at.key, Body: strings.NewReader(content)}
-	if slices.ContainsFunc(acl.Grants, readableByAll) {
-		in.ACL = s3types.ObjectCannedACLPublicRead
+	if !needed {
+		return s.put(ctx, at, content, false)
 	}
-	_, err = s.api.PutObject(ctx, in, region)
-	return err
+	in := &s3.PutObjectInput{Bucket: &at.bucket, Key: &at.key, Body: strings.NewReader(content), ACL: s3types.ObjectCannedACLPublicRead}
+	if _, err = s.api.PutObject(ctx, in, region); err != nil {
+		return fmt.Errorf("write with a public ACL (bucket %s must allow that, or have a public policy): %w", at.bucket, err)
+	}
+	return nil
+}
+
+func (s *stateStore) needsACL(ctx context.Context, at object, exists bool, region func(*s3.Options)) (bool, error) {
+	if exists {
+		acl, err := s.api.GetObjectAcl(ctx, &s3.GetObjectAclInput{Bucket: &at.bucket, Key: &at.key}, region)
+		return err == nil && slices.ContainsFunc(acl.Grants, readableByAll), err
+	}
+	out, err := s.api.GetBucketPolicyStatus(ctx, &s3.GetBucketPolicyStatusInput{Bucket: &at.bucket}, region)
+	if awsapi.Code(err) == "NoSuchBucketPolicy" {
+		return true, nil
+	}
+	return err == nil && (out.PolicyStatus == nil || !aws.ToBool(out.PolicyStatus.IsPublic)), err
 }
 
 func readableByAll(g s3types.Grant) bool {

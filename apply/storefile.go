@@ -18,8 +18,8 @@ func (e env) storeFiles(store *stateStore) row {
 		if err != nil {
 			return err
 		}
-		if t.have.Path != "" && published(t.want.Path) {
-			return store.republish(ctx, at, t.want.Content)
+		if exists := t.have.Path != ""; t.want.Public || exists && published(t.want.Path) {
+			return store.publish(ctx, at, t.want.Content, exists)
 		}
 		return store.put(ctx, at, t.want.Content, false)
 	}

@@ -172,3 +172,41 @@ func TestTheKeysOfAnIssuerStayAsPublicAsTheyWere(t *testing.T) {
 		}
 	}
 }
+
+func TestANewPublicFileGetsAPublicACLInABucketWithoutPolicy(t *testing.T) {
+	w := newWorld(t, moto.URL(t), testRegion).withStore(t)
+	api, bucket := w.env.clients.S3, aws.String("new-issuer")
+	if _, err := api.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: bucket}); err != nil {
+		t.Fatal(err)
+	}
+	for key, public := range map[string]bool{"direct/openid/v1/jwks": true, "behind-a-cdn/openid/v1/jwks": false} {
+		file := aStoreFile("s3://new-issuer/"+key, "{}")
+		file.Public = public
+		w.create(t, file)
+		got, err := api.GetObjectAcl(t.Context(), &s3.GetObjectAclInput{Bucket: bucket, Key: &key})
+		if err != nil || slices.ContainsFunc(got.Grants, readableByAll) != public {
+			t.Errorf("%s: %v, %+v", key, err, got)
+		}
+	}
+}
+
+func TestABucketThatTakesNoACLsNeedsAPublicPolicyForAnIssuer(t *testing.T) {
+	api, at := simulatedWorld(t, testRegion).env.clients.S3, object{"issuer", "openid/v1/jwks"}
+	_, made := api.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &at.bucket})
+	_, opened := api.DeletePublicAccessBlock(t.Context(), &s3.DeletePublicAccessBlockInput{Bucket: &at.bucket})
+	if err := errors.Join(made, opened); err != nil {
+		t.Fatal(err)
+	}
+	for _, reader := range []string{"", "123456789012", "*"} {
+		if reader != "" {
+			policy := `{"Statement": [{"Effect": "Allow", "Principal": {"AWS": "` + reader + `"}, "Action": "s3:GetObject", "Resource": "arn:aws:s3:::issuer/*"}]}`
+			if _, err := api.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: &at.bucket, Policy: &policy}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		err := newStateStore(api).publish(t.Context(), at, "{}", false)
+		if (err == nil) != (reader == "*") || err != nil && !strings.Contains(err.Error(), "have a public policy") {
+			t.Errorf("readable by %q: %v", reader, err)
+		}
+	}
+}

@@ -67,6 +67,11 @@ func (c Cluster) BackupStore(etcd string) string {
 	return strings.TrimRight(c.ConfigBase, "/") + "/backups/etcd/" + etcd
 }
 
+// DiscoveryStore is the URL of the folder with the documents of the service account issuer; it may be empty.
+func (c Cluster) DiscoveryStore() string {
+	return c.manifest.Spec.ServiceAccountIssuerDiscovery.DiscoveryStore
+}
+
 // A Judge checks clusters by rules that are not in this package, as kops does. It returns the cluster with what it
 // adds, or problems. refused says that the cluster has an error already.
 type Judge func(c Cluster, refused bool) (Cluster, []Problem)

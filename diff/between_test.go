@@ -232,6 +232,7 @@ var uncompared = map[string]string{
 	"VPCCIDR.Tags":                       "a range that kops added has none, and is not added again for that",
 	"DNSRecord.Zone":                     "records are observed in the wanted zone only",
 	"StoreFile.Path":                     "it is the identity",
+	"StoreFile.Public":                   "it only decides the ACL of a new file",
 	"StoreSecret.Path":                   "it is the identity",
 	"DNSRecord.Type":                     "it is in the identity",
 	"DNSRecord.Values":                   "they are the dns-controller's, which runs inside the cluster",

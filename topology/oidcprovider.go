@@ -1,6 +1,9 @@
 package topology
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
 
 // OIDCProvider makes IAM trust the tokens that a cluster issues to its service accounts.
 type OIDCProvider struct {
@@ -21,3 +24,8 @@ func OIDCProviderRef(issuer string) Ref {
 }
 
 func (p OIDCProvider) Ref() Ref { return OIDCProviderRef(p.Issuer) }
+
+var s3Region = regexp.MustCompile(`\b(s3\.(?:dualstack\.)?)[a-z0-9-]+(\.amazonaws\.)`)
+
+// InAnyRegion replaces the region of an issuer in S3 by *, because a manifest does not say where a bucket is.
+func InAnyRegion(issuer string) string { return s3Region.ReplaceAllString(issuer, "$1*$2") }

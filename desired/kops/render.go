@@ -33,7 +33,7 @@ func render(ctx context.Context, request rendering.Request) (any, error) {
 	}
 	c := collection{world: w, result: rendering.Result{
 		KopsVersion: kopsbase.Version,
-		Groups:      map[string]rendering.Group{}, Files: map[string]string{},
+		Groups:      map[string]rendering.Group{}, Files: map[string]string{}, Public: map[string]bool{},
 	}}
 	w.placeZone(command.TaskMap)
 	if c.result.Topology, err = (tasks{command.TaskMap, w.cloud}).topology(); err != nil {
@@ -99,6 +99,9 @@ func (c *collection) take(task fi.CloudupTask) error {
 	case *awstasks.LaunchTemplate:
 		return c.takeUserData(t)
 	case *fitasks.ManagedFile:
+		if fi.ValueOf(t.PublicACL) {
+			c.result.Public[c.pathOf(fi.ValueOf(t.Base), fi.ValueOf(t.Location))] = true
+		}
 		return c.takeFile(fi.ValueOf(t.Base), fi.ValueOf(t.Location), t.Contents)
 	case *fitasks.Keypair:
 		path := "pki/private/" + fi.ValueOf(t.Name) + "/keyset.yaml"

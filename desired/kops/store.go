@@ -19,6 +19,7 @@ import (
 // memory is a state store that is nowhere but in this process. kops speaks S3 to it, because a store's URL
 // stands in what it renders: an instance must find s3://… there, and no stand-in.
 type memory struct {
+	region  string // of every bucket
 	mu      sync.Mutex
 	objects map[string][]byte // by bucket/key
 }
@@ -43,7 +44,7 @@ func (m *memory) below(folder string) map[string][]byte {
 }
 
 // open serves the store on loopback, and returns kops's file systems with it as S3. kops makes one client for
-// each region and keeps it: the one made here knows this store's address, which the environment forgets again,
+// each region and keeps it: those made here know this store's address, which the environment forgets again,
 // for kops would write it into user data.
 func (m *memory) open(ctx context.Context, region string) (*vfs.VFSContext, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -63,12 +64,15 @@ func (m *memory) open(ctx context.Context, region string) (*vfs.VFSContext, erro
 		}
 	}()
 	fs := vfs.Context
-	first, err := fs.BuildVfsPath("s3://first/object")
-	if err != nil {
-		return nil, err
-	}
-	if _, err := first.ReadFile(ctx); !os.IsNotExist(err) {
-		return nil, fmt.Errorf("open a store in memory: %w", err)
+	for _, home := range []string{region, m.region} {
+		os.Setenv("S3_REGION", home)
+		first, err := fs.BuildVfsPath("s3://first-" + home + "/object")
+		if err != nil {
+			return nil, err
+		}
+		if _, err := first.ReadFile(ctx); !os.IsNotExist(err) {
+			return nil, fmt.Errorf("open a store in memory: %w", err)
+		}
 	}
 	os.Setenv("AWS_REGION", region)
 	return fs, nil
@@ -79,13 +83,13 @@ func (m *memory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	path, query := strings.Trim(r.URL.Path, "/"), r.URL.Query()
 	switch {
 	case query.Has("location"):
-		fmt.Fprintf(w, "<LocationConstraint>%s</LocationConstraint>", os.Getenv("AWS_REGION"))
+		fmt.Fprintf(w, "<LocationConstraint>%s</LocationConstraint>", m.region)
 	case query.Has("list-type"):
 		m.list(w, path, query.Get("prefix"), query.Get("delimiter"))
 	case query.Has("encryption"):
 		refuse(w, http.StatusNotFound, "ServerSideEncryptionConfigurationNotFoundError")
-	case query.Has("policyStatus"):
-		fmt.Fprint(w, "<PolicyStatus><IsPublic>true</IsPublic></PolicyStatus>")
+	case query.Has("policyStatus"): // so kops marks the files that need an ACL in a private bucket
+		fmt.Fprint(w, "<PolicyStatus><IsPublic>false</IsPublic></PolicyStatus>")
 	case r.Method == http.MethodPut:
 		data, err := io.ReadAll(r.Body)
 		if err != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,6 +71,7 @@ func worldOf(ctx context.Context, request rendering.Request) (*world, error) {
 	if zone, found := defaultZone(request.HostedZones, w.cluster); found && w.cluster.Spec.DNSZone == "" && w.cluster.PublishesDNSRecords() {
 		w.cluster.Spec.DNSZone = zone.ID
 	}
+	w.store.region = cmp.Or(request.DiscoveryRegion, request.Account.Region)
 	fs, err := w.store.open(ctx, request.Account.Region)
 	if err != nil {
 		return nil, err

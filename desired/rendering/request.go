@@ -14,6 +14,8 @@ type Request struct {
 	// "addons/" (digests of images), and "pki/private/…" without the private keys, for keysets that the nodeup
 	// configuration does not show.
 	Store map[string]string `json:"store,omitempty"`
+	// DiscoveryRegion is that of the discoveryStore's bucket, which is part of the issuer's URL. Empty means the cluster's.
+	DiscoveryRegion string `json:"discoveryRegion,omitempty"`
 
 	Account      Account          `json:"account"`
 	Network      Network          `json:"network"`

@@ -15,6 +15,8 @@ type Result struct {
 	// Files are those of the state store that are not a group's own. The key is the path below the cluster's
 	// folder, or a whole URL for what kops keeps elsewhere.
 	Files map[string]string `json:"files,omitempty"`
+	// Public marks those of Files that must be readable without credentials.
+	Public map[string]bool `json:"public,omitempty"`
 	// Secrets are the paths of keysets and secrets that must exist before any instance boots.
 	Secrets []string `json:"secrets,omitempty"`
 	// Unseen are those keysets among Secrets of which [Request.Store] shows no certificate.

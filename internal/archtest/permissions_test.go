@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/permissions"
-	"github.com/quorate/quorate/topology"
 )
 
 // callers are the packages that call AWS. Fetching list prices is left out: any credentials will do for that.
@@ -73,8 +72,7 @@ func services(file *ast.File) map[string]string {
 // granted are the actions of policies.
 func granted(t *testing.T, policies func(permissions.Scope) ([]permissions.Document, error)) map[string]bool {
 	t.Helper()
-	issuer, _ := topology.New(topology.OIDCProvider{Issuer: "https://public.s3.us-east-1.amazonaws.com/a"})
-	documents, err := policies(permissions.Scope{Clusters: []permissions.Cluster{{}, {Topology: issuer}}})
+	documents, err := policies(permissions.Scope{Clusters: []permissions.Cluster{{}, {DiscoveryStore: "s3://public/a"}}})
 	if err != nil {
 		t.Fatal(err)
 	}

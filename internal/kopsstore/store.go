@@ -38,6 +38,8 @@ type Store interface {
 	Stat(ctx context.Context, key string) (Object, error)
 	// Read refuses with [ErrSecret] what only the cluster itself may open.
 	Read(ctx context.Context, key string) ([]byte, error)
+	// Region is that of the bucket; empty for a local folder.
+	Region() string
 }
 
 // An Object is known without being opened.
@@ -194,6 +196,8 @@ func (b *Buckets) client(ctx context.Context, name string) (*s3.Client, error) {
 
 type folder struct{ root fs.FS }
 
+func (folder) Region() string { return "" }
+
 func (f folder) List(_ context.Context, below string) ([]string, error) {
 	var keys []string
 	err := fs.WalkDir(f.root, path.Clean("./"+below), func(name string, entry fs.DirEntry, err error) error {
@@ -231,6 +235,8 @@ type bucket struct {
 	client       *s3.Client
 	name, prefix string
 }
+
+func (b bucket) Region() string { return b.client.Options().Region }
 
 func (b bucket) List(ctx context.Context, below string) ([]string, error) {
 	objects, err := b.Objects(ctx, strings.TrimPrefix(path.Clean(below)+"/", "./"), "")

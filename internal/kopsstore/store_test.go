@@ -173,6 +173,8 @@ func (memory) Objects(context.Context, string, string) ([]kopsstore.Object, erro
 	return nil, errors.ErrUnsupported
 }
 
+func (memory) Region() string { return "" }
+
 func (memory) Stat(context.Context, string) (kopsstore.Object, error) {
 	return kopsstore.Object{}, errors.ErrUnsupported
 }

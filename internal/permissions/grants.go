@@ -118,11 +118,7 @@ var observing = []grant{
 	{id: "ReadLogs", actions: "s3:GetBucketLocation s3:GetBucketPolicy", on: within("s3", Cluster.logs)},
 	{id: "FindState", actions: "s3:GetBucketLocation s3:ListBucket", on: within("s3", func(c Cluster) []string {
 		folder, _ := c.store()
-		buckets := append(c.elsewhere("cluster-*"), folder)
-		for i, name := range buckets {
-			buckets[i], _, _ = strings.Cut(name, "/")
-		}
-		return buckets
+		return buckets(append(c.elsewhere("cluster-*"), folder))
 	})},
 	{id: "ReadState", actions: "s3:GetObject", on: inStore([]string{
 		"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*", "config", "igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
@@ -203,7 +199,7 @@ var changing = []grant{
 		names = append(names, provider)
 		for _, p := range topology.Of[topology.OIDCProvider](c.Topology) {
 			if !strings.Contains(p.Issuer, c.Name) {
-				names = append(names, "oidc-provider/"+strings.TrimPrefix(p.Issuer, "https://"))
+				names = append(names, "oidc-provider/"+strings.TrimPrefix(topology.InAnyRegion(p.Issuer), "https://"))
 			}
 		}
 		return names
@@ -259,6 +255,7 @@ var changing = []grant{
 	}},
 	{id: "ChangeWhoSeesNames", actions: "route53:AssociateVPCWithHostedZone route53:DisassociateVPCFromHostedZone", on: within("route53", fixed("hostedzone/*"))},
 	{id: "WriteState", actions: "s3:PutObject", on: join(inStore([]string{"*"}, []string{"*"}), within("s3", func(c Cluster) []string { return c.elsewhere("cluster-spec") }))},
+	{id: "CheckIssuerBucket", actions: "s3:GetBucketPolicyStatus", on: within("s3", func(c Cluster) []string { return buckets(c.published()) })},
 	{id: "KeepIssuerPublic", actions: "s3:GetObjectAcl s3:PutObjectAcl", on: within("s3", Cluster.published)},
 	{id: "ReadKeys", actions: "s3:GetObject", on: inStore([]string{"pki/private/*", topology.EncryptionConfig}, []string{"*"})},
 	{id: "RemoveState", actions: "s3:DeleteObject", on: inStore([]string{"instancegroup/*"}, nil)},

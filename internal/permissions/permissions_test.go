@@ -48,7 +48,7 @@ func TestAPolicyIsNarrowedByWhatIsKnown(t *testing.T) {
 		t.Fatal(err)
 	}
 	one := Cluster{Name: "ha.example.com", Region: "eu-west-1", Folder: "s3://state/clusters/ha.example.com", Topology: manifests}
-	far := Cluster{Name: "a", Folder: "s3://state/a", BackupStores: []string{"s3://backups/main"}, Topology: topologyOf(t, topology.OIDCProvider{Issuer: "https://public.s3.eu-west-1.amazonaws.com/a"})}
+	far := Cluster{Name: "a", Folder: "s3://state/a", BackupStores: []string{"s3://backups/main"}, DiscoveryStore: "s3://public/a"}
 	for _, c := range []struct {
 		name  string
 		scope Scope
@@ -73,6 +73,8 @@ func TestAPolicyIsNarrowedByWhatIsKnown(t *testing.T) {
 		{"backups elsewhere stay closed", Scope{Clusters: []Cluster{far}}, "ReadElsewhere", "arn:aws:s3:::backups/main/control/etcd-cluster-*", "main/*"},
 		{"only their count is written", Scope{Clusters: []Cluster{far}}, "WriteState", "arn:aws:s3:::backups/main/control/etcd-cluster-spec", "cluster-*"},
 		{"an issuer's documents", Scope{Clusters: []Cluster{far}}, "ReadElsewhere", "arn:aws:s3:::public/a/openid/*", "a/*"},
+		{"their ACLs", Scope{Clusters: []Cluster{far}}, "KeepIssuerPublic", "arn:aws:s3:::public/a/openid/*", "state"},
+		{"their bucket's policy", Scope{Clusters: []Cluster{far}}, "CheckIssuerBucket", "arn:aws:s3:::public", "/"},
 		{"all their buckets", Scope{Clusters: []Cluster{far}}, "FindState", "arn:aws:s3:::backups arn:aws:s3:::public arn:aws:s3:::state", "*"},
 		{"another part of AWS", Scope{Clusters: []Cluster{{Name: "a", Region: "cn-north-1"}}}, "Make", "arn:aws-cn:ec2:cn-north-1:*:*", "arn:aws:"},
 		{"two clusters", Scope{Clusters: []Cluster{one, {Name: "b"}}}, "Make", "[b ha.example.com]", ""},

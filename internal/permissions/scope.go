@@ -24,6 +24,8 @@ type Cluster struct {
 	Folder string
 	// BackupStores are those of its etcd clusters, as URLs.
 	BackupStores []string
+	// DiscoveryStore is the URL of its service account issuer's documents, if it has one.
+	DiscoveryStore string
 	// Topology tells what else the manifests name; empty where there are none yet.
 	Topology topology.Topology
 }
@@ -225,12 +227,16 @@ func (c Cluster) elsewhere(control string) []string {
 
 // published are the documents of an issuer of tokens, if they are in a bucket.
 func (c Cluster) published() []string {
-	var names []string
-	for _, p := range topology.Of[topology.OIDCProvider](c.Topology) {
-		bucket, rest, inS3 := strings.Cut(strings.TrimPrefix(p.Issuer, "https://"), ".s3.")
-		if _, folder, _ := strings.Cut(rest, "/"); inS3 {
-			names = append(names, path.Join(bucket, folder, ".well-known/*"), path.Join(bucket, folder, "openid/*"))
-		}
+	if folder, inS3 := strings.CutPrefix(c.DiscoveryStore, "s3://"); inS3 {
+		return []string{path.Join(folder, ".well-known/*"), path.Join(folder, "openid/*")}
 	}
-	return names
+	return nil
+}
+
+// buckets replaces each object by its bucket.
+func buckets(objects []string) []string {
+	for i, name := range objects {
+		objects[i], _, _ = strings.Cut(name, "/")
+	}
+	return objects
 }

@@ -91,7 +91,7 @@ func TestContractEveryTopologyComesAndGoes(t *testing.T) {
 func (c *cluster) mayOnlyApply() {
 	c.Helper()
 	policies, err := permissions.Apply(permissions.Scope{Account: "123456789012", Clusters: []permissions.Cluster{
-		{Name: c.want.Name, Region: c.want.Region, Folder: c.want.ConfigBase, Topology: c.want.Topology},
+		{Name: c.want.Name, Region: c.want.Region, Folder: c.want.ConfigBase, DiscoveryStore: c.want.DiscoveryStore(), Topology: c.want.Topology},
 	}})
 	var documents bytes.Buffer
 	if err := errors.Join(err, permissions.Write(&documents, policies...)); err != nil {

@@ -152,6 +152,13 @@ func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.
 		HostedZones:  zonesFound(c, state),
 		Profiles:     rolesOf(state.Topology),
 	}
+	if url := c.DiscoveryStore(); url != "" {
+		store, err := f.Stores.Open(ctx, url)
+		if err != nil {
+			return r, "", err
+		}
+		r.DiscoveryRegion = store.Region()
+	}
 	r.Store, err = f.known(ctx, c)
 	// kops does not go back: what a younger one has written stays.
 	return r, rendering.Newer(strings.TrimSpace(r.Store[versionFile]), c.Policy.KopsVersion), err

@@ -50,7 +50,7 @@ func furnished(c desired.Cluster, made rendering.Result, zone string) (desired.C
 		resources = append(resources, r)
 	}
 	for _, path := range slices.Sorted(maps.Keys(made.Files)) {
-		resources = append(resources, topology.StoreFile{Path: path, Content: made.Files[path], Pending: made.Pending, Ownership: topology.Owned})
+		resources = append(resources, topology.StoreFile{Path: path, Content: made.Files[path], Public: made.Public[path], Pending: made.Pending, Ownership: topology.Owned})
 	}
 	for _, path := range made.Secrets {
 		resources = append(resources, topology.StoreSecret{Path: path, Ownership: topology.Owned})

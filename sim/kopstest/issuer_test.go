@@ -1,0 +1,70 @@
+package kopstest_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/iam"
+	iamtypes "github.com/aws/aws-sdk-go-v2/service/iam/types"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/topology"
+)
+
+func TestAnIssuerIsPublicInTheRegionOfItsBucketUnlessTheManifestNamesAnother(t *testing.T) {
+	w := start(t)
+	must(w.Clients.S3.CreateBucket(t.Context(), &s3.CreateBucketInput{
+		Bucket: aws.String("irish"), CreateBucketConfiguration: &types.CreateBucketConfiguration{LocationConstraint: "eu-west-1"},
+	})).of(t)
+	kops := furnisher(t, w)
+	delete(kops.Environment, "S3_ENDPOINT") // with it, kops does not ask where a bucket is
+	kops.Stores = kopsstore.NewBuckets("us-east-1", func(ctx context.Context, region string) (awsapi.Clients, error) {
+		return awsapi.Load(ctx, awsapi.Options{Region: region})
+	})
+	planner := reconcile.Planner{Kops: kops, Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
+		return actual.Observe(ctx, w.Clients, scope)
+	}}
+	manifest := created(t, w, oneZone+" "+noDNS+" --discovery-store=s3://irish")
+	for issuer, tc := range map[string]struct {
+		edit   string
+		public []string
+	}{
+		"https://irish.s3.eu-west-1.amazonaws.com/a": {"", []string{"s3://irish/a/.well-known/openid-configuration", "s3://irish/a/openid/v1/jwks"}},
+		"https://cdn.example.com":                    {"kubeAPIServer: {serviceAccountIssuer: 'https://cdn.example.com'}", nil},
+	} {
+		must(w.Clients.IAM.CreateOpenIDConnectProvider(t.Context(), &iam.CreateOpenIDConnectProviderInput{
+			Url: &issuer, Tags: []iamtypes.Tag{
+				{Key: aws.String(topology.TagCluster), Value: aws.String(name)},
+				{Key: aws.String("kubernetes.io/cluster/" + name), Value: aws.String("owned")},
+			},
+		})).of(t)
+		text := with(t, manifest, []edit{{"Cluster", "serviceAccountIssuerDiscovery: {discoveryStore: 's3://irish/a'}\n" + tc.edit}})
+		built, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(text)}})
+		if len(built) != 1 {
+			t.Fatal(problems)
+		}
+		p := must(planner.Plan(t.Context(), built[0])).of(t)
+		_, wanted := topology.Find[topology.OIDCProvider](p.Cluster.Topology, topology.OIDCProviderRef(issuer))
+		_, found := topology.Find[topology.OIDCProvider](p.State.Topology, topology.OIDCProviderRef(issuer))
+		if !wanted || !found {
+			t.Errorf("%s: wanted %t, found %t", issuer, wanted, found)
+		}
+		var readable []string
+		for _, f := range topology.Of[topology.StoreFile](p.Cluster.Topology) {
+			if f.Public {
+				readable = append(readable, f.Path)
+			}
+		}
+		if diff := cmp.Diff(tc.public, readable); diff != "" {
+			t.Errorf("%s: public files (-want +got):\n%s", issuer, diff)
+		}
+	}
+}
