@@ -185,6 +185,8 @@ func TestRulesOfTheControllersInsideKubernetesAreNotOurs(t *testing.T) {
 		{"a door that somebody opened", rule(nodes, "tcp", 30000, 32767), "", topology.Owned},
 		{"the cloud controller's way to node ports", rule(nodes, "tcp", 31234, 31234), "kubernetes.io/rule/nlb/client=abc", topology.Shared},
 		{"a classic load balancer's group", peered(rule(nodes, "-1", -1, -1), foreign), "", topology.Shared},
+		{"a user's way to etcd main", rule(masters, "tcp", 4001, 4001), "", topology.Shared},
+		{"a user's way to etcd events", rule(masters, "tcp", 4002, 4002), "", topology.Shared},
 		{"an open etcd port, however described", rule(masters, "tcp", 2380, 2380), "please leave", topology.Owned},
 		{"any traffic into control-plane nodes", peered(rule(masters, "-1", -1, -1), foreign), "", topology.Owned},
 		{"a stranger's rule in a shared group", rule(shared.Ref(), "tcp", 22, 22), "", topology.Shared},

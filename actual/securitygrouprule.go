@@ -114,8 +114,9 @@ func bare(r topology.SecurityGroupRule) bool {
 
 // guardedPorts are the ports that kops keeps clean of rules it did not write, by the
 // beginning of the group's name. For ICMP they are the type; -1 is all traffic.
+// etcd's client ports are left out: a user's rule there may be how Quorate reaches etcd.
 var guardedPorts = map[string][]int{
-	"masters":     {22, 443, 2380, 2381, 4001, 4002, 4789, 179, 8443, 3988, 3, -1},
+	"masters":     {22, 443, 2380, 2381, 4789, 179, 8443, 3988, 3, -1},
 	"nodes":       {22},
 	"api-elb":     {443, 8443},
 	"bastion":     {22, 3, -1},
