@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/prices"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -20,8 +21,11 @@ func (p Plan) costLine() string {
 		return "Cost a month: unknown; " + c.Priced
 	}
 	text := "Cost a month: " + step(c)
-	if least, most := total(c, c.Least), total(c, c.Most); least != most {
+	if least, most := money(c.Currency, c.Least.Total()), money(c.Currency, c.Most.Total()); least != most {
 		text += fmt.Sprintf(", from %s to %s as groups scale", least, most)
+	}
+	if n := max(len(c.Now.Unknown()), len(c.After.Unknown()), len(c.Most.Unknown())); n > 0 {
+		text += ", without " + printable.Count(n, "item") + " of unknown price"
 	}
 	return text + "; " + c.Priced
 }
@@ -47,18 +51,9 @@ func unpricedChange(c prices.Comparison) bool {
 	return slices.ContainsFunc(c.Rows(), func(r prices.Row) bool { return !r.Known() && (r.Now == nil || r.After == nil) })
 }
 
-// total is the sum of a bill; one that misses prices says how many.
-func total(c prices.Comparison, b prices.Bill) string {
-	text := money(c.Currency, b.Total())
-	if n := len(b.Unknown()); n > 0 {
-		text += fmt.Sprintf(" and %d unknown", n)
-	}
-	return text
-}
-
 // step is the way from one total to the other.
 func step(c prices.Comparison) string {
-	now, after := total(c, c.Now), total(c, c.After)
+	now, after := money(c.Currency, c.Now.Total()), money(c.Currency, c.After.Total())
 	if now == after && !unpricedChange(c) {
 		return now + ", unchanged"
 	}

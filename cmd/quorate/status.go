@@ -125,6 +125,9 @@ func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, 
 		for _, s := range all {
 			if now := fmt.Sprint(s.State, s.why.Code); s.State != condition.Ready && now != told[s.Cluster] {
 				told[s.Cluster] = now
+				if s.State == condition.InProgress { // every roll has dial errors, and they need no action
+					s.long = printable.Shorten(s.long, 2*reasonWidth)
+				}
 				fmt.Fprintf(w, "%s is %s: %s\n", s.Cluster, s.State, cmp.Or(s.Error, s.long))
 			}
 		}
