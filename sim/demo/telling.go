@@ -86,6 +86,7 @@ func (s *story) stay(ctx context.Context) {
   cd %s
   edit %s, say maxSize of the workers, then
   git commit -am 'Try it' && git push
+  If a manifest is invalid, the pages list its problems in full.
 
   What became of each commit:
     git fetch origin refs/notes/quorate:refs/notes/quorate

@@ -18,6 +18,8 @@ const (
 	connectLimit = 300 * time.Millisecond
 	// askLimit is how late a member may answer on a busy computer.
 	askLimit = 3 * time.Second
+	// lastProbes is how often the last check asks before it reports a missing member.
+	lastProbes = 5
 )
 
 // watcher asks every member of one etcd cluster over and over, and remembers the
@@ -30,7 +32,6 @@ type watcher struct {
 
 	mu       sync.Mutex
 	complete bool // all were healthy once: from then on it counts
-	now      int
 	smallest int
 }
 
@@ -92,7 +93,6 @@ func alarm(text string) bool { return text != etcderrors.ErrNoLeader.Error() }
 func (w *watcher) note(healthy int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.now = healthy
 	if !w.complete {
 		w.complete = healthy == len(w.endpoints)
 		w.smallest = healthy
@@ -101,8 +101,13 @@ func (w *watcher) note(healthy int) {
 	w.smallest = min(w.smallest, healthy)
 }
 
-func (w *watcher) summary() EtcdSummary {
+// summary counts the members again. On a busy computer a healthy member can miss one probe, so one probe does not decide.
+func (w *watcher) summary(ctx context.Context) EtcdSummary {
+	healthy := 0
+	for try := 0; try < lastProbes && healthy < len(w.endpoints); try++ {
+		healthy = w.ask(ctx)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return EtcdSummary{Name: w.name, Members: len(w.endpoints), Healthy: w.now, SmallestHealthy: w.smallest}
+	return EtcdSummary{Name: w.name, Members: len(w.endpoints), Healthy: healthy, SmallestHealthy: w.smallest}
 }

@@ -232,7 +232,7 @@ func (w *witnesses) testify(ctx context.Context) (WriteSummary, []EtcdSummary, e
 	written, err := w.writer.audit(ctx)
 	var watched []EtcdSummary
 	for _, watcher := range w.watchers {
-		watched = append(watched, watcher.summary())
+		watched = append(watched, watcher.summary(ctx))
 	}
 	return written, watched, err
 }
