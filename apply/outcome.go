@@ -166,10 +166,7 @@ func ReasonOf(err error) condition.Condition {
 	if failure, is := errors.AsType[*condition.FailureError](err); is {
 		return failure.Reason
 	}
-	refused, is := errors.AsType[*controlplane.RefusedError](err)
 	switch {
-	case is:
-		return refused.Reason.Prefix("refused: ")
 	case awsapi.Throttled(err):
 		return condition.Of(condition.Throttled, "why", awsapi.Explain(err))
 	case awsapi.Postponed(err):

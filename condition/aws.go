@@ -4,7 +4,7 @@ package condition
 var (
 	AnswerLost          = code("AnswerLost", Service, "{why}", "A request that may be sent only once got no answer, or was too old to be sent. The next reconcile checks what became of it.", "")
 	ConnectionsDraining = code("ConnectionsDraining", AWS, "connections to {what} are being drained", "The load balancer sends no new clients there, and lets those that are connected finish.", "")
-	ContentUnknown      = code("ContentUnknown", AWS, "{why}", "What instances boot from holds an address that AWS has yet to give, or keys that are still to be made.", "")
+	ContentUnknown      = code("ContentUnknown", AWS, "its content is not known yet: {why}", "What instances boot from holds an address that AWS has yet to give, or keys that are still to be made.", "")
 	InstancesEnding     = code("InstancesEnding", AWS, "AWS is ending {instances}", "An instance takes minutes to end, with its hooks and its connections.", "")
 	MadeAndDeleted      = code("MadeAndDeleted", Operator, "it was made and deleted many times within minutes: {ids}", "Another program or user deletes what Quorate makes.", "find who deletes it: CloudTrail names the caller")
 	NameRemembered      = code("NameRemembered", AWS, "until {time}, clients may remember that the name led to the Classic load balancer", "DNS answers are kept for two minutes; the old load balancer stays for as long.", "")

@@ -3,8 +3,9 @@ package condition
 // What the rules of the repository, in quorate.yaml, say of a change.
 var (
 	ApprovalsMissing   = code("ApprovalsMissing", Reviewer, "a {risk} change in {environment} needs {needed}{whose}, and has {has}", "The author's own approval does not count.", "approve the pull request")
-	ApprovalsUncounted = code("ApprovalsUncounted", Reviewer, "{why}", "Approvals are missing, and some that were given cannot be counted.", "get the change approved in a pull request, at its last commit")
-	ApprovalsUnknown   = code("ApprovalsUnknown", Service, "{why}", "The Git host is asked again in a minute.", "")
+	ApprovalsNeedHost  = code("ApprovalsNeedHost", Operator, "plain Git has no approvals", "The rules require approvals, which only a Git host with pull requests has.", "set --host")
+	ApprovalsStale     = code("ApprovalsStale", Reviewer, "pull request {number} changed after {count} of its approvals", "An approval counts only for the last commit of a pull request.", "revert, and get it approved again")
+	ApprovalsUnknown   = code("ApprovalsUnknown", Service, "approvals are unknown: {why}", "Git and the Git host are asked again in a minute.", "")
 	ChangeSoaks        = code("ChangeSoaks", Service, "{environment} comes {soak} after {earlier}, at {ready}: {cluster} is healthy with the change since {since}", "An environment shows for a while that the change works.", "")
 	ClustersAtWork     = code("ClustersAtWork", Service, "at most {most} at once, and in progress: {busy}", "The rules bound how many clusters change at the same time.", "")
 	DestroysTooMuch    = code("DestroysTooMuch", Author, "it would take away {destroys} of {resources} resources, and in {environment} at most {most} % may go at once; {do}", "A mistake in a manifest must not remove a cluster.", "split it, or raise destroy in quorate.yaml")
@@ -16,6 +17,8 @@ var (
 	OutsideWindows     = code("OutsideWindows", Service, "{how}; the next opens at {next}", "Changes begin in maintenance windows.", "")
 	OverrideForbidden  = code("OverrideForbidden", Author, "{who} may not override the rules of this repository ({may} may); {do}", "The author believes that the trailer counts.", "remove the trailer {trailer}")
 	OverrideUnvouched  = code("OverrideUnvouched", Author, "no one vouches that the {trailer} is from {may}; {do}", "The name in a commit is whatever its author likes.", "bring it by a pull request that they merge, or remove it")
+	PullRequestMissing = code("PullRequestMissing", Author, "commit {commit} came by no pull request", "The rules require approvals, and a direct push has none.", "revert, and open a pull request")
 	RulesBroken        = code("RulesBroken", Author, "{why}", "A rule that cannot be read may be one that matters.", "correct quorate.yaml")
 	RulesOverridden    = code("RulesOverridden", Service, "windows, freezes and the order of environments are overridden by {who}: {why}", "The commit has the trailer Quorate-Override.", "")
+	TeamHidden         = code("TeamHidden", Operator, "the Git host hides who is in {team}", "A team that Quorate cannot read counts as empty.", "let the token read teams")
 )

@@ -7,7 +7,6 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/drift"
 )
 
 // calmPause is how often it is said that there is no drift: hosts take 1000 statuses of one context for one
@@ -22,11 +21,11 @@ func (s *Service) tellDrift(ctx context.Context, m *member, commit string, want 
 		return
 	}
 	now := time.Now()
-	word, text := report.Say(want.Name, now)
-	if calm := word == drift.None; calm && m.calmOf == commit && now.Sub(m.calmAt) < calmPause {
+	state, text := report.Status(want.Name, now)
+	if calm := state == commitstatus.Success; calm && m.calmOf == commit && now.Sub(m.calmAt) < calmPause {
 		return
 	} else if m.calmOf, m.calmAt = "", now; calm {
 		m.calmOf = commit
 	}
-	s.say(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: commitstatus.State(word), Description: text})
+	s.say(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: state, Description: text})
 }

@@ -43,7 +43,7 @@ func TestThatThereIsNoDriftIsSaidAtMostEverySixHours(t *testing.T) {
 		w.mu.Unlock()
 		time.Sleep(15 * time.Minute)
 		synctest.Wait()
-		if got := w.wall.last("quorate/drift/one.example.com"); got.State != commitstatus.Failure || !strings.HasSuffix(got.Description, ": subnet/a dns64") {
+		if got := w.wall.last("quorate/drift/one.example.com"); got.State != commitstatus.Failure || !strings.HasSuffix(got.Description, ": subnet/a dns64; commit it, or set correct-drift: "+report.Answer()+" [DriftBlocked]") {
 			t.Errorf("said %+v", got)
 		}
 	})

@@ -37,9 +37,9 @@ func (s *Service) admit(ctx context.Context, head gitrepo.Commit) (gitrepo.Commi
 		}
 		return head, true
 	}
-	s.cfg.Log.Error("the push is not applied", "head", head.Hash, "commit", a.Verdict.Commit, "reason", a.Verdict.Reason)
-	s.fail(ctx, head.Hash, "quorate/signatures", commitstatus.Failure, condition.Of(condition.SignatureRefused, "why", a.Verdict.Reason).Prefix("not applied: "))
-	s.note(ctx, head, audit.Refused, a.Verdict.Reason)
+	s.cfg.Log.Error("the push is not applied", "head", head.Hash, "commit", a.Verdict.Commit, "reason", a.Verdict.Reason.Cause())
+	s.fail(ctx, head.Hash, "quorate/signatures", commitstatus.Failure, a.Verdict.Reason.Prefix("not applied: "))
+	s.note(ctx, head, audit.Refused, a.Verdict.Reason.Cause())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refused = head.Hash

@@ -39,11 +39,6 @@ type Result struct {
 	Acted bool
 }
 
-// A RefusedError is the gate's no, which time does not change.
-type RefusedError struct{ Reason condition.Condition }
-
-func (e *RefusedError) Error() string { return "refused: " + e.Reason.String() }
-
 // Replace replaces a node by one of the wanted template, or waits for what keeps it from that.
 func (r *Run) Replace(ctx context.Context, s Status, group topology.AutoScalingGroup) (Result, error) {
 	if err := r.ReleaseAllBut(ctx, s, group.Ref()); err != nil {
@@ -174,7 +169,7 @@ func (p *replacement) wait(reason condition.Condition) error {
 		return nil
 	}
 	if v := p.result.Verdict; p.broken == nil && v.Answer == quorum.Refuse && !p.facts.Open && reason.Same(v.Reason) {
-		return &RefusedError{reason}
+		return condition.Fail(reason.Prefix("refused: "))
 	}
 	if !p.facts.Open {
 		reason = p.status.waitsFor(reason, p.group.Ref(), p.Now())

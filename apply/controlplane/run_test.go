@@ -142,7 +142,7 @@ func TestAnAnswerThatTimeDoesNotChangeIsARefusal(t *testing.T) {
 	s.conclude()
 	r := &Run{Observer: Observer{Now: func() time.Time { return noon }}}
 	_, err := r.Replace(t.Context(), s, s.Nodes[0].wanted)
-	if refused, is := err.(*RefusedError); !is || refused.Reason.Code != condition.QuorumWouldBeLost { //nolint:errorlint // nothing wraps it
+	if refused, is := err.(*condition.FailureError); !is || refused.Reason.Code != condition.QuorumWouldBeLost { //nolint:errorlint // nothing wraps it
 		t.Errorf("%T: %v", err, err)
 	}
 }

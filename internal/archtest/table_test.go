@@ -53,7 +53,7 @@ var table = map[string]row{
 	"sync": {
 		[]string{
 			"apply", "condition", "desired", "internal/durable", "internal/printable",
-			"sync/approval/...", "sync/git/...", "sync/hosts/commitstatus", "sync/reconcile", "sync/reconcile/drift", "sync/reconcile/lease", "sync/schedule", "sync/view/audit",
+			"sync/approval/...", "sync/git/...", "sync/hosts/commitstatus", "sync/reconcile", "sync/reconcile/lease", "sync/schedule", "sync/view/audit",
 		},
 		"it says when a cluster is reconciled and tells how that ended; what a reconcile does is handed in",
 	},
@@ -71,7 +71,7 @@ var table = map[string]row{
 		[]string{"actual", "desired", "desired/rendering", "internal/kopskeys", "internal/kopsstore", "topology"},
 		"it joins what kops says of a cluster with what is there; planning and applying take both as any other topology",
 	},
-	"sync/reconcile/drift": {[]string{"desired", "diff", "internal/durable", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
+	"sync/reconcile/drift": {[]string{"condition", "desired", "diff", "internal/durable", "sync/hosts/commitstatus", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
 	"sync/reconcile/home":  {[]string{"actual", "condition", "desired", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
 	"sync/reconcile/lease": {nil, "who may work on a cluster is decided without knowing what the work is, or where the lease is kept"},
 
@@ -79,7 +79,7 @@ var table = map[string]row{
 	"sync/git/manifests":    {[]string{"desired", "sync/git/gitrepo"}, "it reads what a commit says, and does not know who asks"},
 	"sync/git/repositories": {[]string{"desired", "desired/kopsspec", "sync/git/gitrepo", "sync/hosts/host"}, "it reads what an operator wrote, and opens nothing"},
 	"sync/git/signature": {
-		[]string{"desired", "desired/kopsspec", "internal/durable", "internal/pathpattern", "sync/git/gitrepo"},
+		[]string{"condition", "desired", "desired/kopsspec", "internal/durable", "internal/pathpattern", "sync/git/gitrepo"},
 		"it judges commits as sync/git/gitrepo has read them, and knows no Git itself",
 	},
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 )
 
@@ -31,8 +32,8 @@ func (n *scenario) found() []string {
 	return names
 }
 
-func (n *scenario) word() drift.Word {
-	word, _ := n.last.Planned.Drift.Say(its, n.clock.Now())
+func (n *scenario) word() commitstatus.State {
+	word, _ := n.last.Planned.Drift.Status(its, n.clock.Now())
 	return word
 }
 
@@ -68,7 +69,7 @@ func TestEveryKindOfDriftIsFoundAndCorrected(t *testing.T) {
 				t.Errorf("afterwards:\n%s\nwant:\n%s", got, before)
 			}
 			n.reconcile()
-			if got := n.found(); n.word() != drift.None || len(got) > 0 {
+			if got := n.found(); n.word() != commitstatus.Success || len(got) > 0 {
 				t.Errorf("%s: %q is left", n.word(), got)
 			}
 		})
@@ -79,9 +80,9 @@ func TestEveryKindOfDriftIsFoundAndCorrected(t *testing.T) {
 func TestWhatIsAskedOrReportedIsLeftAsItIsUntilACommit(t *testing.T) {
 	tried := map[string]int{}
 	for _, m := range meddlings {
-		mode, word := "ask", drift.Asks
+		mode, word := "ask", commitstatus.Pending
 		if tried[m.class]++; tried[m.class] == 2 {
-			mode, word = "report", drift.Drifted
+			mode, word = "report", commitstatus.Failure
 		}
 		if tried[m.class] > 2 {
 			continue
@@ -144,7 +145,7 @@ func TestAnAnswerPutsBackWhatItNamesAndNothingElse(t *testing.T) {
 			if made := n.sim.region.MutatingCalls() - calls; made > 0 {
 				t.Errorf("%d calls were made for what drifted later", made)
 			}
-			if again := n.last.Planned.Drift.Answer(); n.word() != drift.Asks || again == "" || again == answer {
+			if again := n.last.Planned.Drift.Answer(); n.word() != commitstatus.Pending || again == "" || again == answer {
 				t.Errorf("%s, answer %q after %q", n.word(), again, answer)
 			}
 		})

@@ -17,7 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/topology"
 )
@@ -104,7 +104,7 @@ func (d *day) wantCalm(after string) {
 	})
 	d.reconcile()
 	d.sim.region.SetIntercept(nil)
-	if _, text := d.last.Planned.Drift.Say(its, d.clock.Now()); !d.known() || d.word() != drift.None {
+	if _, text := d.last.Planned.Drift.Status(its, d.clock.Now()); !d.known() || d.word() != commitstatus.Success {
 		d.Fatalf("at %s after %s: %t, %s", d.clock.Now().Format("15:04"), after, d.known(), text)
 	}
 	if len(made) > 0 {

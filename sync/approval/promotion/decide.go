@@ -57,7 +57,7 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	}
 	earlier, err := p.earlierRules(ctx, change, r.Risks)
 	if err != nil {
-		return p.block(r.Cluster, askAgain(fmt.Errorf("whether the earlier rules allow their change is unknown: %w", err)))
+		return p.block(r.Cluster, askAgain(fmt.Errorf("check the earlier rules: %w", err)))
 	}
 	q := rules.Question{
 		Now: time.Now(), Cluster: r.Cluster, Path: c.Path, Risk: r.Risk, Risks: r.Risks,

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -70,13 +71,9 @@ type origin struct {
 	approvals []rules.Person
 	owners    []string
 	// uncounted says why there may be approvals that do not count.
-	uncounted string
+	uncounted condition.Condition
 	// err says why Git or its host must be asked again.
 	err error
-}
-
-func unanswered(err error) error {
-	return fmt.Errorf("the Git host does not say who approved: %w", err)
 }
 
 func (o origin) approvers() string {
@@ -100,33 +97,32 @@ type merge struct {
 
 // of asks about every merge of a change: the approval of one pull request must not carry another.
 func (o *origins) of(ctx context.Context, c change) origin {
-	unknown := func(err error) origin { return origin{err: unanswered(err)} }
 	head, err := o.merge(ctx, c.head)
 	if err != nil {
-		return unknown(err)
+		return origin{err: err}
 	}
 	landings, err := o.cfg.History.Landings(c.base, c.head, c.touches)
 	if err != nil {
-		return origin{err: fmt.Errorf("which commits bring the change is unknown: %w", err)}
+		return origin{err: fmt.Errorf("list the commits of the change: %w", err)}
 	}
 	out := origin{mergedBy: head.pullRequest.MergedBy}
 	if o.cfg.Reviews == nil {
-		out.uncounted = "approvals are unknown without a Git host that has pull requests (--host)"
+		out.uncounted = condition.Of(condition.ApprovalsNeedHost)
 	}
 	var merges []merge
 	for i, l := range landings {
 		p, err := o.merge(ctx, l.Hash)
 		if err != nil {
-			return unknown(err)
+			return origin{err: err}
 		}
 		merges = append(merges, p)
 		if err := o.join(&out, l, p, c, i == 0); err != nil {
-			return unknown(err)
+			return origin{err: err}
 		}
 	}
 	commenters, err := o.byComment(ctx, c, merges)
 	if err != nil {
-		return unknown(err)
+		return origin{err: err}
 	}
 	out.approvals = slices.DeleteFunc(append(out.approvals, commenters...), func(p rules.Person) bool {
 		return slices.ContainsFunc(merges, func(m merge) bool { return strings.EqualFold(m.pullRequest.Author, p.Name) })
@@ -155,13 +151,13 @@ func (o *origins) join(out *origin, l gitrepo.Landing, p merge, c change, first 
 	case !p.found && time.Since(l.When) < indexLimit:
 		out.err = fmt.Errorf("the Git host does not know yet how commit %.10s came", l.Hash)
 	case !p.found:
-		out.uncounted = fmt.Sprintf("commit %.10s came by no pull request", l.Hash)
+		out.uncounted = condition.Of(condition.PullRequestMissing, "commit", fmt.Sprintf("%.10s", l.Hash))
 	default:
 		if first {
 			out.author, out.pullRequest = p.pullRequest.Author, p.pullRequest.URL
 		}
 		if p.stale > 0 {
-			out.uncounted = fmt.Sprintf("pull request %d changed after %d of its approvals", p.pullRequest.Number, p.stale)
+			out.uncounted = condition.Of(condition.ApprovalsStale, "number", p.pullRequest.Number, "count", p.stale)
 		}
 	}
 	return nil
@@ -203,9 +199,9 @@ func (o *origins) addTeams(ctx context.Context, out *origin, names []string) {
 			in, err := o.teams.get(name+" "+person.Name, func() (bool, error) { return o.cfg.Reviews.InTeam(ctx, name, person.Name) })
 			switch {
 			case errors.Is(err, host.ErrRefused):
-				out.uncounted = "the Git host does not tell us who is in " + name
+				out.uncounted = condition.Of(condition.TeamHidden, "team", name)
 			case err != nil:
-				out.err = unanswered(err)
+				out.err = err
 			case in:
 				out.approvals[i].Teams = append(out.approvals[i].Teams, name)
 			}

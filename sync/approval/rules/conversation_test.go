@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/tools/txtar"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 )
 
@@ -127,7 +128,7 @@ func (q *Question) hear(words []string) (err error) {
 			q.Vouched = verb == "overrides"
 			q.OverriddenBy, q.Override, words = take(), strings.Join(words, " "), nil
 		case "unknown":
-			q.Unknown, words = strings.Join(words, " "), nil
+			q.Unknown = condition.Of(condition.ApprovalsNeedHost)
 		case "other":
 			err = q.other(take(), take())
 		default:

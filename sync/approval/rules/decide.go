@@ -26,8 +26,8 @@ type Question struct {
 	Approvals []Person
 	// Owners are whom CODEOWNERS names for what the change touches.
 	Owners []string
-	// Unknown says why there may be approvals that are not known; empty if all are.
-	Unknown string
+	// Unknown says why there may be approvals that are not known; zero if all are.
+	Unknown condition.Condition
 	// Override is the trailer's reason, and who wrote it; empty if there is none.
 	Override, OverriddenBy string
 	// Vouched says that the Git host, and not only the commit itself, says who wrote it: an author can write any name

@@ -88,8 +88,8 @@ func (h hearing) approvalsFor(risk diff.Risk) Verdict {
 		}
 		if n := h.approved(a); n < a.Count {
 			why := condition.Of(condition.ApprovalsMissing, "risk", risk, "environment", h.env.Name, "needed", several(a.Count, "approval"), "whose", whose, "has", n)
-			if h.Unknown != "" { // one more approval may not help
-				why = condition.Of(condition.ApprovalsUncounted, "why", h.Unknown).Suffix("; " + why.String())
+			if h.Unknown.Code != "" { // one more approval may not help
+				why = h.Unknown.Suffix("; " + why.String())
 			}
 			return Verdict{Answer: Refuse, Reason: why}
 		}

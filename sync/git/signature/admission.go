@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
@@ -50,7 +51,7 @@ func (v Verifier) Admit(head string) (Admission, error) {
 	}
 	// An unreadable policy must not become the one that everything later is judged by.
 	if problem != "" && !a.Verdict.Refused {
-		a.Verdict = Verdict{Refused: true, Commit: head, Reason: fmt.Sprintf("commit %.10s: %s", head, problem)}
+		a.Verdict = Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.SignaturesUnchecked, "commit", short(head), "why", problem)}
 	}
 	if a.Verdict.Refused {
 		a.Commit = v.Anchor.Commit
@@ -62,7 +63,7 @@ func (v Verifier) Admit(head string) (Admission, error) {
 func (v Verifier) judge(last, head string, next Policy) (Admission, error) {
 	history, err := v.Histories.Since(last, head)
 	if errors.Is(err, gitrepo.ErrTooLarge) {
-		return Admission{InForce: true, Verdict: Verdict{Refused: true, Commit: head, Reason: fmt.Sprintf("commit %.10s: %v", head, err)}}, nil
+		return Admission{InForce: true, Verdict: Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.SignaturesUnchecked, "commit", short(head), "why", err)}}, nil
 	}
 	if err != nil {
 		return Admission{}, err

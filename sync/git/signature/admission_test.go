@@ -315,8 +315,8 @@ func TestOnlyWhatSomebodySignedWhoMayIsApplied(t *testing.T) {
 			if !a.Verdict.Refused || a.Commit != before || a.Verdict.Commit != named {
 				t.Errorf("%.10s should be refused and %.10s stay applied: %+v", named, before, a)
 			}
-			if !regexp.MustCompile(`^(commit `+named[:10]+`|the branch)`).MatchString(a.Verdict.Reason) || !strings.Contains(a.Verdict.Reason, c.says) {
-				t.Errorf("it says %q, want %q", a.Verdict.Reason, c.says)
+			if !regexp.MustCompile(`^(commit `+named[:10]+`|the branch)`).MatchString(a.Verdict.Reason.Cause()) || !strings.Contains(a.Verdict.Reason.Cause(), c.says) {
+				t.Errorf("it says %q, want %q", a.Verdict.Reason.Cause(), c.says)
 			}
 		})
 	}
@@ -348,7 +348,7 @@ func TestNobodyRollsABranchBackToAnOldCommitOfSomebodyElse(t *testing.T) {
 	p.change("ada", prod)
 	last := p.push().Commit
 	p.git("reset", "-q", "--hard", old)
-	if a := p.push(); !a.Verdict.Refused || a.Commit != last || !strings.Contains(a.Verdict.Reason, "no longer holds commit "+last[:10]) {
+	if a := p.push(); !a.Verdict.Refused || a.Commit != last || !strings.Contains(a.Verdict.Reason.Cause(), "no longer holds commit "+last[:10]) {
 		t.Errorf("rolled back: %+v", a)
 	}
 	// Only who runs the service can say that this is meant.

@@ -114,7 +114,7 @@ func TestGitAgreesAboutEverySignature(t *testing.T) {
 					taken++
 				case !ours.Refused:
 					t.Errorf("we take %.10s of %s, and git does not:\n%s", a.Hash, a.When.Format(time.RFC3339), git.reason)
-				case theirs && !stricter.MatchString(ours.Reason):
+				case theirs && !stricter.MatchString(ours.Reason.Cause()):
 					t.Errorf("git takes it, and we say %q:\n%s", ours.Reason, git.reason)
 				}
 			}

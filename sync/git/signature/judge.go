@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/pathpattern"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
@@ -22,8 +23,8 @@ import (
 // later commit contains it.
 type Verdict struct {
 	Refused bool
-	// Commit is the one that is refused, and Reason the sentence that names it.
-	Commit, Reason string
+	Commit  string // the one that is refused
+	Reason  condition.Condition
 }
 
 // Judge decides about the history from the last applied commit to the head of a push, under the policy of the last
@@ -34,16 +35,17 @@ func (p Policy) Judge(applied, head string, history gitrepo.History, next Policy
 		return Verdict{}
 	}
 	if !history.Descends {
-		return Verdict{Refused: true, Commit: head, Reason: fmt.Sprintf(
-			"the branch no longer holds commit %.10s, which was applied last; push a commit on top of it, or name another one as trusted", applied)}
+		return Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.TrustedCommitGone, "commit", short(applied))}
 	}
 	for _, c := range history.Additions {
-		if objection := p.judge(c, next, now); objection != "" {
-			return Verdict{Refused: true, Commit: c.Hash, Reason: fmt.Sprintf("commit %.10s %s", c.Hash, objection)}
+		if objection := p.judge(c, next, now); objection.Code != "" {
+			return Verdict{Refused: true, Commit: c.Hash, Reason: objection}
 		}
 	}
 	return Verdict{}
 }
+
+func short(commit string) string { return fmt.Sprintf("%.10s", commit) }
 
 // identity is who a signature is by: all the names that its key goes by.
 type identity struct {
@@ -54,33 +56,34 @@ type identity struct {
 
 func (i identity) String() string { return strings.Join(i.names, ", ") }
 
-// judge returns the objection as the end of a sentence about the commit; empty if there is none.
-func (p Policy) judge(c gitrepo.Addition, next Policy, now time.Time) string {
+// judge returns why the commit is refused; zero if it is not.
+func (p Policy) judge(c gitrepo.Addition, next Policy, now time.Time) condition.Condition {
+	commit := short(c.Hash)
 	if strings.TrimSpace(c.Signature) == "" {
-		return "is not signed"
+		return condition.Of(condition.CommitUnsigned, "commit", commit)
 	}
 	who, err := p.verify(c, now)
 	if err != nil {
-		return err.Error()
+		return condition.Of(condition.SignatureRefused, "commit", commit, "why", err)
 	}
 	for _, key := range who.keys {
 		if p.revoked[key] || next.revoked[key] {
-			return "is signed with a revoked key of " + who.String()
+			return condition.Of(condition.SigningKeyRevoked, "commit", commit, "signer", who)
 		}
 	}
 	// An operator who finds a stolen key may as well take its line away as list it.
 	if _, err := next.verify(c, now); next.InForce() && err != nil {
-		return fmt.Sprintf("is signed with a key of %s that the push itself takes away", who)
+		return condition.Of(condition.SigningKeyRemoved, "commit", commit, "signer", who)
 	}
 	if len(c.Paths) == 0 && !slices.ContainsFunc(p.rules, func(r rule) bool { return r.allows(who) }) {
-		return fmt.Sprintf("is signed by %s, who may not change anything", who)
+		return condition.Of(condition.SignerNotAllowed, "commit", commit, "signer", who, "path", "anything")
 	}
 	for _, path := range c.Paths {
-		if objection := p.may(who, path); objection != "" {
+		if objection := p.may(who, commit, path); objection.Code != "" {
 			return objection
 		}
 	}
-	return ""
+	return condition.Condition{}
 }
 
 // verify finds out whose signature it is. The key must be good when the commit says it was made,
@@ -96,22 +99,22 @@ func (p Policy) verify(c gitrepo.Addition, now time.Time) (identity, error) {
 }
 
 // may says nothing if the signer may change the path.
-func (p Policy) may(who identity, path string) string {
+func (p Policy) may(who identity, commit, path string) condition.Condition {
 	shown := strings.Trim(strconv.Quote(path), `"`)
 	if p.guards(path) {
 		if !slices.ContainsFunc(p.rules, func(r rule) bool { return !r.allows(who) }) {
-			return ""
+			return condition.Condition{}
 		}
-		return fmt.Sprintf("is signed by %s, who may not change %s: it says who may sign, so only who is in every rule may", who, shown)
+		return condition.Of(condition.SignerNotAllowed, "commit", commit, "signer", who, "path", shown+": it says who may sign, so its signer must be in every rule")
 	}
 	r, covered := p.ruleFor(path)
 	switch {
 	case !covered:
-		return fmt.Sprintf("changes %s, and no rule says who may", shown)
+		return condition.Of(condition.PathWithoutSigner, "commit", commit, "path", shown)
 	case !r.allows(who):
-		return fmt.Sprintf("is signed by %s, who may not change %s", who, shown)
+		return condition.Of(condition.SignerNotAllowed, "commit", commit, "signer", who, "path", shown)
 	}
-	return ""
+	return condition.Condition{}
 }
 
 // ruleFor is the last rule that matches, as in CODEOWNERS.

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/crypto/ssh"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
@@ -95,10 +96,10 @@ func TestTheLastRuleThatMatchesDecides(t *testing.T) {
 		t.Errorf("who may (-want +got):\n%s", d)
 	}
 	named := Policy{sources: p.sources, rules: append(p.rules, rule{File, []string{"ada@example.com"}})}
-	if says := named.may(identity{names: []string{"ada@example.com"}}, File); says != "" {
+	if says := named.may(identity{names: []string{"ada@example.com"}}, "c1", File); says.Code != "" {
 		t.Errorf("a rule names her for it: %s", says)
 	}
-	if says := (Policy{rules: p.rules[1:]}).may(identity{names: []string{"ada@example.com"}}, "x"); says != "changes x, and no rule says who may" {
+	if says := (Policy{rules: p.rules[1:]}).may(identity{names: []string{"ada@example.com"}}, "c1", "x"); says.Code != condition.PathWithoutSigner {
 		t.Errorf("without a rule: %q", says)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -25,7 +26,7 @@ func TestAnAnswerReleasesWhatItNamesOnce(t *testing.T) {
 	}
 	_, report := look(planOf(raised))
 	answer := report.Answer()
-	if _, text := report.Say(c.Name, noon); len(answer) != 12 || !strings.Contains(text, "(answer "+answer+")") {
+	if _, text := report.Status(c.Name, noon); len(answer) != 12 || !strings.Contains(text, "correct-drift: "+answer) {
 		t.Fatalf("%q: %s", answer, text)
 	}
 
@@ -62,7 +63,7 @@ func TestAFightIsTakenUpAgainWhenPeopleAnswer(t *testing.T) {
 		t.Fatal("nobody can answer")
 	}
 	plan, report := Judge(planOf(raised), "", m.release(report.Findings), noon)
-	if word, text := report.Say("ha.example.com", noon); len(plan.Changes) != 1 || word != Asks || strings.Contains(text, "returned after") {
+	if word, text := report.Status("ha.example.com", noon); len(plan.Changes) != 1 || word != commitstatus.Pending || strings.Contains(text, "returned after") {
 		t.Errorf("left %q; %s: %s", refs(plan.Changes), word, text)
 	}
 }

@@ -11,10 +11,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -41,18 +43,18 @@ func TestEachClassIsTreatedAsThePolicySays(t *testing.T) {
 	for _, c := range []struct {
 		policy        desired.DriftPolicy
 		left, blocked []string
-		word          Word
+		word          commitstatus.State
 	}{
-		{"", []string{"autoscaling-group/nodes.ha.example.com", "subnet/a.ha.example.com"}, nil, Asks},
-		{"fix, destructive=ask", []string{"autoscaling-group/nodes.ha.example.com"}, []string{"subnet/a.ha.example.com"}, Asks},
-		{"fix, destructive=report", []string{"autoscaling-group/nodes.ha.example.com"}, []string{"subnet/a.ha.example.com"}, Drifted},
-		{"report, destructive=fix", []string{"subnet/a.ha.example.com"}, []string{"autoscaling-group/nodes.ha.example.com"}, Drifted},
+		{"", []string{"autoscaling-group/nodes.ha.example.com", "subnet/a.ha.example.com"}, nil, commitstatus.Pending},
+		{"fix, destructive=ask", []string{"autoscaling-group/nodes.ha.example.com"}, []string{"subnet/a.ha.example.com"}, commitstatus.Pending},
+		{"fix, destructive=report", []string{"autoscaling-group/nodes.ha.example.com"}, []string{"subnet/a.ha.example.com"}, commitstatus.Failure},
+		{"report, destructive=fix", []string{"subnet/a.ha.example.com"}, []string{"autoscaling-group/nodes.ha.example.com"}, commitstatus.Failure},
 	} {
 		plan, report := Judge(planOf(raised, strange), c.policy, Memory{}, noon)
 		if d := cmp.Diff(c.left, refs(plan.Changes)) + cmp.Diff(c.blocked, refs(report.Blocked)); d != "" {
 			t.Errorf("%s: %s", c.policy, d)
 		}
-		if word, text := report.Say("ha.example.com", noon); word != c.word || !strings.Contains(text, "autoscaling-group/nodes max") || !strings.Contains(text, "subnet/a is there") {
+		if word, text := report.Status("ha.example.com", noon); word != c.word || !strings.Contains(text, "autoscaling-group/nodes max") || !strings.Contains(text, "subnet/a is there") {
 			t.Errorf("%s: %s: %s", c.policy, word, text)
 		}
 	}
@@ -111,11 +113,29 @@ func TestALostControlPlaneNodeIsMadeAnewInPlaceUnlessItsVolumeIsLostToo(t *testi
 	}
 }
 
+func TestALongStatusKeepsItsAnswerAFieldAndItsCode(t *testing.T) {
+	for code, f := range map[condition.Code]Finding{
+		condition.DriftCorrecting: {Mode: desired.FixDrift},
+		condition.DriftBlocked:    {Mode: desired.AskDrift},
+		condition.DriftReturns:    {Mode: desired.AskDrift, Fought: true},
+		condition.DriftForbidden:  {Mode: desired.AskDrift},
+	} {
+		f.Ref, f.Path, f.Event = raised.Ref, "max", &Event{By: "user/alice"}
+		report := Report{Findings: slices.Repeat([]Finding{f}, 20), Refused: code == condition.DriftForbidden}
+		_, text := report.Status("ha.example.com", noon)
+		for _, want := range []string{report.Answer(), "autoscaling-group/nodes max", "… [" + string(code) + "]"} {
+			if !strings.Contains(text, want) {
+				t.Errorf("%q lacks %q", text, want)
+			}
+		}
+	}
+}
+
 func TestAForbiddenDriftAsksAndStopsAll(t *testing.T) {
 	no := diff.Change{Ref: aSubnet.Ref(), Effect: diff.Forbid, Want: aSubnet, Have: aSubnet, Fields: []diff.FieldChange{{Path: "zone", Effect: diff.Forbid}}}
 	plan, report := Judge(planOf(no, raised), "", Memory{}, noon)
-	word, text := report.Say("ha.example.com", noon)
-	if len(plan.Changes) != 2 || report.Fixing() > 0 || word != Drifted || !strings.Contains(text, "subnet/a zone") {
+	word, text := report.Status("ha.example.com", noon)
+	if len(plan.Changes) != 2 || report.Fixing() > 0 || word != commitstatus.Failure || !strings.Contains(text, "subnet/a zone") {
 		t.Errorf("%s: %s; left %q", word, text, refs(plan.Changes))
 	}
 }
@@ -176,7 +196,7 @@ func TestAFightIsNotTakenUpAgainByTimeAlone(t *testing.T) {
 	now := noon
 	for range 5 {
 		plan, report := Judge(planOf(raised), "", m, now)
-		if word, text := report.Say("ha.example.com", now); !plan.Empty() || word != Drifted || !strings.Contains(text, "returned after 2 corrections") {
+		if word, text := report.Status("ha.example.com", now); !plan.Empty() || word != commitstatus.Failure || !strings.Contains(text, "returned after 2 corrections") {
 			t.Fatalf("at %s: %s: %s", now, word, text)
 		}
 		m, now = m.saw(report.Findings, now), now.Add(24*time.Hour)
@@ -193,7 +213,7 @@ func TestDriftKeepsTheMomentWhenItWasFirstSeen(t *testing.T) {
 	if got := later.Oldest(); !got.Equal(noon) {
 		t.Errorf("since %s", got)
 	}
-	if _, text := later.Say("ha.example.com", noon); text != "1 drifted since 11-21 12:00 (answer "+later.Answer()+"): autoscaling-group/nodes max" {
+	if _, text := later.Status("ha.example.com", noon); text != "1 drifted since 11-21 12:00: autoscaling-group/nodes max; commit it, or set correct-drift: "+later.Answer()+" [DriftBlocked]" {
 		t.Error(text)
 	}
 	if got := later.Findings[0].Sentence(); got != "autoscaling-group/nodes.ha.example.com max: is 40, applied was 3, since 2026-11-21T12:00:00Z" {
@@ -323,7 +343,7 @@ func TestAMemoryThatCannotBeKeptIsSaid(t *testing.T) {
 	}
 	k := &Keeper{Dir: file, Log: slog.New(slog.DiscardHandler)}
 	_, report := k.Judge(c, marked("done "+key), planOf(raised), noon)
-	if word, text := report.Say(c.Name, noon); word != Troubled || !strings.Contains(text, "remember the drift of ha.example.com") {
+	if word, text := report.Status(c.Name, noon); word != commitstatus.Error || !strings.Contains(text, "remember the drift of ha.example.com") {
 		t.Errorf("%s: %s", word, text)
 	}
 }

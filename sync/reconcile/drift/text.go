@@ -7,42 +7,46 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// Word is a report as the state of a commit status.
-type Word string
-
-// The words.
-const (
-	None     Word = "success"
-	Asks     Word = "pending"
-	Drifted  Word = "failure"
-	Troubled Word = "error"
-)
-
-// Say gives the report as a state and one line, which names what drifted but not the cluster.
-func (r Report) Say(cluster string, now time.Time) (Word, string) {
-	word, what := r.summary()
-	if r.Doubt != "" {
-		return Troubled, r.Doubt
+// Status is the report as a commit status.
+func (r Report) Status(cluster string, now time.Time) (commitstatus.State, string) {
+	switch {
+	case r.Doubt != "":
+		return commitstatus.Error, commitstatus.Describe(condition.Of(condition.DriftUnrecorded, "why", r.Doubt))
+	case len(r.Findings) == 0:
+		return commitstatus.Success, "no drift, checked " + now.UTC().Format("2006-01-02 15:04")
+	case r.Refused || slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.returns() || f.Mode == desired.ReportDrift }):
+		return commitstatus.Failure, commitstatus.Describe(r.Why(cluster))
 	}
-	if word == None {
-		return None, "no drift, checked " + now.UTC().Format("2006-01-02 15:04")
-	}
+	return commitstatus.Pending, commitstatus.Describe(r.Why(cluster))
+}
+
+// Why is the condition of a report that has findings. The worst finding decides its code.
+func (r Report) Why(cluster string) condition.Condition {
 	var names []string
 	for _, f := range r.telling() {
 		names = append(names, f.name(cluster))
 	}
-	since := r.Oldest().UTC().Format("01-02 15:04")
+	fields, since := strings.Join(names, ", "), r.Oldest().UTC().Format("01-02 15:04")
 	if doers := r.doers(); len(doers) > 0 {
 		since += " by " + strings.Join(doers, ", ")
 	}
-	if answer := r.Answer(); answer != "" {
-		since += " (answer " + answer + ")"
+	switch {
+	case r.Refused:
+		return condition.Of(condition.DriftForbidden, "since", since, "fields", fields)
+	case slices.ContainsFunc(r.Findings, Finding.returns):
+		return condition.Of(condition.DriftReturns, "corrections", corrections, "since", since, "fields", fields, "answer", r.Answer())
+	case slices.ContainsFunc(r.Findings, Finding.Blocked):
+		return condition.Of(condition.DriftBlocked, "count", len(names), "since", since, "fields", fields, "answer", r.Answer())
 	}
-	return word, fmt.Sprintf("%s since %s: %s", what, since, strings.Join(names, ", "))
+	return condition.Of(condition.DriftCorrecting, "count", len(names), "since", since, "fields", fields)
 }
+
+func (f Finding) returns() bool { return f.Fought && f.Blocked() }
 
 // Oldest is when the first of the findings was first seen; zero if there is none.
 func (r Report) Oldest() time.Time {
@@ -50,31 +54,6 @@ func (r Report) Oldest() time.Time {
 		return time.Time{}
 	}
 	return slices.MinFunc(r.Findings, func(a, b Finding) int { return a.Since.Compare(b.Since) }).Since
-}
-
-// summary is the worst of what there is: what will not be corrected before what is about to be.
-func (r Report) summary() (Word, string) {
-	count := map[desired.DriftMode]int{}
-	fought := 0
-	for _, f := range r.Findings {
-		count[f.Mode]++
-		if f.Fought && f.Blocked() {
-			fought++
-		}
-	}
-	switch {
-	case len(r.Findings) == 0:
-		return None, ""
-	case r.Refused:
-		return Drifted, "cannot be corrected, drifted"
-	case fought > 0:
-		return Drifted, fmt.Sprintf("%d returned after %d corrections and need your decision,", fought, corrections)
-	case count[desired.ReportDrift] > 0:
-		return Drifted, fmt.Sprintf("%d drifted", len(r.Findings))
-	case count[desired.AskDrift] > 0:
-		return Asks, fmt.Sprintf("%d drifted, asks before correcting,", len(r.Findings))
-	}
-	return Asks, fmt.Sprintf("correcting %d, drifted", len(r.Findings))
 }
 
 // telling are the findings with those first that need action.

@@ -36,7 +36,7 @@ func (f finding) statuses() []commitstatus.Status {
 		all = append(all, commitstatus.Status{Commit: f.pr.Head, Context: context, State: state, Description: commitstatus.Describe(why), URL: link})
 	}
 	for _, name := range f.touched.broken {
-		add(rollUp+"/"+name, commitstatus.Failure, condition.Of(condition.ManifestInvalid, "why", "no plan: its manifests are not valid"), "")
+		add(rollUp+"/"+name, commitstatus.Failure, condition.Of(condition.ClusterNotPlanned), "")
 	}
 	for _, r := range f.sorted() {
 		add(rollUp+"/"+r.name, r.state, r.why, r.link)

@@ -119,7 +119,7 @@ type Group struct {
 
 // found is a cluster after a reconcile. Where AWS could not be observed, it is as it was known before.
 func found(was Cluster, commit Commit, r reconcile.Result, at time.Time) Cluster {
-	waiting := reasons(r, at)
+	waiting := reasons(r)
 	state, why := condition.Foremost(waiting)
 	c := Cluster{Name: was.Name, State: state, Commit: commit, Text: sentence(commit.Hash, r, why), Waiting: waiting}
 	switch {
@@ -159,15 +159,14 @@ func found(was Cluster, commit Commit, r reconcile.Result, at time.Time) Cluster
 }
 
 // reasons are all that keeps a cluster from being ready, the one to show first.
-func reasons(r reconcile.Result, at time.Time) []condition.Condition {
+func reasons(r reconcile.Result) []condition.Condition {
 	all := []condition.Condition{r.Why()}
 	for _, c := range r.Planned.Plan.Forbidden() {
 		all = append(all, c.Reason.On(c.Ref).Prefix(c.Ref.String()+": "))
 	}
 	all = append(all, r.Report.Waits()...)
 	if d := r.Planned.Drift; d != nil && len(d.Blocked) > 0 && r.Err == nil {
-		_, text := d.Say(r.Planned.Cluster.Name, at)
-		all = append(all, condition.Of(condition.DriftBlocked, "why", text).Begun(d.Oldest()))
+		all = append(all, d.Why(r.Planned.Cluster.Name).Begun(d.Oldest()))
 	}
 	var told []condition.Condition
 	for _, c := range all {
