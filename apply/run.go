@@ -94,10 +94,9 @@ type Input struct {
 	Observed time.Time
 	// Rolling is the pace of each group.
 	Rolling map[topology.Ref]topology.RollingUpdate
-	// Digest stands for what the manifests say, Resume lets a roll that halted go on, and Paused is
-	// why nothing more is to be begun; see desired.Policy.
-	Digest, Resume string
-	Paused         condition.Condition
+	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun; see desired.Policy.
+	Digest string
+	Paused condition.Condition
 	// Recover says that Have is all of the right cluster. Groups are then repaired even if the plan is refused.
 	Recover bool
 	// Progress, if set, is told each outcome as it comes; it may be called from

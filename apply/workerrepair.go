@@ -35,7 +35,7 @@ func (r *run) repair(ctx context.Context) []controlplane.Repair {
 func (r *run) uncordon(ctx context.Context, repairs []controlplane.Repair) (failed []controlplane.Repair) {
 	for _, m := range r.in.Instances {
 		node := r.nodes[m.ID]
-		if node.Draining.IsZero() && !node.SetAside || !m.InService() || r.whyOld(m) != "" {
+		if node.Draining.IsZero() && !node.SetAside || !m.InService() || r.isOld(m) {
 			continue
 		}
 		if slices.ContainsFunc(repairs, func(done controlplane.Repair) bool { return done.Group == m.Group }) {
@@ -88,11 +88,8 @@ func (r *run) returnWorkers(ctx context.Context, group topology.AutoScalingGroup
 	if !ok {
 		return true, nil
 	}
-	workers, decision, err := r.decideOnWorkers(ctx, group, func(m topology.Instance) string {
-		if m.Template == back.Template && m.Detached != group.Ref() {
-			return ""
-		}
-		return "it is of the roll that halted"
+	workers, decision, err := r.decideOnWorkers(ctx, group, func(m topology.Instance) bool {
+		return m.Template != back.Template || m.Detached == group.Ref()
 	})
 	if err != nil {
 		return true, err

@@ -41,7 +41,7 @@ func (r *run) rollWorkers(ctx context.Context, group topology.AutoScalingGroup, 
 	if surplus := surplusOf(r.in.Plan.Change(group.Ref())); len(surplus) > 0 {
 		return r.shrink(ctx, group, surplus, out)
 	}
-	workers, decision, err := r.decideOnWorkers(ctx, group, r.whyOld)
+	workers, decision, err := r.decideOnWorkers(ctx, group, r.isOld)
 	if err != nil {
 		return err
 	}
@@ -61,12 +61,7 @@ func surplusOf(c diff.Change) []diff.OldInstance {
 
 // shrink drains and ends instances at the group's pace, and its desired capacity goes down with each.
 func (r *run) shrink(ctx context.Context, group topology.AutoScalingGroup, surplus []diff.OldInstance, out *Outcome) error {
-	all, workers, err := r.workers(ctx, group, func(m topology.Instance) string {
-		if i := slices.IndexFunc(surplus, func(s diff.OldInstance) bool { return s.ID == m.ID }); i >= 0 {
-			return "it is " + surplus[i].Why
-		}
-		return ""
-	})
+	all, workers, err := r.workers(ctx, group, func(m topology.Instance) bool { return among(surplus, m) })
 	if err != nil {
 		return err
 	}
@@ -108,10 +103,9 @@ func (r *run) disband(ctx context.Context, c diff.Change, out *Outcome) error {
 	return nil
 }
 
-// decideOnWorkers checks the instances of a group and decides what is next for them. Why says of an instance why
-// it is replaced; empty for one that stays.
-func (r *run) decideOnWorkers(ctx context.Context, group topology.AutoScalingGroup, why func(topology.Instance) string) ([]worker, pace.Decision, error) {
-	all, workers, err := r.workers(ctx, group, why)
+// decideOnWorkers checks the instances of a group and decides what is next for them. It replaces the old ones.
+func (r *run) decideOnWorkers(ctx context.Context, group topology.AutoScalingGroup, old func(topology.Instance) bool) ([]worker, pace.Decision, error) {
+	all, workers, err := r.workers(ctx, group, old)
 	if err != nil {
 		return nil, pace.Decision{}, err
 	}
@@ -193,7 +187,7 @@ func (r *run) act(ctx context.Context, group topology.AutoScalingGroup, w worker
 
 // workers checks the instances of a group: the group as it is now, and each instance's node. Nodes that
 // are being drained are taken a step further, which is how it is known whether anything blocks them.
-func (r *run) workers(ctx context.Context, group topology.AutoScalingGroup, why func(topology.Instance) string) (all pace.Group, workers []worker, err error) {
+func (r *run) workers(ctx context.Context, group topology.AutoScalingGroup, old func(topology.Instance) bool) (all pace.Group, workers []worker, err error) {
 	live, err := r.applier.groups.live(ctx, group)
 	if err != nil {
 		return all, nil, err
@@ -213,13 +207,13 @@ func (r *run) workers(ctx context.Context, group topology.AutoScalingGroup, why 
 		if m.Group != group.Ref() && m.Detached != group.Ref() || m.Warm() {
 			continue
 		}
-		w := worker{Instance: asSeen(m, group, live, why(m))}
+		w := worker{Instance: asSeen(m, group, live, old(m))}
 		if asked {
 			w.node, w.known = nodes[m.ID]
 			w.Ready = w.Ready && w.node.Ready
 			w.Draining, w.Blocked = !w.node.Draining.IsZero(), w.node.SetAside
 		}
-		if w.Draining && w.Old != "" && !w.Leaving {
+		if w.Draining && w.Old && !w.Leaving {
 			if w.progress, err = r.applier.nodes.Drain(ctx, w.node, all.Settings); err != nil {
 				return all, nil, err
 			}
@@ -230,18 +224,17 @@ func (r *run) workers(ctx context.Context, group topology.AutoScalingGroup, why 
 	return all, workers, nil
 }
 
-// whyOld is why the plan replaces an instance; empty for one that stays.
-func (r *run) whyOld(m topology.Instance) string {
-	for _, c := range r.in.Plan.Changes {
-		if i := slices.IndexFunc(c.Old, func(old diff.OldInstance) bool { return old.ID == m.ID }); i >= 0 {
-			return "it was " + c.Old[i].Why
-		}
-	}
-	return ""
+// isOld reports whether the plan replaces an instance.
+func (r *run) isOld(m topology.Instance) bool {
+	return slices.ContainsFunc(r.in.Plan.Changes, func(c diff.Change) bool { return among(c.Old, m) })
+}
+
+func among(all []diff.OldInstance, m topology.Instance) bool {
+	return slices.ContainsFunc(all, func(old diff.OldInstance) bool { return old.ID == m.ID })
 }
 
 // asSeen joins what this reconcile saw of an instance with what its group says now.
-func asSeen(m topology.Instance, group topology.AutoScalingGroup, live asgtypes.AutoScalingGroup, old string) pace.Instance {
+func asSeen(m topology.Instance, group topology.AutoScalingGroup, live asgtypes.AutoScalingGroup, old bool) pace.Instance {
 	seen := pace.Instance{
 		ID: m.ID, Zone: m.Zone, Launched: m.Launched, Old: old,
 		Detached: m.Detached == group.Ref(), Leaving: m.Gone(), Ready: m.State == "running",

@@ -3,6 +3,7 @@ package checkup
 import (
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
@@ -84,10 +85,5 @@ func ends(subject, what string, end, now time.Time, soon, urgent time.Duration, 
 
 // signedBy leaves the times out of it: that it has ended is said apart.
 func signedBy(c *x509.Certificate, authorities []*x509.Certificate) bool {
-	for _, a := range authorities {
-		if c.CheckSignatureFrom(a) == nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(authorities, func(a *x509.Certificate) bool { return c.CheckSignatureFrom(a) == nil })
 }

@@ -1,6 +1,7 @@
 package checkup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,10 +43,7 @@ func (f Facts) older(g vitals.Group) (old []string, all int) {
 		}
 		all++
 		if there && m.Template != have.Template {
-			version := g.Versions[m.ID]
-			if version == "" {
-				version = "unknown"
-			}
+			version := cmp.Or(g.Versions[m.ID], "unknown")
 			old = append(old, m.ID+" (version "+version+")")
 		}
 	}

@@ -28,7 +28,7 @@ var (
 		"deletion":  isOwnName,
 		"paused":    isSentence,
 		"prune":     isBool,
-		"resume":    isSentence,
+		"resume":    isSentence, // any new text changes the digest, which ends a halt
 		alarmsTopic: isTopic,
 
 		driftModes:    isDriftPolicy,
@@ -83,9 +83,6 @@ type Policy struct {
 	// Paused is why nothing more is to be begun: quorate.dev/paused. What is in progress comes to its
 	// next safe point.
 	Paused string
-	// Resume lets a roll that halted go on: quorate.dev/resume, any text that was not there when it
-	// halted.
-	Resume string
 	// Drift is what is done about differences that appear after the commit was applied:
 	// quorate.dev/drift.
 	Drift DriftPolicy
@@ -111,7 +108,6 @@ func (m manifest) policy() Policy {
 		Deletion: deletion,
 		Prune:    m.Metadata.Annotations[annotationPrefix+"prune"] != "false",
 		Paused:   strings.TrimSpace(m.Metadata.Annotations[annotationPrefix+"paused"]),
-		Resume:   m.Metadata.Annotations[annotationPrefix+"resume"],
 
 		Drift:         DriftPolicy(m.Metadata.Annotations[annotationPrefix+driftModes]),
 		DriftSchedule: m.Metadata.Annotations[annotationPrefix+driftSchedule],

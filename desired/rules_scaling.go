@@ -1,6 +1,10 @@
 package desired
 
-import "github.com/quorate/quorate/desired/kopsspec"
+import (
+	"cmp"
+
+	"github.com/quorate/quorate/desired/kopsspec"
+)
 
 var scalingRules = []rule{
 	{"only groups without etcd members scale", scalingRoleRule},
@@ -21,10 +25,7 @@ func scalingRoomRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		_, target := g.Metadata.Annotations[annotationPrefix+cpuTarget]
 		_, schedule := g.Metadata.Annotations[annotationPrefix+scalingSchedule]
-		usual := map[kopsspec.Role]int{kopsspec.Bastion: 1, kopsspec.ControlPlane: 1}[g.Role()]
-		if usual == 0 {
-			usual = 2
-		}
+		usual := cmp.Or(map[kopsspec.Role]int{kopsspec.Bastion: 1, kopsspec.ControlPlane: 1}[g.Role()], 2)
 		if most := number(g.Spec.MaxSize, usual); target && !schedule && number(g.Spec.MinSize, usual) == most {
 			r.warnf(g.Source, annotationPath(cpuTarget), "minSize and maxSize are both %d, so nothing can follow the CPU; raise maxSize", most)
 		}

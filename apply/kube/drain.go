@@ -3,7 +3,6 @@ package kube
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -23,8 +22,6 @@ import (
 
 // Progress is how far a node is.
 type Progress struct {
-	// Since is when draining began.
-	Since time.Time
 	// Leaving are pods that were told to go and have not gone yet, as NAMESPACE/NAME.
 	Leaving []string
 	// Blocked are pods that may not go now.
@@ -51,8 +48,6 @@ func (p Progress) Sentence() string {
 type Blocked struct {
 	// Pod is NAMESPACE/NAME; Owner is KIND/NAME of what would make it again, if anything would.
 	Pod, Owner string
-	// Budget is the PodDisruptionBudget that holds it, if one does.
-	Budget string
 	// Reason is a sentence with the way out.
 	Reason string
 }
@@ -78,7 +73,7 @@ func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpda
 	if len(errs) > 0 {
 		return Progress{}, fmt.Errorf("list the pods of node %s: %w", node.Name, errs[0])
 	}
-	progress := Progress{Since: node.Draining}
+	var progress Progress
 	force := pace.ForceAfter > 0 && c.now().Sub(node.Draining) >= pace.ForceAfter
 	for _, pod := range list.Pods() {
 		if err := c.guard(ctx, "the eviction of pod "+nameOf(pod)); err != nil {
@@ -180,8 +175,10 @@ func (c Cluster) release(helper *drain.Helper, pod corev1.Pod, pace topology.Rol
 	err := helper.EvictPod(pod, policyv1.SchemeGroupVersion)
 	switch {
 	case apierrors.IsTooManyRequests(err):
-		budget, sentence := refusal(err)
-		return &Blocked{Pod: name, Budget: budget, Reason: sentence}, nil
+		if cause, ok := apierrors.StatusCause(err, policyv1.DisruptionBudgetCause); ok {
+			return &Blocked{Pod: name, Reason: cause.Message}, nil
+		}
+		return &Blocked{Pod: name, Reason: "the API server is too busy to evict it"}, nil
 	case apierrors.IsInternalError(err):
 		return &Blocked{Pod: name, Reason: "Kubernetes refuses to evict it: " + err.Error()}, nil
 	case apierrors.IsForbidden(err) && apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
@@ -195,25 +192,6 @@ func gone(err error, what string) error {
 		return nil
 	}
 	return fmt.Errorf("%s: %w", what, err)
-}
-
-// refusal reads which budget refused. The API server names it in a cause of its answer; without one it
-// was too busy.
-func refusal(err error) (budget, sentence string) {
-	var status apierrors.APIStatus
-	if !errors.As(err, &status) || status.Status().Details == nil {
-		return "", "the API server is too busy to evict it"
-	}
-	for _, cause := range status.Status().Details.Causes {
-		if cause.Type == policyv1.DisruptionBudgetCause {
-			words := strings.Fields(cause.Message) // "The disruption budget NAME needs 2 healthy pods and has 2 currently"
-			if len(words) > 3 && words[2] == "budget" {
-				budget = words[3]
-			}
-			return budget, cause.Message
-		}
-	}
-	return "", "the API server is too busy to evict it"
 }
 
 func finished(pod corev1.Pod) bool {

@@ -195,7 +195,7 @@ func budgetIsNamed(t *testing.T, k8s *kubetest.ControlPlane) {
 	if len(progress.Blocked) != 1 {
 		t.Fatalf("blocked: %v", progress.Blocked)
 	}
-	if d := cmp.Diff(kube.Blocked{Pod: pod, Owner: "Deployment/db", Budget: "db", Reason: "The disruption budget db needs 1 healthy pods and has 1 currently"}, progress.Blocked[0]); d != "" {
+	if d := cmp.Diff(kube.Blocked{Pod: pod, Owner: "Deployment/db", Reason: "The disruption budget db needs 1 healthy pods and has 1 currently"}, progress.Blocked[0]); d != "" {
 		t.Error(d)
 	}
 	if text := progress.Sentence(); !strings.Contains(text, "of Deployment/db") {

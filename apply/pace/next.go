@@ -14,8 +14,8 @@ import (
 type Instance struct {
 	ID, Zone string
 	Launched time.Time
-	// Old says why the instance is to be replaced; it is empty if the instance is as wanted.
-	Old string
+	// Old reports that the instance is to be replaced.
+	Old bool
 	// Ready means that it does its work: in service at AWS, and a Ready node where Kubernetes is asked.
 	Ready bool
 	// Detached instances have left the group and work on until their turn comes.
@@ -55,11 +55,10 @@ const (
 	SetAside Verb = "set aside"
 )
 
-// An Action is one thing to do now, and why to this instance.
+// An Action is one thing to do now to an instance.
 type Action struct {
 	Verb     Verb
 	Instance string
-	Why      string
 }
 
 // A Decision is what to do now. With no action there is something to wait for, or nothing left to do.
@@ -136,7 +135,7 @@ func survey(g Group) view {
 		if m.works() {
 			v.working++
 		}
-		if m.Old != "" {
+		if m.Old {
 			v.old = append(v.old, m)
 		} else if m.Ready {
 			v.proven = true
@@ -175,7 +174,7 @@ func rank(b bool) int {
 // inFlight means that an instance was touched already, whose successor is not ready yet.
 func (v view) inFlight() bool {
 	return v.leaving > 0 || v.attached < v.Desired || slices.ContainsFunc(v.Instances, func(m Instance) bool {
-		return !m.Leaving && (m.Draining || m.Old == "")
+		return !m.Leaving && (m.Draining || !m.Old)
 	})
 }
 
@@ -192,9 +191,9 @@ func (v view) goOn() []Action {
 		switch {
 		case !m.Draining:
 		case v.Settings.SurgeOnly, m.Blocked && others:
-			actions = append(actions, Action{SetAside, m.ID, "what runs on it may not go now; it is tried again after the others"})
+			actions = append(actions, Action{SetAside, m.ID})
 		default:
-			actions = append(actions, Action{Replace, m.ID, "it is being drained"})
+			actions = append(actions, Action{Replace, m.ID})
 		}
 	}
 	return actions
@@ -206,7 +205,7 @@ func (v view) detach(n int, taken []Action) []Action {
 	for _, m := range slices.Backward(v.old) {
 		begun := slices.ContainsFunc(taken, func(a Action) bool { return a.Instance == m.ID })
 		if n > len(actions) && !m.Detached && m.works() && !begun {
-			actions = append(actions, Action{Detach, m.ID, "the group makes another beside it"})
+			actions = append(actions, Action{Detach, m.ID})
 		}
 	}
 	return actions
@@ -220,10 +219,10 @@ func (v view) begin(slots, limit int) []Action {
 			continue
 		}
 		if !m.Ready {
-			actions = append(actions, Action{Replace, m.ID, m.Old + ", and it does no work"})
+			actions = append(actions, Action{Replace, m.ID})
 		} else if slots > 0 {
 			slots--
-			actions = append(actions, Action{Replace, m.ID, m.Old})
+			actions = append(actions, Action{Replace, m.ID})
 		}
 	}
 	return actions

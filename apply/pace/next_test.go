@@ -20,7 +20,7 @@ func parse(text string) []Instance {
 	for i, word := range strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || r == '|' }) {
 		m := Instance{ID: fmt.Sprintf("%d", i), Zone: word[:1], Ready: true, Launched: time.Unix(int64(i), 0)}
 		if word[1] == 'o' {
-			m.Old = "old template"
+			m.Old = true
 		}
 		m.Ready = !strings.Contains(word[2:], "-")
 		m.Detached, m.Draining = strings.Contains(word[2:], "d"), strings.Contains(word[2:], "e")
@@ -136,15 +136,15 @@ func judge(g Group, d Decision) (complaint string) {
 		switch {
 		case does != "" && m.Leaving:
 			return "an instance that is ending is touched"
-		case does != "" && m.Old == "":
+		case does != "" && !m.Old:
 			return "an instance that is as wanted is touched"
 		case does == Detach && m.Detached:
 			return "a detached instance is detached"
 		}
-		if m.Old != "" && !m.Leaving {
+		if m.Old && !m.Leaving {
 			old++
 		}
-		if m.Old == "" && m.Ready && !m.Leaving {
+		if !m.Old && m.Ready && !m.Leaving {
 			anew++
 		}
 		if m.works() && does != Replace {
@@ -181,7 +181,7 @@ func TestEveryGroupEndsAnew(t *testing.T) {
 		w.group.Desired = 1 + w.IntN(7)
 		w.group.Settings = topology.RollingUpdate{MaxSurge: topology.Count{N: w.IntN(3)}, MaxUnavailable: topology.Count{N: w.IntN(3)}}
 		for range w.group.Desired {
-			w.launch("old template", true)
+			w.launch(true, true)
 		}
 		for turn := 0; ; turn++ {
 			if turn > 2000 {
@@ -197,7 +197,7 @@ func TestEveryGroupEndsAnew(t *testing.T) {
 			w.carryOut(d)
 			w.aws(turn)
 		}
-		if i := slices.IndexFunc(w.group.Instances, func(m Instance) bool { return m.Old != "" }); i >= 0 {
+		if i := slices.IndexFunc(w.group.Instances, func(m Instance) bool { return m.Old }); i >= 0 {
 			t.Fatalf("seed %d: instance %+v is still there", seed, w.group.Instances[i])
 		}
 	}
@@ -210,7 +210,7 @@ type play struct {
 	made  int
 }
 
-func (w *play) launch(old string, ready bool) {
+func (w *play) launch(old, ready bool) {
 	w.made++
 	w.group.Instances = append(w.group.Instances, Instance{
 		ID: fmt.Sprintf("i-%d", w.made), Zone: string(rune('a' + w.made%3)), Launched: time.Unix(int64(w.made), 0), Old: old, Ready: ready,
@@ -248,7 +248,7 @@ func (w *play) aws(turn int) {
 		w.group.Desired = max(1, w.group.Desired+w.IntN(3)-1)
 	}
 	for ; attached < w.group.Desired; attached++ {
-		w.launch("", false)
+		w.launch(false, false)
 	}
 	for i := range w.group.Instances {
 		if m := &w.group.Instances[i]; attached > w.group.Desired && !m.Detached && !m.Leaving {

@@ -14,13 +14,13 @@ func Retire(g Group) Decision {
 	for _, m := range v.old {
 		if m.Draining {
 			under++
-			d.Actions = append(d.Actions, Action{End, m.ID, "it is being drained"})
+			d.Actions = append(d.Actions, Action{End, m.ID})
 		}
 	}
 	for _, m := range v.old {
 		if !m.Draining && under < max(1, v.surge+v.unavailable) {
 			under++
-			d.Actions = append(d.Actions, Action{End, m.ID, m.Old})
+			d.Actions = append(d.Actions, Action{End, m.ID})
 		}
 	}
 	if len(d.Actions) == 0 && slices.ContainsFunc(g.Instances, func(m Instance) bool { return m.Leaving }) {

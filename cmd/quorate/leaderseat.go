@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/git/manifests"
 )
 
 // A seat is a state store beside which the leader's lease can be, given by a cluster that is or was in it.
@@ -149,19 +150,11 @@ func (w *watched) lastTrusted(ctx context.Context) ([]desired.Cluster, error) {
 	if anchor := w.signatures.Anchor; anchor.InForce {
 		commit = anchor.Commit
 	}
-	listing, err := w.repo.Units(commit, w.path)
-	if err != nil {
-		return nil, err
-	}
 	book, _ := w.repo.File(commit, rules.File) // without one, each manifest names its store
+	units, err := (&manifests.Reader{Repository: w.repo, Path: w.path}).At(commit, storeIn(book))
 	var all []desired.Cluster
-	for _, u := range listing.Units {
-		var files []desired.File
-		for _, f := range u.Files {
-			files = append(files, desired.File{Name: f.Path, Data: f.Data})
-		}
-		clusters, _ := desired.BuildIn(storeIn(book), files, nil) // what is wrong with others is told by who applies them
-		all = append(all, clusters...)
+	for _, name := range slices.Sorted(maps.Keys(units)) {
+		all = append(all, units[name].Clusters...)
 	}
-	return all, nil
+	return all, err
 }

@@ -151,7 +151,7 @@ func TestAThrottledCallIsSentAgain(t *testing.T) {
 	if err := s.createVPC(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if s.vpcs(t) != 1 || s.calls.ByOperation()["CreateVpc"] != 2 || s.calls.Mutations() != 2 || s.calls.Total() != 3 {
+	if s.vpcs(t) != 1 || s.calls.ByOperation()["CreateVpc"] != 2 || s.calls.Total() != 3 {
 		t.Errorf("calls: %v", s.calls.ByOperation())
 	}
 }

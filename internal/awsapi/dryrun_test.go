@@ -2,7 +2,9 @@ package awsapi_test
 
 import (
 	"io"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -53,7 +55,7 @@ func TestADryRunNeedsNoGuardAndChangesNothing(t *testing.T) {
 	if len(tap.bodies) != 1 || !strings.Contains(tap.bodies[0], "DryRun=true") {
 		t.Errorf("on the wire: %q", tap.bodies)
 	}
-	if s.calls.Mutations() != 0 || s.calls.Total() != 1 || s.MutatingCalls() != 0 || s.vpcs(t) != 0 {
+	if slices.ContainsFunc(slices.Collect(maps.Keys(s.calls.ByOperation())), awsapi.Mutating) || s.calls.Total() != 1 || s.MutatingCalls() != 0 || s.vpcs(t) != 0 {
 		t.Errorf("calls: %v", s.calls.ByOperation())
 	}
 }

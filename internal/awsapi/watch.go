@@ -228,15 +228,3 @@ func (c *Calls) Total() int {
 	}
 	return total
 }
-
-// Mutations is the number of requests that could change something.
-func (c *Calls) Mutations() int {
-	counts := c.ByOperation()
-	total := 0
-	for _, operation := range slices.Collect(maps.Keys(counts)) {
-		if Mutating(operation) {
-			total += counts[operation]
-		}
-	}
-	return total
-}

@@ -1,5 +1,5 @@
 // Package durable answers one question: how is a file kept although the process is killed, or the power fails? Start
-// with [WriteFile].
+// with [WriteFile]. lock.go keeps two processes apart, and watch.go reports writes.
 package durable
 
 import (

@@ -206,10 +206,7 @@ func (c Cluster) images() []string {
 
 // store is the cluster's folder as S3 names it, and the one beside it where Quorate keeps what kops does not know.
 func (c Cluster) store() (folder, beside string) {
-	folder = strings.TrimPrefix(c.Folder, "s3://")
-	if folder == "" {
-		folder = "*/" + cmp.Or(c.Name, "*")
-	}
+	folder = cmp.Or(strings.TrimPrefix(c.Folder, "s3://"), "*/"+cmp.Or(c.Name, "*"))
 	return folder, path.Join(path.Dir(folder), ".quorate", path.Base(folder))
 }
 

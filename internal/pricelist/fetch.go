@@ -1,6 +1,7 @@
 package pricelist
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -107,10 +108,7 @@ func (s shelf) read(ctx context.Context, client Products, region string, found *
 }
 
 func (s shelf) filters(region string) []types.Filter {
-	at := s.at
-	if at == "" {
-		at = "regionCode"
-	}
+	at := cmp.Or(s.at, "regionCode")
 	filters := []types.Filter{match(at, region)}
 	for _, field := range slices.Sorted(maps.Keys(s.match)) {
 		filters = append(filters, match(field, s.match[field]))

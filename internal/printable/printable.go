@@ -2,12 +2,14 @@
 //
 // File names, commit messages, AWS tags and responses of Git hosts can contain newlines that forge a log line, terminal
 // escape sequences, and invisible or bidirectional characters. Filter such text here before it reaches a log, a status, a
-// comment, a page or a terminal. Start with [Line].
+// comment, a page or a terminal. Start with [Line]. [Duration], [Count] and [Some] format durations, numbers and lists.
 package printable
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"net/url"
 	"strings"
 	"time"
 	"unicode"
@@ -42,6 +44,14 @@ func Shorten(text string, limit int) string {
 		kept = kept[:space]
 	}
 	return strings.TrimRight(kept, " ,;:–-") + "…"
+}
+
+// WithoutURL drops the URL that net/http puts in front of its errors: its user name or path may be a secret.
+func WithoutURL(err error) error {
+	if wrapped, ok := errors.AsType[*url.Error](err); ok {
+		return wrapped.Err
+	}
+	return err
 }
 
 // Some joins the first of several things, and tells how many more there are.

@@ -10,7 +10,7 @@
 // certificate authority of their own lead them to this process (front_test.go). So user data, manifests and the state
 // store are those of any cluster. Only the checksums of programs that were built here are changed on the way.
 //
-// Nobody runs kops-controller here, so no workers join. Of the addons there is only what kops applies to the API.
+// kops-controller does not run here, so no workers join. Of the addons there is only what kops applies to the API.
 //
 // The tests need root, cgroups of version 1, and a folder with Debian in it, which `make real-machines` makes. Start
 // with TestQuorateRollsRealInstances.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
 	"time"
 )
 
@@ -84,7 +83,7 @@ func BenchmarkCreation(b *testing.B) {
 			b.Fatal("it did not converge")
 		}
 		b.StopTimer()
-		calls, mutations = builder.calls.Total(), builder.calls.Mutations()
+		calls, mutations = builder.calls.Total(), sim.region.MutatingCalls()
 		sim.close()
 		b.StartTimer()
 	}

@@ -96,6 +96,6 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 	return apply.Input{
 		Plan: p.Plan, Steps: p.Steps, Recover: p.compared && len(p.Home.Refused) == 0, Want: p.Cluster.Topology, Have: p.State.Topology,
 		Bindings: p.State.Bindings, Instances: p.State.Instances, Rolling: p.Cluster.Rolling,
-		Marks: p.State.Facts.Marks, Status: p.Status, Observed: p.At, Digest: c.Digest, Resume: c.Policy.Resume, Paused: paused,
+		Marks: p.State.Facts.Marks, Status: p.Status, Observed: p.At, Digest: c.Digest, Paused: paused,
 	}
 }

@@ -36,7 +36,6 @@ type listed struct {
 	name    string // empty until it has started
 	peer    string // URL
 	learner bool
-	started bool // it has told where clients reach it
 }
 
 // round is one answer of every member that has an address, by name.
@@ -170,18 +169,11 @@ func (s *session) ask(ctx context.Context, c *clientv3.Client) answer {
 	}
 	for _, m := range list.Members {
 		a.members = append(a.members, listed{
-			id: m.GetID(), name: m.GetName(), peer: firstOf(m.GetPeerURLs()), learner: m.GetIsLearner(), started: len(m.GetClientURLs()) > 0,
+			id: m.GetID(), name: m.GetName(), peer: cmp.Or(m.GetPeerURLs()...), learner: m.GetIsLearner(),
 		})
 	}
 	slices.SortFunc(a.members, func(x, y listed) int { return cmp.Compare(x.id, y.id) })
 	return a
-}
-
-func firstOf(urls []string) string {
-	if len(urls) == 0 {
-		return ""
-	}
-	return urls[0]
 }
 
 // alarms asks one voter after the other until one answers. The question goes through the log, so that the

@@ -151,9 +151,7 @@ var weekdays = []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}
 
 // days reads Mon-Thu, Sat; nothing is every day.
 func (r *reader) days(at, value string) []time.Weekday {
-	if value == "" {
-		value = "Sun-Sat"
-	}
+	value = cmp.Or(value, "Sun-Sat")
 	var days []time.Weekday
 	for part := range strings.SplitSeq(value, ",") {
 		first, last, isRange := strings.Cut(strings.ToLower(strings.TrimSpace(part)), "-")

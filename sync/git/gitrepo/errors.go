@@ -61,7 +61,7 @@ func classify(ctx context.Context, err error) error {
 	if errors.Is(err, class) {
 		return tidy{err, err}
 	}
-	return fmt.Errorf("%w: %w", class, tidy{err, withoutURL(err)})
+	return fmt.Errorf("%w: %w", class, tidy{err, printable.WithoutURL(err)})
 }
 
 // tidy is an error whose text is one short printable line: a server may answer with a page of HTML.
@@ -94,15 +94,6 @@ func isNetwork(err error) bool {
 func isAs[T error](err error) bool {
 	_, ok := errors.AsType[T](err)
 	return ok
-}
-
-// withoutURL drops the URL that net/http puts in front of its errors, because it may carry a
-// user name and adds nothing: callers name the repository.
-func withoutURL(err error) error {
-	if wrapped, ok := errors.AsType[*url.Error](err); ok {
-		return wrapped.Err
-	}
-	return err
 }
 
 // missing lists what there is instead, since the usual cause is "main" against "master".

@@ -1,7 +1,7 @@
 // Package manifests answers: which clusters does a commit describe, and what is wrong with their manifests?
 //
 // The service and the reviews of pull requests read commits through a [Reader]. It decodes the same files only once: it
-// knows them by the hash of their Git tree.
+// knows them by the hash of their Git tree. Start with [Reader.At].
 package manifests
 
 import (

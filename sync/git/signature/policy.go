@@ -2,6 +2,7 @@ package signature
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsspec"
@@ -170,10 +171,5 @@ func (p Policy) knows(signer string) bool {
 			}
 		}
 	}
-	for _, s := range p.pgp {
-		if matches(signer, s.name) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.pgp, func(s pgpSigner) bool { return matches(signer, s.name) })
 }

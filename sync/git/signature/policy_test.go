@@ -82,7 +82,7 @@ func TestTheLastRuleThatMatchesDecides(t *testing.T) {
 	got := map[string]string{}
 	for _, name := range []string{"ada@example.com", "bob@example.com", "eve@sre.example.com"} {
 		for _, path := range []string{"README.md", "clusters/prod/a/b.yaml", "clusters/prod/README.md", File} {
-			if p.may(identity{names: []string{name}}, path) == "" {
+			if p.may(identity{names: []string{name}}, "c1", path).Code == "" {
 				got[path] += name + " "
 			}
 		}

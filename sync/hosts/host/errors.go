@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
@@ -62,10 +61,7 @@ func classed(ctx context.Context, err error) error {
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
 		return context.Canceled
 	}
-	if wrapped, ok := errors.AsType[*url.Error](err); ok {
-		err = wrapped.Err // the URL says nothing that the verb does not
-	}
-	return &Error{Class: ErrUnavailable, Detail: printable.Shorten(err.Error(), maxDetail)}
+	return &Error{Class: ErrUnavailable, Detail: printable.Shorten(printable.WithoutURL(err).Error(), maxDetail)}
 }
 
 // orNothing takes what the host does not know, or does not show to us, for nothing.

@@ -104,7 +104,7 @@ func (h *giteaHost) pullRequests(ctx context.Context, page int) ([]PullRequest, 
 func giteaPullRequest(pr *gitea.PullRequest) PullRequest {
 	out := PullRequest{
 		Number: int(pr.Index), HeadRef: fmt.Sprintf("refs/pull/%d/head", pr.Index), Fork: true,
-		Author: giteaLogin(pr.Poster), MergedBy: giteaLogin(pr.MergedBy), Draft: pr.Draft, URL: pr.HTMLURL,
+		Author: giteaLogin(pr.Poster), MergedBy: giteaLogin(pr.MergedBy), URL: pr.HTMLURL,
 	}
 	if pr.Updated != nil {
 		out.Updated = *pr.Updated

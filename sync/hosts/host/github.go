@@ -99,7 +99,7 @@ func (h *gitHub) pullRequests(ctx context.Context, page int) ([]PullRequest, int
 func gitHubPullRequest(pr *github.PullRequest) PullRequest {
 	return PullRequest{
 		Number: pr.GetNumber(), Head: pr.GetHead().GetSHA(), HeadRef: fmt.Sprintf("refs/pull/%d/head", pr.GetNumber()),
-		Base: pr.GetBase().GetRef(), Author: pr.GetUser().GetLogin(), MergedBy: pr.GetMergedBy().GetLogin(), Draft: pr.GetDraft(), URL: pr.GetHTMLURL(),
+		Base: pr.GetBase().GetRef(), Author: pr.GetUser().GetLogin(), MergedBy: pr.GetMergedBy().GetLogin(), URL: pr.GetHTMLURL(),
 		Fork: pr.GetHead().GetRepo().GetID() != pr.GetBase().GetRepo().GetID(), Updated: pr.GetUpdatedAt().Time,
 	}
 }

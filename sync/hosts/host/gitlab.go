@@ -143,7 +143,7 @@ func (h *gitLab) pullRequests(ctx context.Context, page int) ([]PullRequest, int
 func gitLabPullRequest(mr *gitlab.BasicMergeRequest) PullRequest {
 	pr := PullRequest{
 		Number: int(mr.IID), Head: mr.SHA, HeadRef: fmt.Sprintf("refs/merge-requests/%d/head", mr.IID), Base: mr.TargetBranch,
-		Fork: mr.SourceProjectID != mr.TargetProjectID, Draft: mr.Draft, URL: mr.WebURL,
+		Fork: mr.SourceProjectID != mr.TargetProjectID, URL: mr.WebURL,
 	}
 	if mr.Author != nil {
 		pr.Author = mr.Author.Username

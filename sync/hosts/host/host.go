@@ -59,7 +59,6 @@ type PullRequest struct {
 	Author     string
 	MergedBy   string // empty while it is open
 	Fork       bool   // the head comes from another repository
-	Draft      bool
 	URL        string // its web page
 	// Updated moves with every change, comments and reviews among them; hosts count in seconds.
 	Updated time.Time

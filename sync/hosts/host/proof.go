@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -83,10 +84,5 @@ func (p Proof) Holds(body []byte, secret string, now time.Time) bool {
 	mac.Write([]byte(p.signed))
 	mac.Write(body)
 	want := mac.Sum(nil)
-	for _, signature := range p.signatures {
-		if hmac.Equal(signature, want) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.signatures, func(signature []byte) bool { return hmac.Equal(signature, want) })
 }

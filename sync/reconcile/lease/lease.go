@@ -10,6 +10,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -96,9 +97,7 @@ func Take(ctx context.Context, at Object, c Claim) (*Lease, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	if c.Time == 0 {
-		c.Time = Time
-	}
+	c.Time = cmp.Or(c.Time, Time)
 	l := &Lease{claim: c, at: at, id: rand.Text(), ended: make(chan struct{}), lost: make(chan struct{})}
 	l.paper = Paper{ID: l.id, Holder: c.Holder, Commit: c.Commit, Since: c.Now().UTC().Round(time.Second), Seconds: c.Time.Seconds()}
 	if c.Under != nil {

@@ -47,7 +47,7 @@ func (p post) Send(ctx context.Context, n Notice) error {
 	req.Header.Set("User-Agent", "quorate")
 	resp, err := p.client.Do(req)
 	if err != nil {
-		return fmt.Errorf("%s at %s: %w", p.name, p.url.Host, bare(err))
+		return fmt.Errorf("%s at %s: %w", p.name, p.url.Host, printable.WithoutURL(err))
 	}
 	defer resp.Body.Close()
 	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // so that the connection can be used again
@@ -59,14 +59,6 @@ func (p post) Send(ctx context.Context, n Notice) error {
 	default:
 		return fmt.Errorf("%s at %s: HTTP %d", p.name, p.url.Host, code)
 	}
-}
-
-// bare takes the address out of an error of net/http: its path is the secret.
-func bare(err error) error {
-	if u, ok := errors.AsType[*url.Error](err); ok {
-		return u.Err
-	}
-	return err
 }
 
 // slack is the payload of an incoming webhook.

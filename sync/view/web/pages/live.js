@@ -5,18 +5,17 @@
 const silence = 40000; // ms without a word after which the service counts as away; it speaks every 15 s
 let events, heard = Date.now(), known = true, asking = false, again = false;
 
-function span(seconds) {
-  const units = [[86400, "d"], [3600, "h"], [60, "min"], [1, "s"]];
-  const [size, unit] = units.find(([size]) => seconds >= 2 * size) || units[3];
-  return `${Math.round(seconds / size)} ${unit}`;
-}
+// The browser words relative times: they change while the service sends nothing.
+const relative = new Intl.RelativeTimeFormat("en", {style: "short"});
+const units = [[86400, "day"], [3600, "hour"], [60, "minute"]];
 
 // times says how long ago or from now they are; the moment itself is the title.
 function times() {
   for (const time of document.querySelectorAll("time")) {
     const from = (Date.now() - Date.parse(time.dateTime)) / 1000;
     time.title ||= time.textContent;
-    const text = Math.abs(from) < 5 ? "just now" : from < 0 ? `in ${span(-from)}` : `${span(from)} ago`;
+    const [size, unit] = units.find(([size]) => Math.abs(from) >= 2 * size) || [1, "second"];
+    const text = Math.abs(from) < 5 ? "just now" : relative.format(Math.round(-from / size), unit);
     if (time.textContent !== text) time.textContent = text;
   }
 }
