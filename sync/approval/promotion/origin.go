@@ -151,7 +151,7 @@ func (o *origins) join(out *origin, l gitrepo.Landing, p merge, c change, first 
 	case !p.found && time.Since(l.When) < indexLimit:
 		out.err = fmt.Errorf("the Git host does not know yet how commit %.10s came", l.Hash)
 	case !p.found:
-		out.uncounted = condition.Of(condition.PullRequestMissing, "commit", fmt.Sprintf("%.10s", l.Hash))
+		out.uncounted = condition.Of(condition.DirectPush, "commit", fmt.Sprintf("%.10s", l.Hash))
 	default:
 		if first {
 			out.author, out.pullRequest = p.pullRequest.Author, p.pullRequest.URL
