@@ -181,7 +181,7 @@ func (t *table) Drain(_ context.Context, node kube.Node, _ topology.RollingUpdat
 	if t.drained[node.Instance].IsZero() {
 		t.drained[node.Instance] = t.clock.Now()
 	}
-	return kube.Progress{Since: t.drained[node.Instance]}, nil
+	return kube.Progress{}, nil
 }
 
 // SetAside and Release give a node back to the scheduler.

@@ -306,9 +306,9 @@ func (g *sim) Drain(_ context.Context, node kube.Node, pace topology.RollingUpda
 		g.draining[node.Instance] = g.clock.Now()
 	}
 	if g.budget && pace.ForceAfter == 0 && !pace.Unmanaged {
-		return kube.Progress{Since: g.draining[node.Instance], Blocked: []kube.Blocked{{}}}, nil
+		return kube.Progress{Blocked: []kube.Blocked{{}}}, nil
 	}
-	return kube.Progress{Since: g.draining[node.Instance]}, nil
+	return kube.Progress{}, nil
 }
 
 // SetAside and Release give a node back to the scheduler.
