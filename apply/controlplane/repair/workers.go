@@ -19,8 +19,8 @@ type Workers struct {
 
 // A Worker is one instance of such a group, or one that it detached.
 type Worker struct {
-	ID, Image string
-	Launched  time.Time
+	ID       string
+	Launched time.Time
 	// New reports that it was made from the version that the group makes instances from now.
 	New bool
 	// Ready reports that it works: a Ready node, or in service where Kubernetes is not asked.
@@ -91,7 +91,7 @@ func (w Workers) canary() Advice {
 	}
 	for _, m := range attached {
 		if m.New && w.Judged && w.Now.Sub(m.Launched) > w.Limit {
-			return w.halt(Instance{ID: m.ID, Version: w.Pinned, Image: m.Image}, w.where(), m.Launched, "instance "+m.ID+" "+m.Why)
+			return w.halt(Instance{ID: m.ID, Version: w.Pinned}, w.where(), m.Launched, "instance "+m.ID+" "+m.Why)
 		}
 	}
 	return Advice{Verb: none}
