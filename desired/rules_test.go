@@ -375,3 +375,11 @@ func TestASyntaxErrorIsToldBeforeWhatFollowsFromIt(t *testing.T) {
 		t.Errorf("%q stands for %v", got, problems)
 	}
 }
+
+func TestAMisspeltFieldIsToldBeforeWhatFollowsFromIt(t *testing.T) {
+	const cluster = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\nspec:\n  subnest: []\n"
+	_, problems := Build([]File{{Name: "cluster.yaml", Data: []byte(cluster)}})
+	if got := Brief(problems); len(problems) < 2 || !strings.Contains(got, `did you mean "subnets"`) {
+		t.Errorf("%q stands for %v", got, problems)
+	}
+}

@@ -25,7 +25,7 @@ func (c *checker) problem(v *value, path, format string, args ...any) {
 }
 
 func (c *checker) report(s Severity, v *value, path, message string) {
-	c.found = append(c.found, Problem{File: c.file, Line: v.line, Column: v.column, Path: path, Severity: s, Message: message})
+	c.found = append(c.found, Problem{File: c.file, Line: v.line, Column: v.column, Path: path, Severity: s, Message: message, Syntax: s == Error})
 }
 
 // check returns nil for null and for a value of the wrong type: kops reads null as "not written".

@@ -27,7 +27,7 @@ type Problem struct {
 	Path     string   `json:"path,omitempty"`
 	Severity Severity `json:"severity"`
 	Message  string   `json:"message"`
-	// Syntax says that the text could not be read, so other problems may only follow from this one.
+	// Syntax says that the text or a field could not be read, so other problems may only follow from this one.
 	Syntax bool `json:"-"`
 }
 
