@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/topology"
 )
 
 // Applier carries out one plan; apply.Applier does.
@@ -45,7 +46,7 @@ func (p Reconciler) Run(ctx context.Context, c desired.Cluster, commit string) R
 		p.OnPlan(planned)
 	}
 	if p.NewApplier == nil {
-		return Result{Planned: planned, Decision: onlyPlanned(planned)}
+		return Result{Planned: planned, Decision: onlyPlanned(planned), Report: p.health(ctx, planned)}
 	}
 	if err := p.Home.Save(ctx, c, planned.Home); err != nil {
 		return Result{Err: fmt.Errorf("nothing was changed, for it could not be noted where the cluster lives: %w", err)}
@@ -76,6 +77,19 @@ func (p Reconciler) note(r Result, commit string) error {
 		return nil
 	}
 	return p.Begin(r, commit)
+}
+
+// health is the control plane as a service sees it that only plans. Without access to etcd the report is empty: no page
+// or alert may take unknown for unhealthy.
+func (p Reconciler) health(ctx context.Context, planned Planned) apply.Report {
+	if len(topology.ControlPlaneGroups(planned.State.Topology)) == 0 {
+		return apply.Report{}
+	}
+	seen, doubt := p.status(ctx, planned)
+	if doubt != "" {
+		return apply.Report{}
+	}
+	return apply.Report{Status: &seen, Etcd: seen.Quorum()}
 }
 
 // onlyPlanned keeps a plan from being carried out; nil if there is nothing that could be.

@@ -10,6 +10,7 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -135,4 +136,17 @@ func TestABrokenControlPlaneNodeIsEndedByTheStepsOfARoll(t *testing.T) {
 	}
 	n.until("its successor has recovered", time.Hour, n.well)
 	n.wantQuorum()
+}
+
+func TestAServiceThatOnlyPlansReportsQuorumOnlyIfItCanAskEtcd(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	planning := reconcile.Reconciler{Planner: n.life.knowing(t, n.sim, n.want)}
+	if r := planning.Run(t.Context(), n.want, n.commit).Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 3 || len(r.Status.Nodes) != 3 {
+		t.Errorf("a healthy cluster is reported as %+v", r)
+	}
+	n.cutOff("a", "b", "c")
+	if r := planning.Run(t.Context(), n.want, n.commit).Report; r.Etcd != nil || r.Status != nil {
+		t.Errorf("a cluster that cannot be asked is reported as %+v", r)
+	}
 }
