@@ -54,7 +54,7 @@ kops update cluster --target terraform.`,
 		},
 	}
 	chosen.flags(c)
-	outputFlag(c, &output, "table", "json", "terraform")
+	outputFlag(c, &output, "text", "json", "terraform")
 	return c
 }
 
