@@ -16,45 +16,61 @@ import (
 // annotationPrefix marks the annotations that are meant for Quorate. Those of other tools are theirs.
 const annotationPrefix = "quorate.dev/"
 
-// An annotation is checked by a function of its value, which answers with a sentence that says what is
-// wrong and what to write, or with nothing.
-type annotation func(m manifest, value string) string
+// An annotation is one row of docs/annotations.md, with its check.
+type annotation struct {
+	// check says what is wrong with a value and what to write; empty for a good one.
+	check       func(m manifest, value string) string
+	value, does string
+}
 
 // clusterAnnotations and groupAnnotations are all annotations that Cluster and InstanceGroup documents
-// may have, without the prefix. What each of them does stands where it is read.
+// may have, without the prefix.
 var (
 	clusterAnnotations = map[string]annotation{
-		"bootstrap": isKops,
-		"deletion":  isOwnName,
-		"paused":    isSentence,
-		"prune":     isBool,
-		"resume":    isSentence, // any new text changes the digest, which ends a halt
-		alarmsTopic: isTopic,
+		"bootstrap": {isKops, "`kops`", "nothing; older manifests may still have it"},
+		"deletion":  {isOwnName, "the cluster's name", "the cluster and all that it owns is deleted"},
+		"paused":    {isSentence, "the reason", "nothing more is begun; what is in progress goes on to its next safe point"},
+		"prune":     {isBool, "`true` (default), `false`", "whether resources of the cluster that are no longer wanted are removed"},
+		"resume":    {isSentence, "any new text", "a roll that halted goes on"}, // any new text changes the digest, which ends a halt
+		alarmsTopic: {isTopic, "the ARN of an SNS topic in the cluster's region", "the cluster gets CloudWatch alarms, which notify this topic"},
 
-		driftModes:    isDriftPolicy,
-		driftSchedule: isDriftSchedule,
-		correctDrift:  isSentence,
+		driftModes: {isDriftPolicy, "`fix` (default), `ask`, `report`, and classes: `\"fix, rolling=ask, destructive=report\"`",
+			"what is done about drift: differences that appear after a commit was applied ([drift](drift.md))"},
+		driftSchedule: {isDriftSchedule, "a cron line: `\"CRON_TZ=Europe/Berlin */30 6-20 * * *\"`",
+			"when to check for drift, in UTC without a time zone; the default is the service's `--drift`, every ten minutes"},
+		correctDrift: {isSentence, "the number of a drift status, or any new text",
+			"the number corrects the drift that it stands for, once; any other text corrects all drift ([drift](drift.md))"},
 
-		rollAt:              isMoment,
-		maxInstanceAge:      isAge,
-		backWithin:          isRecoveryTime,
-		upgradeStepVersions: isUpgradeSteps,
-		lost:                isLost,
+		rollAt: {isMoment, "a time: `\"2026-11-21T22:00:00Z\"`", "from then on, all instances launched before it are replaced"},
+		maxInstanceAge: {isAge, "a time of at least 24 hours: `\"720h\"`",
+			"older instances are replaced, one after another as in every roll. Its former name, `max-machine-age`, still works"},
+		backWithin: {isRecoveryTime, "a time of at least five minutes: `\"20m\"`",
+			"how long a new instance may take to become ready before its roll halts; without it 15 minutes, as with kops"},
+		upgradeStepVersions: {isUpgradeSteps, "versions: `\"1.32.9,1.33.5\"`",
+			"the versions on the way of an upgrade over several minor versions of Kubernetes, instead of the newest patches that Quorate knows. Its former name, `hop-versions`, still works"},
+		lost: {isLost, "ids: `\"vol-0a1b2c3d\"`",
+			"what is gone for good and may be made again: an etcd volume, or the VPC of a cluster that is to be built again. The status that refuses to make it names the id ([restoring](restoring.md))"},
 
-		allowDowntime:  isBool,
-		kopsVersion:    isKopsVersion,
-		snapshotMaxAge: isSnapshotAge,
-		switchNetwork:  isOwnNetwork,
+		allowDowntime: {isBool, "`true`, `false` (default)",
+			"whether the instance of the only control-plane node may be replaced: the API and etcd are down until its successor is ready. A cluster with several control-plane nodes never needs it"},
+		kopsVersion: {isKopsVersion, "a version: `1.36.2`",
+			"the cluster changes to that version of kops, for which there must be a `quorate-kops` ([adopting](adopting.md)); without it the cluster stays with the version that last wrote its state store"},
+		snapshotMaxAge: {isSnapshotAge, "a time from five minutes to 24 hours: `\"1h\"`",
+			"how old the snapshot of etcd may be when a control-plane node is replaced; without it 30 minutes ([restoring](restoring.md))"},
+		switchNetwork: {isOwnNetwork, "the name of the network plugin in `networking`: `calico`",
+			"the cluster may change from another plugin to this one. Meanwhile, pods on old and on new instances cannot reach each other"},
 	}
 	groupAnnotations = map[string]annotation{
-		cpuTarget:       isCPUTarget,
-		drainForceAfter: isDrainTime,
-		drainUnmanaged:  isBool,
-		scalingSchedule: isScalingSchedule,
-		rollAt:          isMoment,
-		maxInstanceAge:  isAge,
-		backWithin:      isRecoveryTime,
-		allowDowntime:   isBool,
+		cpuTarget: {isCPUTarget, "a percentage above 0, up to 100: `\"60\"`",
+			"AWS moves the group's capacity between `minSize` and `maxSize` so that the average CPU of its instances stays near this"},
+		drainForceAfter: {isDrainTime, "a time of at least five minutes: `\"2h\"`",
+			"how long an instance may be drained before the pods that are left are deleted against their PodDisruptionBudgets; without it, never"},
+		drainUnmanaged:  {isBool, "`true`, `false` (default)", "whether a drain may delete pods that no controller would make again"},
+		scalingSchedule: {isScalingSchedule, "entries, one per line or separated by `;`", "AWS sets the group's bounds at these times"},
+		rollAt:          {isMoment, "as on the Cluster", "the same, for this group; the cluster's counts, too"},
+		maxInstanceAge:  {isAge, "as on the Cluster", "the same, for this group"},
+		backWithin:      {isRecoveryTime, "as on the Cluster", "the same, for this group"},
+		allowDowntime:   {isBool, "as on the Cluster", "the same, on the instance group of the only control-plane node"},
 	}
 )
 
@@ -199,10 +215,10 @@ func checkAnnotations(m manifest, s kopsspec.Source, written map[string]string, 
 			continue
 		}
 		path := annotationPath(ours)
-		check, found := known[cmp.Or(renamed[ours], ours)]
+		a, found := known[cmp.Or(renamed[ours], ours)]
 		if !found {
 			r.errorf(s, path, "%s", unknownAnnotation(ours, known))
-		} else if complaint := check(m, written[name]); complaint != "" {
+		} else if complaint := a.check(m, written[name]); complaint != "" {
 			r.errorf(s, path, "%s", complaint)
 		}
 	}

@@ -168,6 +168,7 @@ var table = map[string]row{
 	"internal/instancetypes": {[]string{"desired/instancetype", "internal/awsapi"}, "it asks AWS and writes down the answer"},
 	"sim/kopsfiles":          {[]string{"sim/keyset"}, "it writes kops's formats by hand, for tests of those who read them"},
 	"sim/kopstest":           {[]string{"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/testprocess"}, "it is somebody else's kops and knows nothing of ours"},
+	"sim/doctest":            {nil, "it only knows Markdown"},
 	"sim/giteatest":          {[]string{"sim/testprocess"}, "it is somebody else's Git host and knows nothing of ours"},
 	"sim/kubetest":           {[]string{"sim/testprocess"}, "it is somebody else's Kubernetes and knows nothing of ours"},
 	"sim/sketchtest":         {[]string{"actual", "desired", "desired/rendering", "sim/testprocess", "sync/reconcile/bootfiles"}, "it asks kops for tests, as a planner does"},

@@ -1,48 +1,48 @@
 package rules
 
-// document is quorate.yaml as it is written; see docs/rules.md.
+// document is quorate.yaml as it is written. The table of keys in docs/rules.md is written from the doc tags.
 type document struct {
-	APIVersion   string                `yaml:"apiVersion"`
-	Kind         string                `yaml:"kind"`
-	Environments []environmentDocument `yaml:"environments"`
-	AtOnce       int                   `yaml:"atOnce"`
-	QuorumAtOnce int                   `yaml:"quorumAtOnce"`
-	StateStore   string                `yaml:"stateStore"`
+	APIVersion   string                `yaml:"apiVersion" doc:"quorate.dev/v1"`
+	Kind         string                `yaml:"kind" doc:"Rules"`
+	Environments []environmentDocument `yaml:"environments" doc:"a manifest belongs to the first one whose paths match"`
+	AtOnce       int                   `yaml:"atOnce" doc:"how many clusters may change at once; no limit by default"`
+	QuorumAtOnce int                   `yaml:"quorumAtOnce" doc:"how many of these changes may affect a quorum"`
+	StateStore   string                `yaml:"stateStore" doc:"s3://BUCKET, for manifests without configBase"`
 	Override     struct {
-		By []string `yaml:"by"`
-	} `yaml:"override"`
-	// Signatures are read by sync/git/gitrepo's policy.
-	Signatures any `yaml:"signatures"`
+		By []string `yaml:"by" doc:"users who may override"`
+	} `yaml:"override" doc:"the trailer Quorate-Override"`
+	// Signatures are read by sync/git/signature.
+	Signatures any `yaml:"signatures" doc:"who must sign commits: see [signatures](signatures.md)"`
 }
 
 type environmentDocument struct {
-	Name      string             `yaml:"name"`
-	Paths     []string           `yaml:"paths"`
-	After     []string           `yaml:"after"`
-	Soak      string             `yaml:"soak"`
-	TimeZone  string             `yaml:"timeZone"`
-	Windows   []windowDocument   `yaml:"windows"`
-	Overrun   string             `yaml:"overrun"`
-	Freezes   []freezeDocument   `yaml:"freezes"`
-	Approvals []approvalDocument `yaml:"approvals"`
-	Destroy   string             `yaml:"destroy"`
-	AtOnce    int                `yaml:"atOnce"`
+	Name      string             `yaml:"name" doc:"a unique name"`
+	Paths     []string           `yaml:"paths" doc:"patterns of the paths of its manifests"`
+	After     []string           `yaml:"after" doc:"environments above it that must have a change first"`
+	Soak      string             `yaml:"soak" doc:"how long they must be healthy with it, such as 30m"`
+	TimeZone  string             `yaml:"timeZone" doc:"such as Europe/Berlin; required with windows or freezes"`
+	Windows   []windowDocument   `yaml:"windows" doc:"when changes may begin; always by default"`
+	Overrun   string             `yaml:"overrun" doc:"stop (default) or finish a change when its window closes"`
+	Freezes   []freezeDocument   `yaml:"freezes" doc:"when no change may begin"`
+	Approvals []approvalDocument `yaml:"approvals" doc:"who must approve"`
+	Destroy   string             `yaml:"destroy" doc:"the share of a cluster's resources that one change may remove, such as 10%"`
+	AtOnce    int                `yaml:"atOnce" doc:"how many of its clusters may change at once"`
 }
 
 type windowDocument struct {
-	Days string `yaml:"days"`
-	From string `yaml:"from"`
-	To   string `yaml:"to"`
+	Days string `yaml:"days" doc:"such as Mon-Thu; every day by default"`
+	From string `yaml:"from" doc:"when it opens, such as 09:00"`
+	To   string `yaml:"to" doc:"when it closes"`
 }
 
 type freezeDocument struct {
-	From   string `yaml:"from"`
-	To     string `yaml:"to"`
-	Reason string `yaml:"reason"`
+	From   string `yaml:"from" doc:"the first day, or a day and a time"`
+	To     string `yaml:"to" doc:"the last day, or a day and a time"`
+	Reason string `yaml:"reason" doc:"shown in the status"`
 }
 
 type approvalDocument struct {
-	Risks []string `yaml:"risks"`
-	Count int      `yaml:"count"`
-	From  []string `yaml:"from"`
+	Risks []string `yaml:"risks" doc:"the [risks](#risks) that need this approval"`
+	Count int      `yaml:"count" doc:"how many reviewers other than the author"`
+	From  []string `yaml:"from" doc:"users, teams (@org/team) or codeowners"`
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/quorate/quorate/sim/doctest"
 )
 
 // noteKeys records for each key below v whether any place sets it.
@@ -43,4 +45,26 @@ func TestTheExampleOnThePageHasEveryKeyAndNoOther(t *testing.T) {
 			t.Errorf("the example in docs/rules.md lacks %s", key)
 		}
 	}
+}
+
+// keysOf lists the keys of a document, each followed by those below it.
+func keysOf(t *testing.T, document reflect.Type, prefix string) (rows [][]string) {
+	for field := range document.Fields() {
+		key, of := prefix+field.Tag.Get("yaml"), field.Type
+		if of.Kind() == reflect.Slice {
+			key, of = key+"[]", of.Elem()
+		}
+		if field.Tag.Get("doc") == "" {
+			t.Errorf("%s has no doc tag", key)
+		}
+		rows = append(rows, []string{"`" + key + "`", field.Tag.Get("doc")})
+		if of.Kind() == reflect.Struct {
+			rows = append(rows, keysOf(t, of, key+".")...)
+		}
+	}
+	return rows
+}
+
+func TestTheTableOfKeysIsWrittenFromTheDocument(t *testing.T) {
+	doctest.Table(t, "../../../docs/rules.md", "All keys", keysOf(t, reflect.TypeFor[document](), ""), *update)
 }

@@ -1,6 +1,6 @@
 // Package metrics answers: how has the service been doing, in numbers?
 //
-// Start with [New], which has every metric by name. docs/metrics.md explains them, and a test compares the two. The
+// Start with [New], which has every metric by name. The table of docs/metrics.md is written from it. The
 // values of all labels come from fixed lists, except for the names of clusters.
 package metrics
 
@@ -52,21 +52,21 @@ func New(version string) *Metrics {
 	m := &Metrics{
 		registry:         prometheus.NewRegistry(),
 		reconciles:       counter("reconciles_total", "Reconciles by how they ended.", "cluster", "outcome"),
-		reconcileSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_reconcile_seconds", Help: "How long reconciles took.", Buckets: reconcileBuckets}, []string{"cluster"}),
-		converged:        gauge("converged_timestamp_seconds", "When a reconcile last found the cluster to be what its manifest says.", "cluster"),
+		reconcileSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_reconcile_seconds", Help: "How long reconciles took. They never wait, so minutes mean that AWS is slow.", Buckets: reconcileBuckets}, []string{"cluster"}),
+		converged:        gauge("converged_timestamp_seconds", "When a reconcile last found the cluster to be what its manifest says, and healthy.", "cluster"),
 		due:              gauge("due_timestamp_seconds", "When the cluster is reconciled again at the latest.", "cluster"),
-		trouble:          gauge("trouble", "1 for the kind of trouble that users are notified of, if there is any.", "cluster", "kind"),
-		steps:            counter("steps_total", "Steps that began, by what they do and how they ended in their reconcile.", "effect", "outcome"),
+		trouble:          gauge("trouble", "1 for the kind of trouble that users are notified of: needs-action, halted or failed.", "cluster", "kind"),
+		steps:            counter("steps_total", "Steps that began, by their effect in the plan and their outcome: done, waiting, failed or refused.", "effect", "outcome"),
 		waits:            counter("waits_total", "What reconciles had to wait for, by the code of the reason.", "reason"),
-		margin:           gauge("quorum_margin", "How many voters more than a majority are healthy.", "cluster", "etcd"),
+		margin:           gauge("quorum_margin", "Healthy voters beyond a majority: 1 in a healthy cluster of three, 0 if no more may be lost, negative without quorum.", "cluster", "etcd"),
 		unhealthy:        gauge("etcd_unhealthy_members", "Voters that are not seen healthy.", "cluster", "etcd"),
-		backup:           gauge("backup_timestamp_seconds", "When the newest backup or snapshot of an etcd cluster was taken.", "cluster", "etcd"),
-		certificate:      gauge("certificate_end_timestamp_seconds", "When the first certificate of the sort ends.", "cluster", "certificate"),
+		backup:           gauge("backup_timestamp_seconds", "When the newest backup or snapshot of an etcd cluster was taken; 0 if there is none.", "cluster", "etcd"),
+		certificate:      gauge("certificate_end_timestamp_seconds", "When the first certificate of a kind expires: api-server or authority.", "cluster", "certificate"),
 		calls:            counter("aws_calls_total", "Requests to AWS that ended, retries included.", "service", "operation"),
 		throttles:        counter("aws_throttles_total", "Requests that AWS refused because there were too many.", "service", "operation"),
-		drift:            gauge("drift_changes", "Resources that differed from the manifest at the last check for drift, by the risk of correcting them.", "cluster", "class"),
-		notices:          counter("notifications_total", "Notifications by what became of them.", "service", "outcome"),
-		leading:          prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_leading", Help: "1 if this service works and speaks, 0 if it stands by."}),
+		drift:            gauge("drift_changes", "Resources that drifted, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.", "cluster", "class"),
+		notices:          counter("notifications_total", "Notifications by their outcome: sent or given-up.", "service", "outcome"),
+		leading:          prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_leading", Help: "1 if this service is the leader, 0 if it stands by."}),
 	}
 	build := gauge("build_info", "Always 1, with the version of quorate.", "version")
 	build.WithLabelValues(version).Set(1)

@@ -3,6 +3,7 @@ package metrics
 import (
 	"cmp"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"net/http"
@@ -21,6 +22,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sim/doctest"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/lease"
@@ -66,42 +68,25 @@ func busy() reconcile.Result {
 	}}
 }
 
-// documented reads the table of docs/metrics.md: name → type and labels.
-func documented(t *testing.T) map[string]string {
-	t.Helper()
-	page, err := os.ReadFile("../../../docs/metrics.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	rows := map[string]string{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `(quorate_[a-z_]+)` \\| (\\w+) \\| ([^|]*)\\|").FindAllStringSubmatch(string(page), -1) {
-		labels := strings.Fields(strings.NewReplacer("`", "", ",", " ").Replace(m[3]))
-		slices.Sort(labels)
-		rows[m[1]] = m[2] + " " + strings.Join(labels, " ")
-	}
-	return rows
-}
+var update = flag.Bool("update", false, "rewrite the table of docs/metrics.md")
 
 func TestTheDocumentedMetricsAreTheOnesThatThereAre(t *testing.T) {
 	families, err := used(t).registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := map[string]string{}
+	var rows [][]string
 	for _, f := range families {
 		if !strings.HasPrefix(f.GetName(), "quorate_") {
 			continue
 		}
 		var labels []string
 		for _, l := range f.GetMetric()[0].GetLabel() {
-			labels = append(labels, l.GetName())
+			labels = append(labels, "`"+l.GetName()+"`")
 		}
-		slices.Sort(labels)
-		found[f.GetName()] = strings.ToLower(f.GetType().String()) + " " + strings.Join(labels, " ")
+		rows = append(rows, []string{"`" + f.GetName() + "`", strings.ToLower(f.GetType().String()), strings.Join(labels, ", "), f.GetHelp()})
 	}
-	if d := gocmp.Diff(documented(t), found); d != "" {
-		t.Errorf("-docs/metrics.md +registered:\n%s", d)
-	}
+	doctest.Table(t, "../../../docs/metrics.md", "Metrics", rows, *update)
 }
 
 func TestTheDocumentedOutcomesAreTheOnesThatThereAre(t *testing.T) {
