@@ -74,8 +74,8 @@ story: build ## Play the demo to its end, which fails if anything of it did not 
 .PHONY: test
 test: lint archtest build $(KOPS) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE) ## Everything that CI runs
 	@# Each of the first leaves a processor idle at times. The others run etcd in real time, and need all processors.
-	$(MAKE) --jobs 2 --output-sync=line contract unit race long image-test
-	$(MAKE) kops story days
+	$(MAKE) --no-print-directory --jobs 2 --output-sync=line contract unit race long image-test
+	$(MAKE) --no-print-directory kops story days
 
 # No test talks to the real AWS, and each client would parse all certificates again.
 test: export AWS_CA_BUNDLE :=
@@ -250,7 +250,8 @@ RACY = $(filter-out ./sim/awssim/%,$(shell grep -rlE --include='*.go' --exclude=
 	actual apply desired/rendering internal/awsapi internal/durable internal/kopsstore preflight sim/awssim sync | xargs -r -n1 dirname | sort -u | sed 's,^,./,'))
 APART := ^Test(Contract|Killed|ADay|Kops|Script|GiteaScript)
 # Conversations with real programs, and in a bubble of time. In these there is little side by side, and much to wait for.
-CALM := ^Test(Gitea|GitAgrees|OnlyWhatSomebody|Conversations)
+# The same goes for tests of size: they repeat a thousand times what other tests do once under the race detector.
+CALM := ^Test(Gitea|GitAgrees|OnlyWhatSomebody|Conversations|ABomb|AHugeFile|AMillionFiles|FoldersAreFilled|AStoreThatIsAsWanted)
 # The lives of whole clusters are reconciles one after another. Goroutines meet in each of them at the same places, and these few go
 # through them all: they make, change and delete every kind of resource, and lose answers.
 LIVES := ./sync/reconcile
