@@ -56,8 +56,9 @@ type Request = awsapi.Request
 type Report struct {
 	// Repairs are what was wrong with groups before the first step, and what was done about it.
 	Repairs []controlplane.Repair
-	// Halted means that a roll of these manifests halted: nothing rolls until an author changes them.
-	Halted bool
+	// Halted means that a roll halted: nothing rolls until an author changes the manifests. Superseded means that the
+	// author has, and that the new ones may not proceed yet.
+	Halted, Superseded bool
 	// Recovering means that the plan is refused, and that a roll or repair from before has not come to a safe point yet.
 	Recovering bool
 	// Paused is why nothing of the plan was begun; empty if it was.
@@ -130,7 +131,7 @@ func (r Report) Reason() string { return r.Why().String() }
 // Stopped reports that a roll halted and only an author can resume it: Quorate has done all that it can for the groups
 // that halted.
 func (r Report) Stopped() bool {
-	return r.Halted && r.State() == Waiting && !slices.ContainsFunc(r.Repairs, func(m controlplane.Repair) bool { return !m.Reason.Who.Person() || m.Err != nil })
+	return r.Halted && !r.Superseded && r.State() == Waiting && !slices.ContainsFunc(r.Repairs, func(m controlplane.Repair) bool { return !m.Reason.Who.Person() || m.Err != nil })
 }
 
 // Waits are all that the run waits for. What only stands behind another step is left out.

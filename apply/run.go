@@ -126,7 +126,7 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	}
 	a.keys.expect(in.Plan)
 	report := Report{Repairs: slices.Concat(r.liftHalts(ctx), r.reboot(ctx), r.repair(ctx))}
-	report.Halted = r.control.Halted() && r.in.Digest == in.Digest // a later commit waits for its turn, not for a fix
+	report.Halted, report.Superseded = r.control.Halted(), r.in.Digest != in.Digest
 	if seen := r.control.Seen(); seen != nil {
 		report.Status, report.Etcd = seen, seen.Quorum()
 	}
@@ -134,8 +134,11 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 		report.Paused = in.Paused
 	}
 	report.Outcomes = r.steps(ctx, in.Steps)
-	if ctx.Err() == nil && (report.State() == Done || in.Paused.Code != "" && r.hasControlPlane()) {
-		report.Settling = r.settling(ctx)
+	if done := report.State() == Done; ctx.Err() == nil && (done || in.Paused.Code != "" && r.hasControlPlane()) {
+		// A paused plan that has begun nothing waits for no instance: it would keep the lease from an operator.
+		if waits := r.settling(ctx); done || a.begun(ctx, in) {
+			report.Settling = waits
+		}
 	}
 	return report
 }
@@ -143,11 +146,7 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 // refuse makes no step. A roll that was begun still comes to a safe point, by a run that wants what AWS has.
 func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change) Report {
 	var report Report
-	begun := false
-	for _, tags := range in.Marks {
-		begun = begun || len(repair.Read(tags, "").Old) > 0
-	}
-	if in.Recover && (begun || a.draining(ctx)) {
+	if in.Recover && a.begun(ctx, in) {
 		in.Plan, in.Steps = diff.Plan{}, nil
 		report = a.Run(ctx, in.onlyBegun())
 		byItself := func(c condition.Condition) bool { return !c.Who.Person() || !c.Until.IsZero() }
@@ -159,8 +158,14 @@ func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change)
 	return report
 }
 
-// draining reports that a node is half drained. A group of workers has no mark once its template is proven.
-func (a *Applier) draining(ctx context.Context) bool {
+// begun reports that a group has the mark of a roll or repair, or that a node is half drained. A group of workers has no
+// mark once its template is proven.
+func (a *Applier) begun(ctx context.Context, in Input) bool {
+	for _, tags := range in.Marks {
+		if len(repair.Read(tags, "").Old) > 0 {
+			return true
+		}
+	}
 	nodes, _, _ := a.nodesToJudgeBy(ctx) // without an answer no node can be uncordoned either
 	return slices.ContainsFunc(slices.Collect(maps.Values(nodes)), func(n kube.Node) bool { return !n.Draining.IsZero() })
 }
@@ -168,7 +173,8 @@ func (a *Applier) draining(ctx context.Context) bool {
 // onlyBegun is the input for manifests that may not proceed. The run wants what AWS has, keeps a halt, and forces no drain.
 // A roll that needs another step or a new size first cannot finish: it leaves the plan, so its nodes return to service.
 func (in Input) onlyBegun() Input {
-	in.Want, in.Status, in.Rolling = in.Have, nil, maps.Clone(in.Rolling)
+	proposed := in.Rolling
+	in.Want, in.Status, in.Rolling = in.Have, nil, map[topology.Ref]topology.RollingUpdate{}
 	if slices.ContainsFunc(in.Plan.Changes, func(c diff.Change) bool { return c.MovesPin() && repair.Read(in.Marks[c.Ref], "").From.Set() }) {
 		in.Digest = "earlier" // if the template of an earlier commit halts now, that does not count against this one
 	}
@@ -179,7 +185,8 @@ func (in Input) onlyBegun() Input {
 	for _, tags := range in.Marks {
 		in.Digest = cmp.Or(repair.HaltedFor(tags), in.Digest)
 	}
-	for group, pace := range in.Rolling {
+	for _, g := range topology.Of[topology.AutoScalingGroup](in.Have) { // also those that the manifests remove
+		group, pace := g.Ref(), proposed[g.Ref()]
 		pace.ForceAfter, pace.Unmanaged = 0, false
 		pace.BackWithin = cmp.Or(repair.Read(in.Marks[group], "").From.Limit, max(pace.BackWithin, topology.DefaultBackWithin))
 		in.Rolling[group] = pace

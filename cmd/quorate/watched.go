@@ -261,6 +261,9 @@ func (w *watched) compare(ctx context.Context, c desired.Cluster, commit string)
 	if err != nil {
 		return reconcile.Result{Err: err}
 	}
+	if etcd, _ := w.service.reach.members(ctx, c, nil); etcd.TLS == nil {
+		reconciler.Status = nil // without a certificate no member answers, and an alert would report lost quorum
+	}
 	return reconciler.Run(ctx, c, commit)
 }
 

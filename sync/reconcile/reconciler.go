@@ -79,15 +79,14 @@ func (p Reconciler) note(r Result, commit string) error {
 	return p.Begin(r, commit)
 }
 
-// health is the control plane as a service sees it that only plans. Without access to etcd the report is empty: no page
-// or alert may take unknown for unhealthy.
+// health is the control plane as a service sees it that only plans.
 func (p Reconciler) health(ctx context.Context, planned Planned) apply.Report {
-	if len(topology.ControlPlaneGroups(planned.State.Topology)) == 0 {
+	if p.Status == nil || len(topology.ControlPlaneGroups(planned.State.Topology)) == 0 {
 		return apply.Report{}
 	}
-	seen, doubt := p.status(ctx, planned)
-	if doubt != "" {
-		return apply.Report{}
+	seen, err := p.Status(ctx, planned.Cluster, planned.State.Bindings)
+	if err != nil {
+		return apply.Report{} // pages keep the last observation, with its time
 	}
 	return apply.Report{Status: &seen, Etcd: seen.Quorum()}
 }

@@ -81,8 +81,8 @@ func TestAnUnapprovedCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 	n.comesToRest(30 * time.Minute)
 	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 	n.wantHeard("did not recover within 8 min")
-	if n.reconciles(2); !strings.Contains(n.last.Reason(), "not approved; halted") || n.last.Idle() {
-		t.Errorf("idle: %t; %s", n.last.Idle(), n.last.Reason())
+	if n.reconciles(2); !strings.Contains(n.last.Reason(), "not approved; halted") || n.last.Idle() || !n.last.Report.Halted {
+		t.Errorf("idle: %t, halted: %t; %s", n.last.Idle(), n.last.Report.Halted, n.last.Reason())
 	}
 
 	// The approval lifts the halt for good: a window that closes does not revive it.
@@ -149,4 +149,12 @@ func TestAWarmPoolIsNotRenewedWhileTheClusterIsPaused(t *testing.T) {
 	n.want.Policy.Paused = ""
 	n.reconciles(1)
 	n.wantHeard("warm pool")
+}
+
+func TestAnUnapprovedCommitThatBeganNothingDoesNotWaitForEtcd(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	n.cutOff("a", "b", "c")
+	n.proposes(newer)
+	n.comesToRest(3 * time.Minute)
 }

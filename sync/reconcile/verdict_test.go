@@ -138,7 +138,7 @@ func TestABrokenControlPlaneNodeIsEndedByTheStepsOfARoll(t *testing.T) {
 	n.wantQuorum()
 }
 
-func TestAServiceThatOnlyPlansReportsQuorumOnlyIfItCanAskEtcd(t *testing.T) {
+func TestAServiceThatOnlyPlansReportsQuorumAndItsLoss(t *testing.T) {
 	t.Parallel()
 	n := newScenario(t, small)
 	planning := reconcile.Reconciler{Planner: n.life.knowing(t, n.sim, n.want)}
@@ -146,7 +146,7 @@ func TestAServiceThatOnlyPlansReportsQuorumOnlyIfItCanAskEtcd(t *testing.T) {
 		t.Errorf("a healthy cluster is reported as %+v", r)
 	}
 	n.cutOff("a", "b", "c")
-	if r := planning.Run(t.Context(), n.want, n.commit).Report; r.Etcd != nil || r.Status != nil {
-		t.Errorf("a cluster that cannot be asked is reported as %+v", r)
+	if r := planning.Run(t.Context(), n.want, n.commit).Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 0 {
+		t.Errorf("a cluster without a healthy member is reported as %+v", r)
 	}
 }
