@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,7 +27,7 @@ var (
 	seeds    = flag.Int("seeds", 3, "days to play")
 	first    = flag.Uint64("first", 1, "seed of the first of them")
 	oneSeed  = flag.Uint64("seed", 0, "play the day of this seed alone, and tell its story")
-	parallel = flag.Int("at-once", 6, "seeds to play side by side")
+	parallel = flag.Int("at-once", 1+runtime.NumCPU(), "seeds to play side by side; with many more, heartbeats alone fill the processors")
 	part     = flag.String("part", string(Both), "both, or days or gate alone")
 	planned  = flag.String("day", "", "play this day, which nobody drew")
 	stop     = flag.Bool("stop", false, "play no more after the first seed on which a promise was broken")

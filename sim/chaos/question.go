@@ -2,9 +2,11 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 )
@@ -63,20 +65,51 @@ func (g *gatekeeping) takeOut(ctx context.Context, text string, out []*ringSeat)
 	}})
 }
 
-// patientTries take some five seconds, and longer on a busy computer, where members answer late.
-const patientTries = 40
+const (
+	// patientTries take some five seconds.
+	patientTries = 40
+	// overloadLimit is how long a question waits for a computer that is too busy to run the members.
+	overloadLimit = 10 * time.Minute
+)
+
+// answer asks until the gate agrees with the truth or says yes. Doubt may end when the members have a leader again, and a
+// yes is final. A try does not count if this process, which runs the members, was late: the gate is right to doubt then.
+func (g *gatekeeping) answer(ctx context.Context, q question, truth quorum.Answer) (v quorum.Verdict, err error) {
+	for tries, began := 0, time.Now(); tries < patientTries; {
+		if longestStall(func() { v = q.ask(g.observe(ctx)) }) < ringElection/4 {
+			tries++
+		}
+		if v.Answer == truth || v.Answer == quorum.Proceed {
+			break
+		}
+		if time.Since(began) > overloadLimit {
+			return v, errors.New("this computer is too busy to judge the gate: lower -at-once")
+		}
+	}
+	return v, nil
+}
+
+// longestStall runs f, and returns the longest time between two beats of this process meanwhile.
+func longestStall(f func()) (longest time.Duration) {
+	done := make(chan struct{})
+	go func() { defer close(done); f() }()
+	for last := time.Now(); ; last = time.Now() {
+		select {
+		case <-done:
+			return max(longest, time.Since(last))
+		case <-time.After(beat):
+			longest = max(longest, time.Since(last))
+		}
+	}
+}
 
 // put asks the gate, compares with the truth, and does what the gate lets happen.
 func (g *gatekeeping) put(ctx context.Context, q question) error {
 	g.asked++
 	truth, why := g.truth(q)
-	var v quorum.Verdict
-	for range patientTries {
-		v = q.ask(g.observe(ctx))
-		// Doubt may pass when the members have agreed on a leader again; a yes is for good.
-		if v.Answer == truth || v.Answer == quorum.Proceed {
-			break
-		}
+	v, err := g.answer(ctx, q, truth)
+	if err != nil {
+		return err
 	}
 	g.tell("may %s? %s: %s", q.text, v.Answer, v.Reason)
 	if v.Answer != truth {
