@@ -77,7 +77,7 @@ func TestWhatIsNotKnownYetWaits(t *testing.T) {
 	_, changed := row[topology.KindLaunchTemplate].update(t.Context(), w.change(t, pending), w.ids)
 	_, unwritten := row[topology.KindStoreFile].create(t.Context(), file, w.ids)
 	for reason, err := range map[string]error{"the load balancer has no address": errors.Join(unmade, changed), file.Pending: unwritten} {
-		if wait, waits := errors.AsType[*condition.WaitError](err); !waits || wait.Reason.Args["why"] != reason || !wait.Idle {
+		if wait, waits := errors.AsType[*condition.WaitError](err); !waits || wait.Reason.String() != "its content is not known yet: "+reason || !wait.Idle {
 			t.Errorf("got %v, want to wait as %s", err, reason)
 		}
 	}

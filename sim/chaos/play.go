@@ -328,10 +328,13 @@ func (d *day) sum(ctx context.Context) error {
 		d.inspect(ctx)
 	}
 	findings, err := d.watch.End(ctx)
+	d.figures.Figures = d.watch.Figures
+	if len(d.broken) > 0 { // the day's own breaches, which the observer does not count
+		d.figures.Figures.Add(observer.Figures{Broken: map[observer.Kind]int{observer.Unfinished: 1}})
+	}
 	for _, f := range findings {
 		d.broken = append(d.broken, f.String())
 	}
-	d.figures.Figures = d.watch.Figures
 	for _, c := range d.Region.Calls() {
 		d.figures.Calls += c.Count
 	}

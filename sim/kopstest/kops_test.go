@@ -123,9 +123,9 @@ func TestKopsMakesClustersWithAnEmptyPlan(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := start(t)
 			w.Make(t, name, with(t, created(t, w, c.flags), c.edits)+c.object)
+			wantNoChanges(t, w)
 			wantEmpty(t, w, name)
-			if i == 0 { // each of these takes as long as the rest, and judges the region rather than Quorate
-				wantNoChanges(t, w)
+			if i == 0 { // which takes as long as the rest
 				w.Run(t, "delete", "cluster", "--name="+name, "--yes")
 			}
 		})

@@ -99,7 +99,7 @@ func TestTheLastRuleThatMatchesDecides(t *testing.T) {
 	if says := named.may(identity{names: []string{"ada@example.com"}}, "c1", File); says.Code != "" {
 		t.Errorf("a rule names her for it: %s", says)
 	}
-	if says := (Policy{rules: p.rules[1:]}).may(identity{names: []string{"ada@example.com"}}, "c1", "x"); says.Code != condition.PathWithoutSigner {
+	if says := (Policy{rules: p.rules[1:]}).may(identity{names: []string{"ada@example.com"}}, "c1", "x"); says.Code != condition.PathWithoutSigner || says.Cause() != "commit c1 changes x, and no rule says who may" {
 		t.Errorf("without a rule: %q", says)
 	}
 }
