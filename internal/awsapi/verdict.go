@@ -3,7 +3,6 @@ package awsapi
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 )
 
@@ -51,9 +50,9 @@ func whileItHolds(ctx context.Context, operation string) (context.Context, conte
 	return context.WithDeadline(ctx, at.Add(VerdictHolds))
 }
 
-// late checks the clock itself, as a process that was stopped goes on before its timers do.
+// late refuses a call that takes something away after its deadline.
 func late(ctx context.Context, operation string) error {
-	if until, bounded := ctx.Deadline(); Takes(operation) && bounded && !time.Now().Before(until) {
+	if Takes(operation) && overdue(ctx) {
 		return &LateError{operation}
 	}
 	return nil
@@ -63,7 +62,7 @@ func late(ctx context.Context, operation string) error {
 type LateError struct{ Operation string }
 
 func (e *LateError) Error() string {
-	return fmt.Sprintf("%s was not sent: whether it may be was decided more than %s ago, and is asked again", e.Operation, VerdictHolds)
+	return e.Operation + " was not sent: the verdict that allowed it is too old, and the next reconcile decides again"
 }
 
 // RetryableError tells the SDK not to try again.

@@ -63,7 +63,7 @@ func TestARequestThatIsStuckIsGivenUpWithItsVerdict(t *testing.T) {
 func TestAnOldVerdictTakesNothingAway(t *testing.T) {
 	s := open(t, anything)
 	old := awsapi.Decided(t.Context(), time.Now().Add(-awsapi.VerdictHolds))
-	if err := s.end(old); !awsapi.Postponed(err) || awsapi.Explain(err) != ending+" was not sent: whether it may be was decided more than 5s ago, and is asked again" {
+	if err := s.end(old); !awsapi.Postponed(err) || awsapi.Explain(err) != ending+" was not sent: the verdict that allowed it is too old, and the next reconcile decides again" {
 		t.Errorf("%s", awsapi.Explain(err))
 	}
 	if err := s.createVPC(old); err != nil {
