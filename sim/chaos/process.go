@@ -30,9 +30,13 @@ type servant struct {
 	gone  chan struct{}
 }
 
+// start starts the process, unless it runs: two faults may overlap that each kill and restart it.
 func (s *servant) start() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.cmd != nil {
+		return nil
+	}
 	program, err := os.Executable()
 	if err != nil {
 		return err
