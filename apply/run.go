@@ -92,8 +92,8 @@ type Input struct {
 	// Observed is when AWS began to be checked for the plan, by the Applier's clock; zero
 	// means now.
 	Observed time.Time
-	// Rolling is the pace of each group.
-	Rolling map[topology.Ref]topology.RollingUpdate
+	// Rolling is the pace of each group, and Approved is that of the last manifests that were allowed to proceed.
+	Rolling, Approved map[topology.Ref]topology.RollingUpdate
 	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun; see desired.Policy.
 	Digest string
 	Paused condition.Condition
@@ -134,6 +134,7 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 		report.Paused = in.Paused
 	}
 	report.Outcomes = r.steps(ctx, in.Steps)
+	report.Repairs = append(report.Repairs, r.releaseStranded(ctx, report)...)
 	if done := report.State() == Done; ctx.Err() == nil && (done || in.Paused.Code != "" && r.hasControlPlane()) {
 		// A paused plan that has begun nothing waits for no instance: it would keep the lease from an operator.
 		if waits := r.settling(ctx); done || a.begun(ctx, in) {
@@ -170,7 +171,7 @@ func (a *Applier) begun(ctx context.Context, in Input) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(nodes)), func(n kube.Node) bool { return !n.Draining.IsZero() })
 }
 
-// onlyBegun is the input for manifests that may not proceed. The run wants what AWS has, keeps a halt, and forces no drain.
+// onlyBegun is the input for manifests that may not proceed. The run wants what AWS has, keeps halts and the approved pace, and forces no drain.
 // A roll that needs another step or a new size first cannot finish: it leaves the plan, so its nodes return to service.
 func (in Input) onlyBegun() Input {
 	proposed := in.Rolling
@@ -186,9 +187,15 @@ func (in Input) onlyBegun() Input {
 		in.Digest = cmp.Or(repair.HaltedFor(tags), in.Digest)
 	}
 	for _, g := range topology.Of[topology.AutoScalingGroup](in.Have) { // also those that the manifests remove
-		group, pace := g.Ref(), proposed[g.Ref()]
+		group := g.Ref()
+		pace, recorded := in.Approved[group]
+		if !recorded {
+			pace.MaxSurge.N = 1
+		}
+		pace.AllowDowntime = pace.AllowDowntime && proposed[group].AllowDowntime
+		pace.SurgeOnly = pace.SurgeOnly || proposed[group].SurgeOnly
 		pace.ForceAfter, pace.Unmanaged = 0, false
-		pace.BackWithin = cmp.Or(repair.Read(in.Marks[group], "").From.Limit, max(pace.BackWithin, topology.DefaultBackWithin))
+		pace.BackWithin = cmp.Or(repair.Read(in.Marks[group], "").From.Limit, pace.RecoveryLimit())
 		in.Rolling[group] = pace
 	}
 	return in

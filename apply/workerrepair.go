@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"slices"
@@ -10,7 +11,9 @@ import (
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -31,30 +34,35 @@ func (r *run) repair(ctx context.Context) []controlplane.Repair {
 	return append(repairs, r.uncordon(ctx, repairs)...)
 }
 
+// releaseStranded returns nodes to service if their roll waits behind a step that failed: it may fail for days.
+func (r *run) releaseStranded(ctx context.Context, report Report) []controlplane.Repair {
+	first := slices.IndexFunc(report.Outcomes, func(o Outcome) bool { return o.Effect == diff.Roll })
+	if ctx.Err() != nil || report.Status == nil || !report.has(Failed) || first < 0 || report.Outcomes[first].Behind.IsZero() {
+		return nil
+	}
+	r.in.Plan, r.control.Plan = diff.Plan{}, diff.Plan{}
+	return append(controlplane.NotReleased(r.control.ReleaseAllBut(ctx, *report.Status, topology.Ref{})), r.uncordon(ctx, report.Repairs)...)
+}
+
 // uncordon gives back the nodes that Quorate began to drain and that the plan no longer ends: the commit was taken back.
 func (r *run) uncordon(ctx context.Context, repairs []controlplane.Repair) (failed []controlplane.Repair) {
 	for _, m := range r.in.Instances {
-		node := r.nodes[m.ID]
-		if node.Draining.IsZero() && !node.SetAside || !m.InService() || r.isOld(m) {
+		node, serves := r.nodes[m.ID], m.InService() || !m.Detached.IsZero() && !m.Gone()
+		if node.Draining.IsZero() && !node.SetAside || !serves || r.isOld(m) {
 			continue
 		}
-		if slices.ContainsFunc(repairs, func(done controlplane.Repair) bool { return done.Group == m.Group }) {
+		if slices.ContainsFunc(repairs, func(done controlplane.Repair) bool { return done.Group == cmp.Or(m.Detached, m.Group) }) {
 			continue // a repair drains, too
 		}
 		r.control.Changed()
-		if err := r.applier.nodes.Release(ctx, node); err != nil {
-			advice := repair.Advice{Verb: repair.Wait, Group: m.Group, Reason: condition.Of(condition.NodeNotGivenBack)}
-			failed = append(failed, controlplane.Repair{Advice: advice}.With(err))
-		}
+		failed = append(failed, controlplane.NotReleased(r.applier.nodes.Release(ctx, node))...)
 	}
 	return failed
 }
 
 // hasControlPlane reports that the cluster is more than about to be made.
 func (r *run) hasControlPlane() bool {
-	return slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](r.in.Have), func(g topology.AutoScalingGroup) bool {
-		return g.Role == topology.ControlPlane
-	})
+	return len(topology.ControlPlaneGroups(r.in.Have)) > 0
 }
 
 // repairWorkers does what was advised about a group of workers.
@@ -83,19 +91,18 @@ func (r *run) endWorker(ctx context.Context, j controlplane.Judgement) error {
 
 // returnWorkers takes the instances of a group back to the version that it is pinned to again.
 func (r *run) returnWorkers(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
-	have, _ := r.in.Have.Get(group.Ref())
-	back, ok := have.(topology.AutoScalingGroup)
+	back, ok := topology.Find[topology.AutoScalingGroup](r.in.Have, group.Ref())
 	if !ok {
 		return true, nil
 	}
-	workers, decision, err := r.decideOnWorkers(ctx, group, func(m topology.Instance) bool {
+	all, workers, err := r.workers(ctx, group, func(m topology.Instance) bool {
 		return m.Template != back.Template || m.Detached == group.Ref()
 	})
 	if err != nil {
 		return true, err
 	}
 	out := Outcome{}
-	err = r.carry(ctx, group, workers, decision, nil, &out)
+	err = r.carry(ctx, group, workers, pace.Next(all), nil, &out)
 	return out.Acted, err
 }
 

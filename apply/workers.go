@@ -41,7 +41,7 @@ func (r *run) rollWorkers(ctx context.Context, group topology.AutoScalingGroup, 
 	if surplus := surplusOf(r.in.Plan.Change(group.Ref())); len(surplus) > 0 {
 		return r.shrink(ctx, group, surplus, out)
 	}
-	workers, decision, err := r.decideOnWorkers(ctx, group, r.isOld)
+	all, workers, err := r.workers(ctx, group, r.isOld)
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (r *run) rollWorkers(ctx context.Context, group topology.AutoScalingGroup, 
 			return err
 		}
 	}
-	return r.carry(ctx, group, workers, r.begun(decision, workers), reasons, out)
+	return r.carry(ctx, group, workers, r.begun(pace.Next(all), workers), reasons, out)
 }
 
 // surplusOf are the instances that a change ends for good.
@@ -103,15 +103,6 @@ func (r *run) disband(ctx context.Context, c diff.Change, out *Outcome) error {
 	return nil
 }
 
-// decideOnWorkers checks the instances of a group and decides what is next for them. It replaces the old ones.
-func (r *run) decideOnWorkers(ctx context.Context, group topology.AutoScalingGroup, old func(topology.Instance) bool) ([]worker, pace.Decision, error) {
-	all, workers, err := r.workers(ctx, group, old)
-	if err != nil {
-		return nil, pace.Decision{}, err
-	}
-	return workers, pace.Next(all), nil
-}
-
 // begun leaves of what is to be done to workers what was begun, while the cluster is paused.
 func (r *run) begun(decision pace.Decision, workers []worker) pace.Decision {
 	if r.in.Paused.Code == "" {
@@ -119,10 +110,8 @@ func (r *run) begun(decision pace.Decision, workers []worker) pace.Decision {
 	}
 	goesOn := pace.Decision{Wait: decision.Wait}
 	for _, a := range decision.Actions {
-		for _, w := range workers {
-			if w.ID == a.Instance && (w.Draining || w.Detached) {
-				goesOn.Actions = append(goesOn.Actions, a)
-			}
+		if slices.ContainsFunc(workers, func(w worker) bool { return w.ID == a.Instance && (w.Draining || w.Detached) }) {
+			goesOn.Actions = append(goesOn.Actions, a)
 		}
 	}
 	if len(goesOn.Actions) == 0 && len(decision.Actions) > 0 {

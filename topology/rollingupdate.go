@@ -9,28 +9,28 @@ import (
 // manifest with kops's defaults filled in, and the annotations for what kops does not ask. It is no fact of AWS, so no resource holds it.
 type RollingUpdate struct {
 	// MaxSurge is how many instances may run beyond the group's size meanwhile.
-	MaxSurge Count
+	MaxSurge Count `json:"maxSurge,omitzero"`
 	// MaxUnavailable is how many may be missing from it.
-	MaxUnavailable Count
+	MaxUnavailable Count `json:"maxUnavailable,omitzero"`
 	// SurgeOnly is drainAndTerminate: false. Instances are detached and nothing more; their owner ends
 	// them.
-	SurgeOnly bool
+	SurgeOnly bool `json:"surgeOnly,omitzero"`
 	// Unmanaged lets pods go that no controller would make again elsewhere.
-	Unmanaged bool
+	Unmanaged bool `json:"unmanaged,omitzero"`
 	// ForceAfter is how long an instance may be drained before the pods that are left on it are deleted
 	// without asking their budgets. Zero is never.
-	ForceAfter time.Duration
+	ForceAfter time.Duration `json:"forceAfter,omitzero"`
 	// RollAt are moments, sorted: once one has come, the instances launched before it are replaced.
-	RollAt []time.Time
+	RollAt []time.Time `json:"rollAt,omitzero"`
 	// MaxAge is how old an instance may become before it is replaced. Zero is as old as it likes.
-	MaxAge time.Duration
+	MaxAge time.Duration `json:"maxAge,omitzero"`
 	// BackWithin is how long an instance made anew may take until it does its part of the work; a roll halts
 	// after that. Zero is [DefaultBackWithin].
-	BackWithin time.Duration
+	BackWithin time.Duration `json:"backWithin,omitzero"`
 	// AllowDowntime lets the instance of the only control-plane node be replaced: the API and etcd are away meanwhile.
-	AllowDowntime bool
+	AllowDowntime bool `json:"allowDowntime,omitzero"`
 	// SnapshotMaxAge is how old a snapshot of etcd may be when a control-plane node goes. Zero is half an hour.
-	SnapshotMaxAge time.Duration
+	SnapshotMaxAge time.Duration `json:"snapshotMaxAge,omitzero"`
 }
 
 // DefaultBackWithin is how long kops waits for a cluster to validate (--validation-timeout).
@@ -41,8 +41,8 @@ func (u RollingUpdate) RecoveryLimit() time.Duration { return cmp.Or(u.BackWithi
 
 // Count is a number of instances, or a share of a group's in percent.
 type Count struct {
-	N       int
-	Percent bool
+	N       int  `json:"n,omitzero"`
+	Percent bool `json:"percent,omitzero"`
 }
 
 // Up is the count for a group of that size, rounded up, as kops does for a surge.

@@ -67,11 +67,15 @@ func (r *Run) Repair(ctx context.Context) ([]Repair, error) {
 	}
 	r.seen = &seen
 	repairs := r.Follow(ctx, r.Judge(ctx, seen), r.Do)
-	if err := r.ReleaseAllBut(ctx, seen, topology.Ref{}); err != nil {
-		late := Repair{Advice: repair.Advice{Verb: repair.Wait, Reason: condition.Of(condition.NodeNotGivenBack)}}
-		repairs = append(repairs, late.With(err))
+	return append(repairs, NotReleased(r.ReleaseAllBut(ctx, seen, topology.Ref{}))...), nil
+}
+
+// NotReleased reports the error, if any, of returning a node to service.
+func NotReleased(err error) []Repair {
+	if err == nil {
+		return nil
 	}
-	return repairs, nil
+	return []Repair{Repair{Advice: repair.Advice{Verb: repair.Wait, Reason: condition.Of(condition.NodeNotGivenBack)}}.With(err)}
 }
 
 // Judge judges each node when it is asked for, so that what was done about the one before counts.

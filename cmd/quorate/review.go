@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/explain"
+	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/signature"
@@ -95,22 +96,26 @@ func (s serving) plansApart() (func(ctx context.Context, c desired.Cluster, stor
 	roles := maps.Collect(maps.All(s.reach.roles))
 	maps.Copy(roles, s.reviews.roles)
 	apart := &reach{role: cmp.Or(s.reviews.role, s.reach.role), roles: roles, proxy: s.reach.proxy, dial: s.reach.dial, calls: s.reach.calls, readOnly: true}
+	return apart.plansProposals(known), nil
+}
+
+func (r *reach) plansProposals(known prices.Table) func(context.Context, desired.Cluster, bool) (reconcile.Planned, error) {
 	return func(ctx context.Context, c desired.Cluster, store bool) (reconcile.Planned, error) {
-		apart.mu.Lock()
-		if len(apart.open) >= maxReaders {
-			clear(apart.open)
+		r.mu.Lock()
+		if len(r.open) >= maxReaders {
+			clear(r.open)
 		}
-		apart.mu.Unlock()
-		planner, err := apart.planner(ctx, c)
+		r.mu.Unlock()
+		planner, err := r.planner(ctx, c)
 		if err != nil {
 			return reconcile.Planned{}, err
 		}
 		planner.Prices = known
 		if !store {
-			planner.Kops = unread{planner.Kops}
+			planner.Kops, planner.Home = unread{planner.Kops}, nil
 		}
 		return planner.Plan(ctx, c)
-	}, nil
+	}
 }
 
 // unread is kops for a state store that only a proposal names: its author could name any.

@@ -32,7 +32,9 @@ func (r Result) BlockedByRules() bool { return r.Decision != nil && r.Decision.A
 // whyBlocked is what the rules say, and what is wrong besides.
 func (r Result) whyBlocked() condition.Condition {
 	why := r.Decision.Reason
-	if len(r.Report.Repairs) > 0 {
+	if r.Planned.Plan.EndsCluster() {
+		why = why.Suffix("; nothing is repaired while a deletion waits")
+	} else if len(r.Report.Repairs) > 0 {
 		why = why.Suffix("; " + r.Report.Repairs[0].Reason.String())
 	}
 	return why

@@ -48,7 +48,7 @@ func asFound(want topology.Topology, report drift.Report) topology.Topology {
 
 // begins takes back, before anything of new manifests happens, that others were applied to their end.
 func (p Reconciler) begins(ctx context.Context, c desired.Cluster, planned Planned) error {
-	if p.Drift == nil || planned.Drift.Known || len(planned.Steps) == 0 || len(planned.Plan.Forbidden()) > 0 || planned.Plan.EndsCluster() {
+	if p.Drift == nil || c.Policy.Paused != "" || planned.Drift.Known || len(planned.Steps) == 0 || len(planned.Plan.Forbidden()) > 0 || planned.Plan.EndsCluster() {
 		return nil
 	}
 	key, err := drift.Key(c)

@@ -48,10 +48,11 @@ func (p Reconciler) Run(ctx context.Context, c desired.Cluster, commit string) R
 	if p.NewApplier == nil {
 		return Result{Planned: planned, Decision: onlyPlanned(planned), Report: p.health(ctx, planned)}
 	}
-	if err := p.Home.Save(ctx, c, planned.Home); err != nil {
+	result := Result{Planned: planned, Decision: p.ask(ctx, c, commit, planned)}
+	proceeds := !result.BlockedByRules() && c.Policy.Paused == "" && len(planned.Plan.Forbidden()) == 0
+	if err := p.Home.Save(ctx, c, planned.Home, proceeds); err != nil {
 		return Result{Err: fmt.Errorf("nothing was changed, for it could not be noted where the cluster lives: %w", err)}
 	}
-	result := Result{Planned: planned, Decision: p.ask(ctx, c, commit, planned)}
 	if err := p.note(result, commit); err != nil {
 		return Result{Err: fmt.Errorf("nothing was changed, for it could not be noted: %w", err)}
 	}
@@ -108,7 +109,7 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 	}
 	return apply.Input{
 		Plan: p.Plan, Steps: p.Steps, Recover: p.compared && len(p.Home.Refused) == 0, Want: p.Cluster.Topology, Have: p.State.Topology,
-		Bindings: p.State.Bindings, Instances: p.State.Instances, Rolling: p.Cluster.Rolling,
+		Bindings: p.State.Bindings, Instances: p.State.Instances, Rolling: p.Cluster.Rolling, Approved: p.Home.Home.Rolling,
 		Marks: p.State.Facts.Marks, Status: p.Status, Observed: p.At, Digest: c.Digest, Paused: paused,
 	}
 }

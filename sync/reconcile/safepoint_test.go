@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -118,4 +119,28 @@ func TestARefusedCommitDoesNotKeepABadTemplateFromSteppingBack(t *testing.T) {
 	if n.reconciles(2); !n.last.Report.Halted {
 		t.Error("a refused commit lifted the halt")
 	}
+}
+
+func TestAStepThatKeepsFailingDoesNotLeaveAZoneOutOfService(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	instance := n.instanceOf(masterIn("a"))
+	n.sim.change(func() { n.sim.budget = true })
+	n.commits(newer, "newer")
+	n.until("the first node is drained", 10*time.Minute, func() bool { return n.cordoned() > 0 })
+	n.sim.region.SetIntercept(func(c awssim.Call) awssim.Fate {
+		if c.Operation == "CreateLaunchTemplateVersion" && !strings.Contains(string(c.Body), "DryRun=true") {
+			return awssim.Deny
+		}
+		return awssim.Proceed
+	})
+	n.commits(newest, "newest")
+	n.reconciles(3)
+	if states := n.targets(instance); !slices.Equal(states, []string{"healthy"}) || n.cordoned() > 0 {
+		t.Errorf("its targets are %v, and %d nodes are cordoned: %s", states, n.cordoned(), n.last.Reason())
+	}
+	n.sim.region.SetIntercept(nil)
+	n.sim.change(func() { n.sim.budget = false })
+	n.until("the roll is done", 3*time.Hour, n.well)
+	n.wantQuorum()
 }

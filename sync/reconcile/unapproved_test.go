@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/approval/promotion"
@@ -157,4 +159,105 @@ func TestAnUnapprovedCommitThatBeganNothingDoesNotWaitForEtcd(t *testing.T) {
 	n.cutOff("a", "b", "c")
 	n.proposes(newer)
 	n.comesToRest(3 * time.Minute)
+}
+
+// recording is a scenario whose service keeps a record beside the state store.
+func recording(t *testing.T, manifest string) *scenario {
+	t.Helper()
+	n := newScenario(t, manifest)
+	n.sim.region.AddBucket("state.example.com")
+	n.life.atHome(t, "123456789012", n.life)
+	n.reconciles(1)
+	return n
+}
+
+func TestARepairCausesDowntimeOnlyIfTheApprovedAndTheNewestCommitAllowIt(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		approved, proposed string
+		replaced           bool
+	}{
+		"only the newest":   {small, whereDowntimeIsAllowed(large), false},
+		"only the approved": {whereDowntimeIsAllowed(small), large, false},
+		"both":              {whereDowntimeIsAllowed(small), whereDowntimeIsAllowed(large), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := recording(t, single(c.approved))
+			n.proposes(single(c.proposed))
+			instance := n.instanceOf(masterIn("a"))
+			n.sim.region.KillInstance(instance)
+			n.reconciles(30)
+			if replaced := n.tagsOf(instance)[topology.TagLeaving] != ""; replaced != c.replaced {
+				t.Errorf("replaced: %t; %s", replaced, strings.Join(n.said, "\n"))
+			}
+		})
+	}
+}
+
+func TestAnUnapprovedCommitDoesNotEndWorkersThatAreLeftToTheirOwner(t *testing.T) {
+	t.Parallel()
+	n := recording(t, small)
+	bigger := withWorkerSpec(small, "rootVolumeSize: 200")
+	n.commits(withWorkerSpec(bigger, "rollingUpdate: {drainAndTerminate: false, maxSurge: 3}"), "surge")
+	n.until("all are detached", time.Hour, func() bool { _, detached := n.running(); return detached == 3 })
+	n.proposes(bigger)
+	n.reconciles(5)
+	if _, detached := n.running(); detached != 3 {
+		t.Errorf("%d of 3 detached workers run", detached)
+	}
+}
+
+func TestAnUnapprovedCommitLeavesNoDetachedWorkerCordoned(t *testing.T) {
+	t.Parallel()
+	surging := strings.Replace(small, "minSize: 3\n", "minSize: 1\n", 1)
+	n := newScenario(t, surging)
+	n.sim.change(func() { n.sim.budget = true })
+	n.commits(withWorkerSpec(surging, "rootVolumeSize: 200"), "bigger")
+	n.until("the worker is drained", time.Hour, func() bool { return n.cordoned() > 0 })
+	n.proposes(withWorkerSpec(surging, "rootVolumeSize: 300"))
+	n.reconciles(2)
+	if _, detached := n.running(); detached != 1 || n.cordoned() > 0 {
+		t.Errorf("%d workers are detached, %d are cordoned", detached, n.cordoned())
+	}
+}
+
+func TestAPausedCommitDoesNotCountAsBegun(t *testing.T) {
+	t.Parallel()
+	n := newWatch(t, small)
+	n.commits(large, "paused")
+	n.want.Policy.Paused = "it is Friday"
+	n.reconciles(1)
+	n.commits(small, "reverted")
+	if n.reconciles(1); !n.known() {
+		t.Error("drift would be taken for a part of the revert")
+	}
+}
+
+func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
+	t.Parallel()
+	for _, deletion := range []bool{true, false} {
+		n := recording(t, small)
+		vpc, instance := n.last.Planned.Home.Home.VPC, n.instanceOf(masterIn("a"))
+		volume := n.volumesOf(instance)[0]
+		n.suspend(masterIn("a"), "Launch")
+		n.terminate(instance)
+		for range 5 {
+			n.minute()
+		}
+		_, err := n.EC2.DeleteVolume(t.Context(), &ec2.DeleteVolumeInput{VolumeId: &volume})
+		n.must(err)
+		n.proposes(small)
+		if n.want.Policy.Deletion = deletion; !deletion {
+			n.want.Policy.Lost = []string{vpc}
+		}
+		if n.reconciles(1); deletion != strings.Contains(n.last.Reason(), "nothing is repaired") {
+			t.Errorf("deletion %t: %s", deletion, n.last.Reason())
+		}
+		n.commits(small, "reverted")
+		n.unapproved = false
+		if n.reconciles(1); n.last.Why().Code != condition.EtcdVolumeLost {
+			t.Errorf("deletion %t: after the revert: %s", deletion, n.last.Reason())
+		}
+	}
 }

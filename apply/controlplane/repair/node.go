@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -184,12 +185,7 @@ func (g Group) launchFails(where string) Advice {
 	return Advice{Verb: Wait, Reason: reason}
 }
 
-func (g Group) limit() time.Duration {
-	if g.Limit == 0 {
-		return BackLimit
-	}
-	return g.Limit
-}
+func (g Group) limit() time.Duration { return cmp.Or(g.Limit, BackLimit) }
 
 // unproven reports that the group rolls to a version that no instance of it has become ready with.
 func (g Group) unproven() bool {

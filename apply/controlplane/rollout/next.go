@@ -173,12 +173,7 @@ func (r Replacement) stranded() bool {
 
 // forsaken reports that some load balancer has no other healthy instance.
 func (r Replacement) forsaken() bool {
-	for _, b := range r.Balancers {
-		if b.Others == 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.Balancers, func(b Balancer) bool { return b.Others == 0 })
 }
 
 // SentClientsBy reports whether a load balancer may send clients to the instance. One that found an unhealthy instance
@@ -207,12 +202,7 @@ func (r Replacement) at(s State) string {
 }
 
 func (r Replacement) canBackUp() bool {
-	for _, b := range r.Backups {
-		if !b.Fresh && b.Pending == "" && b.From != "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.Backups, func(b Backup) bool { return !b.Fresh && b.Pending == "" && b.From != "" })
 }
 
 func (r Replacement) backupMissing() condition.Condition {

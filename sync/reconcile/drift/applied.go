@@ -60,10 +60,8 @@ func Before(marks map[topology.Ref]topology.Tags, key string) string {
 // After is what is to be written on the groups when the manifests of the key are applied to their end; empty
 // if it is there.
 func After(marks map[topology.Ref]topology.Tags, groups []topology.Ref, key string) string {
-	for _, g := range groups {
-		if marks[g][topology.TagApplied] != Done(key) {
-			return Done(key)
-		}
+	if slices.ContainsFunc(groups, func(g topology.Ref) bool { return marks[g][topology.TagApplied] != Done(key) }) {
+		return Done(key)
 	}
 	return ""
 }

@@ -33,7 +33,7 @@ type Result struct {
 	// Refused are the resources that the plan must not create, each with its reason.
 	Refused map[topology.Ref]condition.Condition
 
-	changed bool // Home differs from the record
+	known *record // nil if nothing was checked
 }
 
 // Check compares what AWS lists with the record. After an error nothing may be changed: the cluster is in another account
@@ -57,7 +57,7 @@ func (k *Keeper) Check(ctx context.Context, c desired.Cluster, state actual.Stat
 	if err := samePlace(c.Name, known.Home, observed); err != nil {
 		return Result{}, err
 	}
-	r := Result{Home: known.merge(observed), Refused: map[topology.Ref]condition.Condition{}}
+	r := Result{Home: known.merge(observed), Refused: map[topology.Ref]condition.Condition{}, known: &known}
 	switch {
 	case c.Policy.Deletion && remains(state):
 		r.Home.Deleting = true
@@ -70,7 +70,6 @@ func (k *Keeper) Check(ctx context.Context, c desired.Cluster, state actual.Stat
 			err = k.checkVolumes(ctx, c, state, known, r.Refused)
 		}
 	}
-	r.changed = !known.stored || !r.Home.equal(known.Home)
 	return r, err
 }
 
@@ -118,7 +117,7 @@ func (k *Keeper) checkVolumes(ctx context.Context, c desired.Cluster, state actu
 		id, existed := known.Volumes[v.Name]
 		if existed {
 			err = k.proveGone(ctx, id)
-		} else if !known.stored {
+		} else if known.stored == "" {
 			id = v.Name // its id was never recorded
 			existed, err = k.wasMember(ctx, c, state, v)
 		}

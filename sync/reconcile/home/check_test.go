@@ -110,7 +110,7 @@ func (w *world) reconcile() (refused []string, err error) {
 	}
 	s, err := k.Check(w.t.Context(), w.cluster, actual.State{Topology: found, Bindings: maps.Clone(w.shows)})
 	if err == nil {
-		err = k.Save(w.t.Context(), w.cluster, s)
+		err = k.Save(w.t.Context(), w.cluster, s, true)
 	}
 	for ref, why := range s.Refused {
 		refused = append(refused, ref.String()+": "+why.String())

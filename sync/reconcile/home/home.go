@@ -32,6 +32,8 @@ type Home struct {
 	// Deleting says that the cluster is being deleted. What is gone then is no loss: it is created again if the author
 	// takes the deletion back.
 	Deleting bool `json:"ending,omitempty"`
+	// Rolling is the pace of each group in the last manifests that were allowed to proceed.
+	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
 }
 
 // observe is the home that AWS lists now.
@@ -51,11 +53,7 @@ func (h Home) merge(observed Home) Home {
 	volumes := map[string]string{}
 	maps.Copy(volumes, h.Volumes)
 	maps.Copy(volumes, observed.Volumes)
-	return Home{Account: observed.Account, Region: observed.Region, VPC: cmp.Or(observed.VPC, h.VPC), Volumes: volumes}
-}
-
-func (h Home) equal(other Home) bool {
-	return h.Account == other.Account && h.Region == other.Region && h.VPC == other.VPC && h.Deleting == other.Deleting && maps.Equal(h.Volumes, other.Volumes)
+	return Home{Account: observed.Account, Region: observed.Region, VPC: cmp.Or(observed.VPC, h.VPC), Volumes: volumes, Rolling: h.Rolling}
 }
 
 // unlisted are the ids of the volumes and the VPC that were not observed.

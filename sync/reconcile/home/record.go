@@ -15,18 +15,22 @@ import (
 // A record is what earlier reconciles knew of a cluster.
 type record struct {
 	Home
-	// stored says that it was read from the bucket. Otherwise it knows no volumes: it is the audit trail's, or empty.
-	stored bool
+	// stored is its text in the bucket. Without one it knows no volumes: it is the audit trail's, or empty.
+	stored string
 }
 
 // Save records the home that a check found. It writes nothing if that is recorded already, or if the check refused
-// something.
-func (k *Keeper) Save(ctx context.Context, c desired.Cluster, r Result) error {
-	if !r.changed || len(r.Refused) > 0 || k.Write == nil {
+// something. Manifests that may not proceed neither set the pace nor give up a resource.
+func (k *Keeper) Save(ctx context.Context, c desired.Cluster, r Result, proceeds bool) error {
+	givesUp := c.Policy.Deletion || len(c.Policy.Lost) > 0
+	if r.known == nil || len(r.Refused) > 0 || k.Write == nil || givesUp && !proceeds {
 		return nil
 	}
+	if proceeds && !c.Policy.Deletion {
+		r.Home.Rolling = c.Rolling
+	}
 	text, err := json.MarshalIndent(r.Home, "", "  ")
-	if err != nil {
+	if err != nil || string(text)+"\n" == r.known.stored {
 		return err
 	}
 	return k.Write(ctx, recordFolder(c)+"/"+recordPath(c), string(text)+"\n")
@@ -52,7 +56,7 @@ func (k *Keeper) load(ctx context.Context, c desired.Cluster, observed Home) (r 
 	if err := json.Unmarshal(data, &r.Home); err != nil {
 		return r, fmt.Errorf("%s/%s is damaged; remove it, and it is written anew: %w", recordFolder(c), recordPath(c), err)
 	}
-	r.stored = true
+	r.stored = string(data)
 	return r, nil
 }
 
