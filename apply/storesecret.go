@@ -64,10 +64,13 @@ func (s storeSecrets) make(ctx context.Context, t task[topology.StoreSecret]) (s
 	return want.Path, nil
 }
 
-// content is new, but for a keyset that stands under an older name: kops, too, goes on with that.
+// content is new, unless the store has the keyset, perhaps under an older name: kops, too, goes on with that.
 func (s storeSecrets) content(ctx context.Context, want topology.StoreSecret, folder object) (string, error) {
-	for _, older := range want.Places()[1:] {
-		if content, err := s.store.get(ctx, folder.below(older)); err == nil || !awsapi.NotFound(err) {
+	for _, place := range want.Places() {
+		if want.Keyset() == "" { // the least policy opens no other secret
+			break
+		}
+		if content, err := s.store.get(ctx, folder.below(place)); err == nil || !awsapi.NotFound(err) {
 			return content, err
 		}
 	}

@@ -58,7 +58,7 @@ func certificates(f Facts) []Finding {
 		found = append(found, unknown("kubernetes-ca", "when the authority ends: "+f.Authority.Unknown, "let quorate read igconfig of the state store, or leave the check out (--without certificates)"))
 	}
 	for _, c := range f.Authority.Value {
-		found = append(found, ends("kubernetes-ca", "the authority "+c.SerialNumber.String(), c.NotAfter, f.At, authoritySoon, authorityNow, "rotate it: kops create keypair kubernetes-ca, then promote, then distrust; after each, run kops update cluster --yes and wait for the roll")...)
+		found = append(found, ends("kubernetes-ca", "the authority "+c.SerialNumber.String(), c.NotAfter, f.At, authoritySoon, authorityNow, "rotate it: kops create keypair kubernetes-ca, then promote, then distrust; after each, wait until Quorate has replaced the instances")...)
 		if first.IsZero() || c.NotAfter.Before(first) {
 			first = c.NotAfter
 		}

@@ -72,8 +72,8 @@ type kept struct {
 	until time.Time
 }
 
-// rereadAfter is how long it is used before it is read again: kops may have made other keys.
-const rereadAfter = 30 * time.Minute
+// rereadAfter is how long it is used before it is read again: less than the roll between two steps of a key rotation.
+const rereadAfter = 5 * time.Minute
 
 // remember gives what is known under the name, or reads it.
 func remember[T any](r *reach, name string, read func() (T, error)) (T, error) {

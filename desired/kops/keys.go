@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/topology"
 )
 
 // restoreKeys puts into the store in memory what kops wants to find there: a keyset for each name. A rendering
@@ -37,7 +38,7 @@ func (w *world) restoreKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := w.addNewKeysets(ctx, store, sets, stand); err != nil {
+	if err := w.addPublishedKeysets(ctx, store, sets, stand); err != nil {
 		return err
 	}
 	for name, set := range sets {
@@ -65,18 +66,18 @@ func (w *world) shownKeysets(stand *ecdsa.PrivateKey) (map[string]*fi.Keyset, er
 		}
 	}
 	if keys := config.APIServerConfig; keys != nil {
-		if sets[serviceAccount], err = publicKeyset(keys.ServiceAccountPublicKeys, config.KeypairIDs[serviceAccount], stand); err != nil {
+		if sets[serviceAccount], err = keysetOf(keys.ServiceAccountPublicKeys, config.KeypairIDs[serviceAccount], stand); err != nil {
 			return nil, fmt.Errorf("read the keys of service accounts: %w", err)
 		}
 	}
 	return sets, nil
 }
 
-// addNewKeysets adds those that no instance has been given yet: the request has their public halves.
-func (w *world) addNewKeysets(ctx context.Context, store fi.CAStore, sets map[string]*fi.Keyset, stand *ecdsa.PrivateKey) error {
+// addPublishedKeysets adds those whose public halves the request has. During a rotation they are newer than the shown ones.
+func (w *world) addPublishedKeysets(ctx context.Context, store fi.CAStore, sets map[string]*fi.Keyset, stand *ecdsa.PrivateKey) error {
 	for file := range w.stored {
-		name := keysetAt(file)
-		if name == "" || sets[name] != nil {
+		name := topology.StoreSecret{Path: file}.Keyset()
+		if name == "" {
 			continue
 		}
 		set, err := store.FindKeyset(ctx, name)
@@ -93,17 +94,6 @@ func (w *world) addNewKeysets(ctx context.Context, store fi.CAStore, sets map[st
 
 const serviceAccount = "service-account"
 
-func (w *world) hasKeyset(name string) bool { return w.keysets[name] }
-
-// keysetAt is the name of the keyset at a path of the store; empty if there is another file.
-func keysetAt(path string) string {
-	name, is := strings.CutPrefix(path, "pki/private/")
-	if !is {
-		return ""
-	}
-	return strings.TrimSuffix(name, "/keyset.yaml")
-}
-
 // nodeupConfig is that of any control-plane group: all of them have the same certificates. It is empty for a
 // cluster that has none yet.
 func (w *world) nodeupConfig() (config nodeup.Config, err error) {
@@ -118,61 +108,36 @@ func (w *world) nodeupConfig() (config nodeup.Config, err error) {
 	return config, nil
 }
 
-// keysetOf makes a keyset of certificates. A key's id is its certificate's serial number.
+// keysetOf makes a keyset of a bundle of certificates or public keys. kops renders only their order and the primary's id, so the
+// ids count up to that one. Serial numbers would not do: an imported certificate can have another id.
 func keysetOf(bundle, primary string, stand *ecdsa.PrivateKey) (*fi.Keyset, error) {
-	set := &fi.Keyset{Items: map[string]*fi.KeysetItem{}}
-	for rest := []byte(bundle); ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			return set, nil
-		}
-		certificate, err := pki.ParsePEMCertificate(pem.EncodeToMemory(block))
-		if err != nil {
-			return nil, err
-		}
-		item := &fi.KeysetItem{Id: certificate.Certificate.SerialNumber.String(), Certificate: certificate, PrivateKey: &pki.PrivateKey{Key: stand}}
-		set.Items[item.Id] = item
-		if item.Id == primary {
-			set.Primary = item
-		}
-	}
-}
-
-// publicKeyset makes a keyset of keys whose certificates are unknown: each gets one that says nothing. Their
-// order is kept, and the last of them has the primary's id, as keys are added before they are promoted.
-func publicKeyset(keys, primary string, stand *ecdsa.PrivateKey) (*fi.Keyset, error) {
 	set := &fi.Keyset{Items: map[string]*fi.KeysetItem{}}
 	id, ok := new(big.Int).SetString(primary, 10)
 	if !ok {
 		return set, nil
 	}
-	var blocks []*pem.Block
-	for rest := []byte(keys); ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			break
-		}
-		blocks = append(blocks, block)
-	}
-	for i, block := range blocks {
-		key, err := x509.ParsePKIXPublicKey(block.Bytes)
+	for block, rest := pem.Decode([]byte(bundle)); block != nil; block, rest = pem.Decode(rest) {
+		certificate, err := certificateOf(block, stand)
 		if err != nil {
 			return nil, err
 		}
-		serial := new(big.Int).Sub(id, big.NewInt(int64(len(blocks)-1-i)))
-		template := &x509.Certificate{SerialNumber: serial, Subject: pkix.Name{CommonName: serviceAccount}, NotAfter: time.Now().Add(time.Hour)}
-		der, err := x509.CreateCertificate(rand.Reader, template, template, key, stand)
-		if err != nil {
-			return nil, err
-		}
-		certificate, err := pki.ParsePEMCertificate(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
-		if err != nil {
-			return nil, err
-		}
-		item := &fi.KeysetItem{Id: serial.String(), Certificate: certificate, PrivateKey: &pki.PrivateKey{Key: stand}}
+		following := big.NewInt(int64(strings.Count(string(rest), "-----BEGIN")))
+		item := &fi.KeysetItem{Id: new(big.Int).Sub(id, following).String(), Certificate: certificate, PrivateKey: &pki.PrivateKey{Key: stand}}
 		set.Items[item.Id], set.Primary = item, item
 	}
 	return set, nil
+}
+
+// certificateOf parses a certificate, or makes one up for a public key of service accounts.
+func certificateOf(block *pem.Block, stand *ecdsa.PrivateKey) (*pki.Certificate, error) {
+	der := block.Bytes
+	if key, err := x509.ParsePKIXPublicKey(der); err == nil {
+		template := &x509.Certificate{Subject: pkix.Name{CommonName: serviceAccount}, NotAfter: time.Now().Add(time.Hour)}
+		if der, err = x509.CreateCertificate(rand.Reader, template, template, key, stand); err != nil {
+			return nil, err
+		}
+	}
+	return pki.ParsePEMCertificate(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
 // keys makes the keysets and secrets whose paths the request names, as kops makes them, and gives their
@@ -202,7 +167,7 @@ func keys(ctx context.Context, request rendering.Request) (any, error) {
 			}
 			continue
 		}
-		name := keysetAt(path)
+		name := topology.StoreSecret{Path: path}.Keyset()
 		authority := pki.IssueCertRequest{Type: "ca", Subject: pkix.Name{CommonName: name}}
 		if _, err := fitasks.CreateKeyset(ctx, keysets, name, authority); err != nil {
 			return nil, fmt.Errorf("make the keyset %s: %w", name, err)

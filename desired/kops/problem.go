@@ -41,6 +41,9 @@ func complaints(err error) []rendering.Problem {
 	if problems := problemsOf(err); problems != nil || err == nil {
 		return problems
 	}
+	if strings.Contains(err.Error(), "ciliumpassword") { // kops would ask for a secret that the real store may well have
+		return []rendering.Problem{{Path: "spec.networking.cilium.enableEncryption", Message: "IPsec needs the secret ciliumpassword, which Quorate does not open; set encryptionType: wireguard"}}
+	}
 	return []rendering.Problem{{Message: err.Error()}}
 }
 

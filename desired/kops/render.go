@@ -106,7 +106,7 @@ func (c *collection) take(task fi.CloudupTask) error {
 	case *fitasks.Keypair:
 		path := "pki/private/" + fi.ValueOf(t.Name) + "/keyset.yaml"
 		c.result.Secrets = append(c.result.Secrets, path)
-		if !c.hasKeyset(fi.ValueOf(t.Name)) {
+		if !c.keysets[fi.ValueOf(t.Name)] {
 			c.result.Unseen = append(c.result.Unseen, path)
 			c.pending = append(c.pending, "the keyset "+fi.ValueOf(t.Name)+" is not made yet")
 		}

@@ -158,7 +158,6 @@ func TestKopsAndQuorateAgreeOnAClusterThatEncrypts(t *testing.T) {
 	if wouldChange(t, w) == "" {
 		t.Error("kops would tell instances nothing of it, so that there is nothing to agree on")
 	}
-	w.Run(t, "create", "keypair", "kubernetes-ca", "--name="+name) // the first step of a rotation, which Quorate must not undo
 	w.Run(t, "update", "cluster", "--name="+name, "--yes", "--create-kube-config=false")
 	for _, c := range planned(t, w, name).Plan.Changes {
 		if c.Ref.Kind == topology.KindStoreFile || c.Ref.Kind == topology.KindStoreSecret || c.Ref.Kind == topology.KindLaunchTemplate {

@@ -18,7 +18,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
@@ -51,11 +50,11 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 	if c.ConfigBase == "" {
 		return c, state, fmt.Errorf("the state store of %s is not given: write spec.configBase, as in s3://bucket/%[1]s", c.Name)
 	}
-	request, version, err := f.request(ctx, c, state)
+	request, unpublished, err := f.request(ctx, c, state)
 	if err != nil {
 		return c, state, err
 	}
-	result, err := f.Renderer.Render(ctx, version, request)
+	result, err := f.Renderer.Render(ctx, kopsVersion(c, request), request)
 	if err != nil {
 		return c, state, fmt.Errorf("ask kops what it makes of %s: %w", c.Name, err)
 	}
@@ -73,7 +72,7 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 		return c, state, err
 	}
 	// A keyset that is there and whose certificates are unknown counts as not made: making it publishes them.
-	seen, err := without(c.Topology, result.Unseen)
+	seen, err := without(c.Topology, append(unpublished, result.Unseen...))
 	if err == nil {
 		state, err = actual.Store(ctx, f.Stores, c.ConfigBase, seen, state)
 	}
@@ -137,11 +136,11 @@ func (r RefusalError) Error() string {
 	return strings.Join(all, "; ")
 }
 
-// request gathers what a rendering depends on.
-func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.State) (r rendering.Request, version string, err error) {
+// request gathers what a rendering depends on, and names the keysets whose present certificates it lacks.
+func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.State) (r rendering.Request, unpublished []string, err error) {
 	account, err := f.Account(ctx)
 	if err != nil {
-		return r, "", err
+		return r, nil, err
 	}
 	r = rendering.Request{
 		Manifests: c.Documents(), StateStore: c.StateStore(), Environment: f.Environment,
@@ -155,19 +154,24 @@ func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.
 	if url := c.DiscoveryStore(); url != "" {
 		store, err := f.Stores.Open(ctx, url)
 		if err != nil {
-			return r, "", err
+			return r, nil, err
 		}
 		r.DiscoveryRegion = store.Region()
 	}
-	r.Store, err = f.known(ctx, c)
-	// kops does not go back: what a younger one has written stays.
-	return r, rendering.Newer(strings.TrimSpace(r.Store[versionFile]), c.Policy.KopsVersion), err
+	r.Store = map[string]string{}
+	unpublished, err = f.addStored(ctx, c, r.Store)
+	return r, unpublished, err
+}
+
+// kopsVersion is never older than the kops that last wrote the store, because kops does not downgrade.
+func kopsVersion(c desired.Cluster, r rendering.Request) string {
+	return rendering.Newer(strings.TrimSpace(r.Store[versionFile]), c.Policy.KopsVersion)
 }
 
 const versionFile = "kops-version.txt"
 
-// known reads what only the store knows; see [rendering.Request.Store].
-func (f Furnisher) known(ctx context.Context, c desired.Cluster) (map[string]string, error) {
+// addStored adds what only the store knows; see [rendering.Request.Store].
+func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, files map[string]string) (unpublished []string, err error) {
 	store, err := f.Stores.Open(ctx, c.ConfigBase)
 	if err != nil {
 		return nil, err
@@ -176,58 +180,68 @@ func (f Furnisher) known(ctx context.Context, c desired.Cluster) (map[string]str
 	if err != nil {
 		return nil, err
 	}
-	files, certificates := map[string]string{}, ""
-	var told time.Time // when instances were told of them
+	config := nodeupConfig(objects)
 	for _, o := range objects {
-		config := strings.HasPrefix(o.Key, "igconfig/control-plane/")
-		written := slices.Contains([]string{versionFile, "config", "clusteraddons/default"}, o.Key) || strings.HasPrefix(o.Key, "instancegroup/") || strings.HasPrefix(o.Key, "pki/ssh/public/")
-		if !written && (!config || certificates != "") {
-			continue
-		}
-		text, err := store.Read(ctx, o.Key)
-		if err != nil {
-			return nil, err
-		}
-		files[o.Key] = string(text)
-		if config {
-			certificates, told = string(text), o.Changed
+		if slices.Contains([]string{versionFile, "config", "clusteraddons/default", config.Key}, o.Key) || strings.HasPrefix(o.Key, "instancegroup/") || strings.HasPrefix(o.Key, "pki/ssh/public/") {
+			text, err := store.Read(ctx, o.Key)
+			if err != nil {
+				return nil, err
+			}
+			files[o.Key] = string(text)
 		}
 	}
-	return files, f.addPublic(ctx, c, objects, certificates, told, files)
+	return f.addPublic(ctx, c, objects, config, files)
+}
+
+// nodeupConfig is that of the first control-plane group that still exists. A deleted group's stays in the store, with old certificates.
+func nodeupConfig(objects []kopsstore.Object) (config kopsstore.Object) {
+	for _, o := range slices.Backward(objects) {
+		group, is := strings.CutPrefix(path.Dir(o.Key), "igconfig/control-plane/")
+		if is && (config.Key == "" || slices.ContainsFunc(objects, func(g kopsstore.Object) bool { return g.Key == "instancegroup/"+group })) {
+			config = o
+		}
+	}
+	return config
 }
 
 // digest of the secret by which API servers encrypt, where instances are told of it.
 var digest = regexp.MustCompile(`(?m)^\s+EncryptionConfigSecretHash: (\S+)$`)
 
-// addPublic adds the public parts of keysets and secrets: the certificates that the nodeup configuration does not show
-// yet, and the digest of the secret by which API servers encrypt. That is empty if it was replaced since instances were told.
-func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []kopsstore.Object, nodeupConfig string, told time.Time, files map[string]string) error {
+// addPublic adds the published parts of keysets and of the encryption secret, and names those that changed and must be
+// published. They take precedence over the nodeup configuration, which lags during a roll and goes back when one halts.
+func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []kopsstore.Object, config kopsstore.Object, files map[string]string) (unpublished []string, err error) {
 	folder := strings.TrimRight(c.ConfigBase, "/")
 	beside, err := f.Stores.Open(ctx, strings.TrimSuffix(folder, "/"+path.Base(folder)))
 	if err != nil {
-		return err
+		return nil, err
+	}
+	published, err := beside.Objects(ctx, path.Dir(kopskeys.PublicPath(c.Name, "", ""))+"/", "")
+	if err != nil {
+		return nil, err
 	}
 	for _, o := range objects {
 		name := topology.StoreSecret{Path: o.Key}.Public()
+		current := kopskeys.PublicPath(c.Name, name, o.Digest)
+		anyVersion := strings.TrimSuffix(kopskeys.PublicPath(c.Name, name, ""), ".yaml")
 		if o.Key == topology.EncryptionConfig {
 			files[o.Key] = ""
-			if known := digest.FindStringSubmatch(nodeupConfig); known != nil && !o.Changed.After(told) {
+			if known := digest.FindStringSubmatch(files[config.Key]); known != nil {
 				files[o.Key] = known[1]
-				continue
 			}
 		}
-		if name == "" || strings.Contains(nodeupConfig, "\n  "+name+": ") {
-			continue
-		}
-		half, err := beside.Read(ctx, kopskeys.PublicPath(c.Name, name, o.Digest))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		if err == nil {
+		switch {
+		case name == "":
+		case slices.ContainsFunc(published, func(p kopsstore.Object) bool { return p.Key == current }):
+			half, err := beside.Read(ctx, current)
+			if err != nil {
+				return nil, err
+			}
 			files[o.Key] = string(half)
+		case o.Changed.After(config.Changed), slices.ContainsFunc(published, func(p kopsstore.Object) bool { return strings.HasPrefix(p.Key, anyVersion) }):
+			unpublished = append(unpublished, o.Key)
 		}
 	}
-	return nil
+	return unpublished, nil
 }
 
 // Keys makes the keysets and secrets of a cluster, as apply.Keys wants it.
@@ -241,12 +255,12 @@ func (f Furnisher) Keys(c desired.Cluster) Keys { return Keys{f, c} }
 
 // Make gives the content of new ones by their paths in the cluster's folder. It writes nothing.
 func (k Keys) Make(ctx context.Context, paths []string) (map[string]string, error) {
-	request, version, err := k.furnisher.request(ctx, k.cluster, actual.State{})
+	request, _, err := k.furnisher.request(ctx, k.cluster, actual.State{})
 	if err != nil {
 		return nil, err
 	}
 	request.Make = paths
-	return k.furnisher.Renderer.Keys(ctx, version, request)
+	return k.furnisher.Renderer.Keys(ctx, kopsVersion(k.cluster, request), request)
 }
 
 func zonesOf(t topology.Topology) []string {
