@@ -32,7 +32,9 @@ type worker struct {
 	pace.Instance
 	node     kube.Node
 	known    bool // Kubernetes has a node for it
+	asked    bool // its drain was taken a step further, with this progress
 	progress kube.Progress
+	observed time.Time // when what is decided about it begins to age
 }
 
 // rollWorkers does what is next for one group, and waits for the rest. Instances that are too many go first:
@@ -122,10 +124,9 @@ func (r *run) begun(decision pace.Decision, workers []worker) pace.Decision {
 
 // carry does what was decided, and waits for the rest.
 func (r *run) carry(ctx context.Context, group topology.AutoScalingGroup, workers []worker, decision pace.Decision, reasons []condition.Condition, out *Outcome) error {
-	ctx = awsapi.Decided(ctx, time.Now())
 	for _, action := range decision.Actions {
 		i := slices.IndexFunc(workers, func(w worker) bool { return w.ID == action.Instance })
-		reason, err := r.act(ctx, group, workers[i], action.Verb)
+		reason, err := r.act(awsapi.Decided(ctx, workers[i].observed), group, workers[i], action.Verb)
 		if err != nil {
 			return fmt.Errorf("%s %s: %w", action.Verb, action.Instance, err)
 		}
@@ -151,7 +152,7 @@ func (r *run) act(ctx context.Context, group topology.AutoScalingGroup, w worker
 		return condition.Of(condition.InstancePostponed, "instance", w.ID, "left", w.progress.Sentence()), nodes.SetAside(ctx, w.node)
 	case pace.Replace, pace.End:
 	}
-	if w.known && !w.Draining {
+	if w.known && !w.asked {
 		progress, err := nodes.Drain(ctx, w.node, r.in.Rolling[group.Ref()])
 		if err != nil {
 			return reason, err
@@ -174,43 +175,55 @@ func (r *run) act(ctx context.Context, group topology.AutoScalingGroup, w worker
 	return reason, groups.Terminate(ctx, w.ID)
 }
 
-// workers checks the instances of a group: the group as it is now, and each instance's node. Nodes that
-// are being drained are taken a step further, which is how it is known whether anything blocks them.
-func (r *run) workers(ctx context.Context, group topology.AutoScalingGroup, old func(topology.Instance) bool) (all pace.Group, workers []worker, err error) {
-	live, err := r.applier.groups.live(ctx, group)
-	if err != nil {
-		return all, nil, err
+// workers checks the instances of a group. Nodes that are being drained are taken a step further, which is how it is known
+// whether anything blocks them. That can take long, so the group is observed again afterwards.
+func (r *run) workers(ctx context.Context, group topology.AutoScalingGroup, old func(topology.Instance) bool) (pace.Group, []worker, error) {
+	drains := map[string]kube.Progress{}
+	all, workers, err := r.observeWorkers(ctx, group, old, drains)
+	for _, w := range workers {
+		if err == nil && w.Draining && w.Old && !w.Leaving {
+			drains[w.ID], err = r.applier.nodes.Drain(ctx, w.node, all.Settings)
+		}
 	}
-	all.Desired, all.Settings = int(aws.ToInt32(live.DesiredCapacity)), r.in.Rolling[group.Ref()]
+	if err != nil || len(drains) == 0 {
+		return all, workers, err
+	}
+	return r.observeWorkers(ctx, group, old, drains)
+}
+
+// observeWorkers joins the group as it is now with each instance's node and the progress of its drain.
+func (r *run) observeWorkers(ctx context.Context, group topology.AutoScalingGroup, old func(topology.Instance) bool, drains map[string]kube.Progress) (all pace.Group, workers []worker, err error) {
 	nodes := map[string]kube.Node{}
 	if r.applier.nodes != nil && group.Role != topology.Bastion { // bastions are no nodes
 		if nodes, err = r.applier.nodes.Nodes(ctx); err != nil {
 			return all, nil, err
 		}
 	}
-	if err := r.control.LetGo(ctx, group.Ref(), groupOf(live), nodes); err != nil {
+	observed := time.Now()
+	live, err := r.applier.groups.live(ctx, group)
+	if err != nil {
 		return all, nil, err
 	}
-	asked := len(nodes) > 0
+	all.Desired, all.Settings = int(aws.ToInt32(live.DesiredCapacity)), r.in.Rolling[group.Ref()]
 	for _, m := range r.in.Instances {
 		if m.Group != group.Ref() && m.Detached != group.Ref() || m.Warm() {
 			continue
 		}
-		w := worker{Instance: asSeen(m, group, live, old(m))}
-		if asked {
+		w := worker{Instance: asSeen(m, group, live, old(m)), observed: observed}
+		if len(nodes) > 0 {
 			w.node, w.known = nodes[m.ID]
 			w.Ready = w.Ready && w.node.Ready
 			w.Draining, w.Blocked = !w.node.Draining.IsZero(), w.node.SetAside
 		}
-		if w.Draining && w.Old && !w.Leaving {
-			if w.progress, err = r.applier.nodes.Drain(ctx, w.node, all.Settings); err != nil {
-				return all, nil, err
-			}
+		if w.progress, w.asked = drains[m.ID]; w.asked {
 			w.Blocked = len(w.progress.Blocked) > 0
 		}
 		workers, all.Instances = append(workers, w), append(all.Instances, w.Instance)
 	}
-	return all, workers, nil
+	if len(drains) == 0 { // once is enough
+		err = r.control.LetGo(ctx, group.Ref(), groupOf(live), nodes)
+	}
+	return all, workers, err
 }
 
 // isOld reports whether the plan replaces an instance.

@@ -302,6 +302,9 @@ func (g *sim) Readiness(context.Context, string) kube.Readiness { return kube.Re
 func (g *sim) Drain(_ context.Context, node kube.Node, pace topology.RollingUpdate) (kube.Progress, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if g.lostInDrain != "" {
+		g.nodeless = g.lostInDrain
+	}
 	if g.draining[node.Instance].IsZero() {
 		g.draining[node.Instance] = g.clock.Now()
 	}

@@ -1,6 +1,7 @@
 package reconcile_test
 
 import (
+	"slices"
 	"strings"
 	gosync "sync"
 	"testing"
@@ -148,5 +149,31 @@ func TestAServiceThatOnlyPlansReportsQuorumAndItsLoss(t *testing.T) {
 	n.cutOff("a", "b", "c")
 	if r := planning.Run(t.Context(), n.want, n.commit).Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 0 {
 		t.Errorf("a cluster without a healthy member is reported as %+v", r)
+	}
+}
+
+func TestAWorkerThatFailsDuringADrainKeepsTheNextOneInService(t *testing.T) {
+	t.Parallel()
+	twoAtOnce := withWorkerSpec(small, "rollingUpdate: {maxSurge: 0, maxUnavailable: 2}")
+	n := newScenario(t, twoAtOnce)
+	serving := func() (ids []string) {
+		for _, i := range n.group("nodes.ha.example.com").Instances {
+			if i.LifecycleState == "InService" {
+				ids = append(ids, aws.ToString(i.InstanceId))
+			}
+		}
+		return ids
+	}
+	first := serving()
+	n.commits(withWorkerSpec(twoAtOnce, "rootVolumeSize: 200"), "bigger")
+	isNew := func(id string) bool { return !slices.Contains(first, id) }
+	n.until("the first worker is ended", time.Hour, func() bool { return len(slices.DeleteFunc(serving(), isNew)) == 2 })
+	for range 10 {
+		n.minute()
+	}
+	old, successor := slices.DeleteFunc(serving(), isNew), serving()[slices.IndexFunc(serving(), isNew)]
+	n.sim.change(func() { n.sim.draining[old[0]], n.sim.lostInDrain = n.clock.Now(), successor })
+	if n.reconcile(); !slices.Contains(serving(), old[1]) {
+		t.Errorf("the last worker with a ready node was ended: %s", n.last.Reason())
 	}
 }

@@ -98,6 +98,9 @@ func ofTheService() []mutant {
 			{"sync/reconcile/lease/lease.go", "operation string) error {\n\tif l.claim.Under != nil {", "operation string) error {\n\tif MISSING {\n\t\treturn nil\n\t}\n\tif l.claim.Under != nil {"},
 			{"sync/reconcile/lease/lease.go", "func (l *Lease) Until() time.Time {\n", "func (l *Lease) Until() time.Time {\n\tif MISSING {\n\t\treturn time.Now().Add(time.Hour)\n\t}\n"},
 		}},
+		{"a request that was begun before a stop is not finished", test("internal/awsapi", "^TestAProcessThatIsStopped"), []edit{
+			{"internal/awsapi/deadline.go", "return bounded &&", "return bounded && !MISSING &&"},
+		}},
 		{"a lease that is renewed is not taken", day("two"), []edit{
 			{"sync/reconcile/lease/lease.go", "case there.Free, l.inherits(there), now.Sub(since)", "case MISSING, there.Free, l.inherits(there), now.Sub(since)"},
 		}},
@@ -113,6 +116,9 @@ func ofTheService() []mutant {
 		// Credentials go to the host they are for.
 		{"no redirect leads to another host", test("sync/git/gitrepo", "WhomTheHostOnlyNames$"), []edit{
 			{"sync/git/gitrepo/redirect.go", "if from == to {", "if from == to || MISSING {"},
+		}},
+		{"pages answer only to their own names", test("sync/view/web", "^TestNoPageOfAStranger"), []edit{
+			{"sync/view/web/names.go", "&& !c.known(name) {", "&& !c.known(name) && !MISSING {"},
 		}},
 	}
 }
