@@ -54,7 +54,7 @@ func TestWhoseAResourceIs(t *testing.T) {
 	}
 }
 
-func TestOnlyRoutesThatSomebodyWroteAreSeen(t *testing.T) {
+func TestOnlyRoutesThatAUserWroteAreSeen(t *testing.T) {
 	o := blank(t)
 	o.refs["nat-1"] = topology.Ref{Kind: topology.KindNATGateway, Name: "a." + testCluster}
 	got, err := o.routes([]ec2types.Route{

@@ -85,7 +85,7 @@ func golden(t *testing.T, path string, got []byte) {
 // fifty clusters checked each minute stay far below AWS's request limits.
 const maxCalls = 60
 
-func TestALookCostsFewCalls(t *testing.T) {
+func TestAnObservationCostsFewCalls(t *testing.T) {
 	w := simulator(t)
 	w.highlyAvailable()
 	w.settle()
@@ -359,7 +359,7 @@ func TestEveryCallThatIAMDeniesIsTold(t *testing.T) {
 	}
 }
 
-func TestAnInterruptedLookSaysSoOnce(t *testing.T) {
+func TestAnInterruptedObservationSaysSoOnce(t *testing.T) {
 	w := simulator(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

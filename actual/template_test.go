@@ -114,7 +114,7 @@ func TestTwoVersionsOfOneContentAreTheSame(t *testing.T) {
 	})
 }
 
-func TestAInstanceOfALostVersionHasNoTemplate(t *testing.T) {
+func TestAnInstanceOfALostVersionHasNoTemplate(t *testing.T) {
 	w := simulator(t)
 	g := newWorkers(w, "$Latest")
 	g.data.InstanceType = ec2types.InstanceTypeM5Large
@@ -192,7 +192,7 @@ func TestATagThatStaysOnTheGroupIsShown(t *testing.T) {
 	})
 }
 
-func TestAInstanceOutsideItsGroupHasNone(t *testing.T) {
+func TestAnInstanceOutsideItsGroupHasNone(t *testing.T) {
 	inBothWorlds(t, func(t *testing.T, w *world) {
 		g := newWorkers(w, "1")
 		_, _, instances, _ := g.seen()

@@ -114,7 +114,7 @@ func TestHooksThatOthersMadeAreNotOurs(t *testing.T) {
 }
 
 // What vanishes between two rounds of a check is taken for gone, and is no error.
-func TestWhatVanishesDuringALookIsGone(t *testing.T) {
+func TestWhatVanishesDuringAnObservationIsGone(t *testing.T) {
 	for call, vanish := range map[string]func(*world){
 		"GetQueueAttributes": func(w *world) {
 			must[*sqs.DeleteQueueOutput](w)(w.SQS.DeleteQueue(w.t.Context(), &sqs.DeleteQueueInput{QueueUrl: aws.String(queueName)}))

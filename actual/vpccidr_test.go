@@ -20,7 +20,7 @@ func (w *world) addRange(vpc, cidr string) {
 func vpcCIDR(cidr string) topology.Ref { return topology.Ref{Kind: topology.KindVPCCIDR, Name: cidr} }
 
 // A network plugin that gives pods addresses of their own adds a range to our VPC.
-func TestRangeOfSomebodyElseIsNeverDrift(t *testing.T) {
+func TestRangeOfAnotherOwnerIsNeverDrift(t *testing.T) {
 	inBothWorlds(t, func(t *testing.T, w *world) {
 		vpc := w.vpc("172.20.0.0/16", base(cluster).With(topology.Tags{topology.VPCCIDRTag(netip.MustParsePrefix("10.3.0.0/16")): "owned"}))
 		for _, cidr := range []string{"100.64.0.0/16", "10.1.0.0/16", "10.3.0.0/16"} {

@@ -77,7 +77,7 @@ func TestClassicELBGetsAnotherCertificateWithoutClosingItsPort(t *testing.T) {
 	wantClassicELB(t, w, want)
 }
 
-func TestClassicELBOfSomebodyElseIsLeftAlone(t *testing.T) {
+func TestClassicELBOfAnotherOwnerIsLeftAlone(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	a, group := aSubnet("a", "172.20.32.0/19"), aSecurityGroup("api-elb")
 	w.create(t, aDHCPOptions(), aVPC(), anInternetGateway(), a, group)
@@ -118,7 +118,7 @@ func TestRemovingAClassicELBDrainsItsGroupsFirst(t *testing.T) {
 }
 
 // Somebody may have registered an instance by hand, which no group takes out.
-func TestAInstanceThatNoGroupBroughtLeavesAClassicELBToo(t *testing.T) {
+func TestAnInstanceThatNoGroupBroughtLeavesAClassicELBToo(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	subnet, group := w.surroundings(t)
 	elb, template := aClassicELB(group, subnet), aLaunchTemplate(group)

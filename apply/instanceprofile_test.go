@@ -50,7 +50,7 @@ func TestProfileThatWasMadeHalfIsFinished(t *testing.T) {
 
 // The SDK sends AddRoleToInstanceProfile again when its answer is lost, and AWS then says
 // that the profile is full.
-func TestProfileThatIsFullAlreadyIsLookedAtAgain(t *testing.T) {
+func TestProfileThatIsFullAlreadyIsCheckedAgain(t *testing.T) {
 	inEveryWorld(t, func(t *testing.T, w *world) {
 		want := anInstanceProfile()
 		w.create(t, aRole(), want)

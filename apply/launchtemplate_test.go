@@ -44,7 +44,7 @@ func TestLaunchTemplateIsMadeVersionedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestTemplateThatIsThereIsLeftToTheNextPass(t *testing.T) {
+func TestTemplateThatIsThereIsLeftToTheNextReconcile(t *testing.T) {
 	inEveryWorld(t, func(t *testing.T, w *world) {
 		_, group := w.surroundings(t)
 		w.create(t, aLaunchTemplate(group))
@@ -112,7 +112,7 @@ func TestVersionMadeByHandIsFollowedByOneOfOurs(t *testing.T) {
 	})
 }
 
-func TestMissingImageIsToldToPeople(t *testing.T) {
+func TestMissingImageIsReported(t *testing.T) {
 	template := aLaunchTemplate()
 	if _, _, err := imageOf(template, topology.Bindings{}, testRegion); err == nil {
 		t.Error("a template was made without an image")

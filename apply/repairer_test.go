@@ -27,7 +27,7 @@ func (s *startedAgain) DetachVolume(context.Context, *ec2.DetachVolumeInput, ...
 	return nil, nil
 }
 
-func TestAInstanceIsAskedAgainBeforeItLosesAVolume(t *testing.T) {
+func TestAnInstanceIsAskedAgainBeforeItLosesAVolume(t *testing.T) {
 	for _, c := range []struct {
 		state ec2types.InstanceStateName
 		verb  repair.Verb

@@ -238,7 +238,7 @@ func TestAVolumeWaitsForTheSnapshotsOfItsSiblings(t *testing.T) {
 	}
 }
 
-func TestASnapshotThatFailedIsForPeople(t *testing.T) {
+func TestASnapshotThatFailedIsForTheOperator(t *testing.T) {
 	s, ids := newShelf(t)
 	for range 2 {
 		s.reconcile(ids)

@@ -201,7 +201,7 @@ func TestTheOldLoadBalancerStaysAsLongAsClientsRememberIt(t *testing.T) {
 	}
 }
 
-func TestNobodyTakesOverWhenTheClusterIsRemoved(t *testing.T) {
+func TestNoLoadBalancerTakesOverWhenTheClusterIsRemoved(t *testing.T) {
 	r := takeoverOf(&pair{}, moment, true)
 	r.in.Want = topology.Topology{}
 	if err := r.takeover(t.Context(), order.Step{Change: diff.Change{Effect: diff.Delete}, Takeover: topology.LoadBalancer{Name: "api." + testCluster}.Ref()}); err != nil {

@@ -57,7 +57,7 @@ func TestQueueIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestQueueWithOtherAttributesIsMended(t *testing.T) {
+func TestQueueWithOtherAttributesIsRepaired(t *testing.T) {
 	inEveryWorld(t, func(t *testing.T, w *world) {
 		want := aQueue()
 		half := want

@@ -102,9 +102,9 @@ func TestEndlessDeletionIsNotFollowedForever(t *testing.T) {
 	}
 }
 
-// TestNoTwoPassesMakeOneThingUnderTwoTokens lets a reconcile look and make every few seconds
+// TestNoTwoReconcilesMakeOneThingUnderTwoTokens lets a reconcile look and make every few seconds
 // of some windows, and the next one check of every second from then on.
-func TestNoTwoPassesMakeOneThingUnderTwoTokens(t *testing.T) {
+func TestNoTwoReconcilesMakeOneThingUnderTwoTokens(t *testing.T) {
 	began := time.Date(2026, 8, 6, 12, 0, 0, 0, time.UTC)
 	at := func(observed, makes int) (string, error) {
 		now := began.Add(time.Duration(makes) * time.Second)

@@ -123,8 +123,8 @@ func TestHelmTakesWhatTheDocumentationSays(t *testing.T) {
 	}
 }
 
-// TestHelmLetsPeopleSignIn by what docs/pages.md says, with a secret that it does not see.
-func TestHelmLetsPeopleSignIn(t *testing.T) {
+// TestHelmLetsUsersSignIn by what docs/pages.md says, with a secret that it does not see.
+func TestHelmLetsUsersSignIn(t *testing.T) {
 	page, err := os.ReadFile("../docs/pages.md")
 	if err != nil {
 		t.Fatal(err)
@@ -347,7 +347,7 @@ func TestHelmLetsStrangersReachTheWebhookAlone(t *testing.T) {
 	}
 }
 
-func TestHelmTellsPrometheusWhereToLook(t *testing.T) {
+func TestHelmTellsPrometheusWhatToScrape(t *testing.T) {
 	all := render(t, full...)
 	i := slices.IndexFunc(all, func(u unstructured.Unstructured) bool { return u.GetKind() == "ServiceMonitor" })
 	if i < 0 {

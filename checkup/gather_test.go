@@ -57,7 +57,7 @@ func withEtcd(t *testing.T, f Facts) Facts {
 	return f
 }
 
-func TestWhatNobodyAnswersIsUnknownAndNeverOK(t *testing.T) {
+func TestWhatGetsNoAnswerIsUnknownAndNeverOK(t *testing.T) {
 	f := withEtcd(t, healthy(t))
 	got, err := silent(f).Gather(t.Context(), f.Cluster)
 	if err != nil {
@@ -74,7 +74,7 @@ func TestWhatNobodyAnswersIsUnknownAndNeverOK(t *testing.T) {
 	}
 }
 
-func TestChecksThatAreLeftOutAskNobody(t *testing.T) {
+func TestChecksThatAreLeftOutAskNothing(t *testing.T) {
 	f := healthy(t)
 	s := Sources{Plan: silent(f).Plan, Now: silent(f).Now} // whoever asks anything else panics
 	got, err := s.Gather(t.Context(), f.Cluster, Checks()...)
@@ -196,7 +196,7 @@ func TestTheCertificateOfAnAPIServerIsTheOneThatItShows(t *testing.T) {
 	}
 }
 
-func TestBackupsAreLookedForWhereEtcdManagerPutsThem(t *testing.T) {
+func TestBackupsAreSearchedForWhereEtcdManagerPutsThem(t *testing.T) {
 	want := topologyOf(t, topology.StoreFile{Path: "backups/etcd/main/control/etcd-cluster-spec"}, topology.StoreFile{Path: "s3://other/events/control/etcd-cluster-spec"},
 		topology.StoreFile{Path: "config"})
 	got := storesOf(want, topology.Bindings{{Kind: topology.KindStateStore}: "s3://state/a.example.com"})

@@ -167,7 +167,7 @@ func TestInstancesOfAnOlderTemplateRollTheirGroup(t *testing.T) {
 	}
 }
 
-func TestAnEtcdVolumeThatNobodyWantsIsKept(t *testing.T) {
+func TestAnEtcdVolumeThatNoManifestWantsIsKept(t *testing.T) {
 	have := made(t, vpc(), volume())
 	for name, policy := range map[string]Policy{"default": {}, "no pruning": {KeepUnwanted: true}} {
 		plan := policy.Between(made(t), have, nil)

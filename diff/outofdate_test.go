@@ -14,7 +14,7 @@ import (
 // evening is when plans are made here.
 var evening = time.Date(2026, 11, 21, 22, 0, 0, 0, time.UTC)
 
-func TestWhyAInstanceIsOld(t *testing.T) {
+func TestWhyAnInstanceIsOld(t *testing.T) {
 	lt := template("t3.medium")
 	g := group(topology.ControlPlane, lt)
 	current := topology.Instance{ID: "i-1", Group: g.Ref(), Template: lt.Digest(), State: "running", Lifecycle: "InService", Launched: evening.Add(-30 * 24 * time.Hour)}

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestWithoutPruningWhatNobodyWantsIsToldAndStays(t *testing.T) {
+func TestWithoutPruningWhatNoManifestWantsIsToldAndStays(t *testing.T) {
 	lt := template("t3.medium")
 	have := made(t, vpc(), lt, group(topology.Worker, lt))
 	plan := Policy{KeepUnwanted: true}.Between(made(t, vpc()), have, nil)

@@ -159,7 +159,7 @@ func TestTheMarkOfAlarmsOutlivesThem(t *testing.T) {
 	}
 }
 
-func TestAnAlarmThatSomebodySilencedIsDrift(t *testing.T) {
+func TestAnAlarmThatAUserSilencedIsDrift(t *testing.T) {
 	silent := with(alarm(), func(a *topology.Alarm) { a.Enabled = false })
 	plan := Policy{}.Between(made(t, template("t3.medium"), workers(), alarm()), made(t, template("t3.medium"), workers(), silent), nil)
 	if diff := cmp.Diff(map[string][]string{alarm().Ref().String(): {"in-place", "enabled"}}, changes(plan)); diff != "" {

@@ -45,7 +45,7 @@ func TestALowerMaxSizeNamesTheInstancesThatGo(t *testing.T) {
 	}
 }
 
-func TestAInstanceThatIsOldAndOneTooManyGoesOnce(t *testing.T) {
+func TestAnInstanceThatIsOldAndOneTooManyGoesOnce(t *testing.T) {
 	lt, newer := template("t3.medium"), template("m5.large")
 	have := with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) { g.Min, g.Max = 2, 2 })
 	want := with(have, func(g *topology.AutoScalingGroup) { g.Min, g.Max, g.Template = 1, 1, newer.Digest() })

@@ -79,7 +79,7 @@ func TestAnotherNetworkPluginNeedsConsent(t *testing.T) {
 	}
 }
 
-func TestTagsThatPeoplePutOnAGroupStay(t *testing.T) {
+func TestTagsThatUsersPutOnAGroupStay(t *testing.T) {
 	lt := template("t3.medium")
 	lt.Tags = topology.Tags{"team": "platform"} // of cloudLabels that the manifest has no longer
 	have := with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) {

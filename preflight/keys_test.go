@@ -57,7 +57,7 @@ func templateWith(key string) topology.LaunchTemplate {
 	return topology.LaunchTemplate{Name: "nodes", BlockDevices: []topology.BlockDevice{{Device: topology.RootDevice, Encrypted: true, KMSKey: key}}, Ownership: topology.Owned}
 }
 
-func TestAKeyThatNobodyCanUseIsFoundBeforeADiskIsMade(t *testing.T) {
+func TestAKeyThatCannotBeUsedIsFoundBeforeADiskIsMade(t *testing.T) {
 	good := kmstypes.KeyMetadata{KeyId: aws.String("1234"), KeyState: kmstypes.KeyStateEnabled, KeySpec: kmstypes.KeySpecSymmetricDefault, KeyUsage: kmstypes.KeyUsageTypeEncryptDecrypt}
 	ends, signs := good, good
 	ends.KeyState = kmstypes.KeyStatePendingDeletion

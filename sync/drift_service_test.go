@@ -90,7 +90,7 @@ func TestACorrectionIsOnRecordAsDrift(t *testing.T) {
 	}
 }
 
-func TestAClusterWithADriftScheduleIsNotLookedAtWithAllOthers(t *testing.T) {
+func TestAClusterWithADriftScheduleIsNotCheckedWithAllOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{}
 		own := strings.Replace(named("own.example.com"), "metadata:\n", "metadata:\n  annotations:\n    quorate.dev/drift-schedule: \"0 * * * *\"\n", 1)

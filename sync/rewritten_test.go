@@ -30,7 +30,7 @@ func (l lineage) Holds(commit, older string) (bool, error) {
 	return commit == older || strings.Contains(l[commit[:1]], older[:1]), nil
 }
 
-func TestARewriteWhileNobodyWatchedIsSaidAndRecordedOnce(t *testing.T) {
+func TestARewriteWhileNoServiceWatchedIsSaidAndRecordedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		anchorFile := filepath.Join(t.TempDir(), "applied.json")
 		clerk := &clerk{}

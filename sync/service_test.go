@@ -273,7 +273,7 @@ func TestAStatusTellsHowLongAClusterHasWaited(t *testing.T) {
 	})
 }
 
-func TestAClusterThatSomebodyElseChangesIsWaitedFor(t *testing.T) {
+func TestAClusterThatAnotherProcessChangesIsWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		held := fmt.Errorf("%w: process 7 holds it", lease.ErrHeld)
 		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Err: held} }}}
@@ -302,7 +302,7 @@ func TestAFailingClusterIsRunAgainLaterAndLater(t *testing.T) {
 	})
 }
 
-func TestDriftIsLookedForOnSchedule(t *testing.T) {
+func TestDriftIsCheckedOnSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{}
 		w.branch.push("a", map[string]string{"one": named("one.example.com")})
@@ -328,7 +328,7 @@ func TestAVanishedManifestDestroysNothingAndIsReported(t *testing.T) {
 	})
 }
 
-func TestAManifestThatVanishedWhileNobodyWatchedIsReported(t *testing.T) {
+func TestAManifestThatVanishedWhileNoServiceWatchedIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{}
 		w.branch.push("a", map[string]string{"one": named("one.example.com")})
@@ -388,7 +388,7 @@ func TestAForbiddenChangeIsRefusedAndNotTriedOverAndOver(t *testing.T) {
 	})
 }
 
-func TestABugInOnePassEndsNobodysService(t *testing.T) {
+func TestABugInOneReconcileDoesNotEndTheService(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { panic("index out of range") }}}
 		w.branch.push("a", map[string]string{"one": named("one.example.com"), "two": named("two.example.com")})

@@ -66,7 +66,7 @@ func (c *clerk) Interrupt(_ context.Context, cluster, reason string) error {
 
 func (c *clerk) Flush(context.Context) error { return nil }
 
-func TestAPassIsRecordedIfItChangedOrRefusedAnything(t *testing.T) {
+func TestAReconcileIsRecordedIfItChangedOrRefusedAnything(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "ha.example.com"}
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a.masters.ha.example.com"}
 	forbidden := reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "a CIDR cannot be changed")}}}}
@@ -166,7 +166,7 @@ func TestNothingIsChangedThatCannotBeNoted(t *testing.T) {
 	}
 }
 
-func TestTheServiceTellsTheAuditorOfEveryPass(t *testing.T) {
+func TestTheServiceTellsTheAuditorOfEveryReconcile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		vpc := topology.Ref{Kind: topology.KindVPC, Name: "a.example.com"}
 		c := &clerk{}
@@ -192,8 +192,8 @@ func TestTheServiceTellsTheAuditorOfEveryPass(t *testing.T) {
 	})
 }
 
-// TestAPassThatGoesOnIsOnRecordWithWhoIsBehindIt also has a commit whose author nobody can read.
-func TestAPassThatGoesOnIsOnRecordWithWhoIsBehindIt(t *testing.T) {
+// TestAReconcileThatGoesOnIsOnRecordWithWhoIsBehindIt also has a commit whose author nobody can read.
+func TestAReconcileThatGoesOnIsOnRecordWithWhoIsBehindIt(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "one.example.com"}
 	of := reconcile.Result{
 		Planned:  reconcile.Planned{Steps: []order.Step{{Change: diff.Change{Ref: vpc, Effect: diff.Create}}}},

@@ -76,7 +76,7 @@ func TestTheEndOfAClusterIsToldWithWhatIsKept(t *testing.T) {
 	}
 }
 
-func TestNobodyCallsAClusterGoneThatNobodySaw(t *testing.T) {
+func TestAnUnobservedClusterIsNotCalledGone(t *testing.T) {
 	s := New(Config{Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
 		return reconcile.Planned{}, errors.New("no credentials")
 	}})

@@ -9,7 +9,7 @@ import (
 )
 
 // No template says who sits where: instances boot from what kops wrote, and take volumes of their zone.
-func TestVolumesTellWhichMembersAInstanceCarries(t *testing.T) {
+func TestVolumesTellWhichMembersAnInstanceCarries(t *testing.T) {
 	group := func(name, zone string) topology.Resource {
 		return topology.AutoScalingGroup{Name: name, Role: topology.ControlPlane, Zones: []string{zone}}
 	}

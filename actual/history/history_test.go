@@ -110,7 +110,7 @@ func TestOthersAreNamedWithWhatTheyDid(t *testing.T) {
 	}
 }
 
-func TestALookChangesNothingAndNeedsNoLeave(t *testing.T) {
+func TestAnObservationChangesNothingAndNeedsNoLease(t *testing.T) {
 	r := newRegion(t)
 	clients := r.as(t, "AKIDTEST")
 	if awsapi.Mutating("LookupEvents") {
@@ -140,7 +140,7 @@ func (told) GetCallerIdentity(context.Context, *sts.GetCallerIdentityInput, ...f
 	return &sts.GetCallerIdentityOutput{Arn: aws.String("arn:aws:iam::123456789012:user/quorate")}, nil
 }
 
-func TestWhoeverItWasIsNamedInOneShortWord(t *testing.T) {
+func TestTheCallerIsNamedInOneShortWord(t *testing.T) {
 	for name, c := range map[string]struct {
 		identity map[string]string
 		want     string

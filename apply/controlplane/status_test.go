@@ -31,7 +31,7 @@ func TestAStatusTellsEachControlPlaneNodeWithItsMembers(t *testing.T) {
 	}
 }
 
-func TestALeaderThatNobodyAgreesOnLeadsNothing(t *testing.T) {
+func TestALeaderThatNoMemberAgreesOnLeadsNothing(t *testing.T) {
 	s := plane("1a")
 	s.Nodes[0].Members = append(s.Nodes[0].Members, Member{Etcd: "main"}) // a member without a name
 	s.conclude()

@@ -44,8 +44,8 @@ func (c checked) Impaired(context.Context, string) (bool, error) {
 	return c.checks == impaired, nil
 }
 
-// TestAControlPlaneNodeIsBrokenOnTheWordOfTwoAndAgainstNobodys has a control-plane node of whose member b of main nothing is heard.
-func TestAControlPlaneNodeIsBrokenOnTheWordOfTwoAndAgainstNobodys(t *testing.T) {
+// TestAControlPlaneNodeIsBrokenOnTheWordOfTwoAndAgainstNone has a control-plane node of whose member b of main nothing is heard.
+func TestAControlPlaneNodeIsBrokenOnTheWordOfTwoAndAgainstNone(t *testing.T) {
 	const healthy, unhealthy = TargetHealthy, TargetUnhealthy
 	ready, failing := kube.Readiness{Known: true, Ready: true}, kube.Readiness{Known: true, Reason: "its API server is not ready: etcd"}
 	node := func(ready bool) map[string]kube.Node { return map[string]kube.Node{"i-b": {Name: "b", Ready: ready}} }

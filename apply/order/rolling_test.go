@@ -57,7 +57,7 @@ func TestWhichControlPlaneNodeGoesFirst(t *testing.T) {
 	}
 }
 
-func TestTheReasonOfAUnhealthyControlPlaneNodeIsInThePlan(t *testing.T) {
+func TestTheReasonOfAnUnhealthyControlPlaneNodeIsInThePlan(t *testing.T) {
 	a, b := master("a"), master("b")
 	steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, a), change(diff.Roll, b)}}, Status{b.Ref(): {Unhealthy: "its volume is gone"}})
 	if !strings.Contains(steps[0].Why, "it is unhealthy: its volume is gone") {

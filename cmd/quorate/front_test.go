@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestWhoStandsByPassesOnWhatTheLeaderIsAsked(t *testing.T) {
+func TestAStandbyForwardsWhatTheLeaderIsAsked(t *testing.T) {
 	named := func(name string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
@@ -56,8 +56,8 @@ func TestWhoStandsByPassesOnWhatTheLeaderIsAsked(t *testing.T) {
 	}
 }
 
-// TestWhoStandsByVouchesForItsOwnHost has a leader that shows something to its own host only, which others ask.
-func TestWhoStandsByVouchesForItsOwnHost(t *testing.T) {
+// TestAStandbyVouchesForItsOwnHost has a leader that shows something to its own host only, which others ask.
+func TestAStandbyVouchesForItsOwnHost(t *testing.T) {
 	var standby front
 	leader := front{secret: "secret"}
 	leader.show(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.RemoteAddr) }))

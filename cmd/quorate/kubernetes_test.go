@@ -122,7 +122,7 @@ func TestAKeyThatMayNotBeReadIsOneClearSentence(t *testing.T) {
 }
 
 // A role that may not open keys is no failure of a command that opens them by itself.
-func TestKeysThatNobodyAskedForMayBeDenied(t *testing.T) {
+func TestKeysThatNoUserAskedForMayBeDenied(t *testing.T) {
 	region := stateBucket(t, nil)
 	region.SetIntercept(func(awssim.Call) awssim.Fate { return awssim.Deny })
 	r := &reach{calls: &awsapi.Calls{}, keys: true, insists: func() bool { return false }}

@@ -70,7 +70,7 @@ func TestNoTwoRoomsNeedEachOther(t *testing.T) {
 	}
 }
 
-func TestTheTableAllowsNothingThatNobodyNeeds(t *testing.T) {
+func TestTheTableAllowsNothingThatNothingNeeds(t *testing.T) {
 	all := packageImports(t)
 	for pkg, r := range table {
 		for _, entry := range r.imports {

@@ -59,7 +59,7 @@ func (s *site) vpcs(t *testing.T) int {
 	return len(out.Vpcs)
 }
 
-func TestClientsWithoutAGuardOnlyLook(t *testing.T) {
+func TestClientsWithoutAGuardOnlyRead(t *testing.T) {
 	s := open(t, nil)
 	if err := s.createVPC(t.Context()); err == nil || !strings.Contains(err.Error(), "read-only") {
 		t.Errorf("CreateVpc without a guard: %v", err)
@@ -156,7 +156,7 @@ func TestAThrottledCallIsSentAgain(t *testing.T) {
 	}
 }
 
-func TestErrorsForPeople(t *testing.T) {
+func TestErrorsForUsers(t *testing.T) {
 	cases := []struct {
 		name string
 		fate awssim.Fate

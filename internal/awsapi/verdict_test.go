@@ -22,7 +22,7 @@ func (s *site) end(ctx context.Context) error {
 	return err
 }
 
-func TestWhatTakesAInstanceAwayIsSentOnceWhateverAWSAnswers(t *testing.T) {
+func TestWhatTakesAnInstanceAwayIsSentOnceWhateverAWSAnswers(t *testing.T) {
 	for name, fate := range map[string]awssim.Fate{
 		"throttled": awssim.Throttle, "a server error": awssim.ServerError, "no answer": awssim.LoseAnswer, "no way there": awssim.DropRequest,
 	} {

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 )
 
-func TestANoteIsWrittenOnlyByWhoKnowsWhatIsThere(t *testing.T) {
+func TestANoteIsWrittenOnlyByAWriterThatKnowsWhatIsThere(t *testing.T) {
 	bucket, _ := inBucket(t)
 	writing := kopsstore.NewBuckets("us-east-1", func(ctx context.Context, region string) (awsapi.Clients, error) {
 		return awsapi.Load(ctx, awsapi.Options{Region: region, Guard: func(context.Context, string) error { return nil }})

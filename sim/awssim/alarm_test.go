@@ -109,7 +109,7 @@ func TestAlarmWithoutItsMetricTakesItsMissingDataAsTold(t *testing.T) {
 	}
 }
 
-func TestSilencedAlarmTellsNobody(t *testing.T) {
+func TestSilencedAlarmSendsNothing(t *testing.T) {
 	w := newWatched(t)
 	call(w.cw.DisableAlarmActions(t.Context(), &cw.DisableAlarmActionsInput{AlarmNames: []string{"lost"}})).must(t)
 	w.clock.Advance(5 * time.Minute)

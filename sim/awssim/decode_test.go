@@ -62,7 +62,7 @@ func TestParametersAreDecodedByName(t *testing.T) {
 	}
 }
 
-func TestParametersNobodyTakesAreRefused(t *testing.T) {
+func TestUnknownParametersAreRefused(t *testing.T) {
 	for _, c := range []struct{ name, form, code string }{
 		{"an unknown name", "Nam=a", "UnknownParameter"},
 		{"an unknown name within", "Nested.Outer=a", "UnknownParameter"},

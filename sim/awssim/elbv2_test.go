@@ -306,7 +306,7 @@ func TestFixedAddressesBelongToTheRightScheme(t *testing.T) {
 	call(s.createLoadBalancer("d", at(types.SubnetMapping{AllocationId: aws.String("eipalloc-0")}, "internet-facing"))).refused(t, "AllocationIdNotFound")
 }
 
-func TestTargetHealthFollowsTheLifeOfAInstance(t *testing.T) {
+func TestTargetHealthFollowsTheLifeOfAnInstance(t *testing.T) {
 	s := newSite(t)
 	id := *s.instance(t, s.subnets[0]).InstanceId
 	group := s.targetGroup(t, "tcp", 443)

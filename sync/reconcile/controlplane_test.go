@@ -106,7 +106,7 @@ func TestLeadersGoLastAndLeadNoMoreWhenTheyGo(t *testing.T) {
 	}
 }
 
-func TestAUnhealthyControlPlaneNodeGoesFirst(t *testing.T) {
+func TestAnUnhealthyControlPlaneNodeGoesFirst(t *testing.T) {
 	t.Parallel()
 	n := newScenario(t, small)
 	n.sim.mu.Lock()
@@ -140,9 +140,9 @@ func (n *scenario) wantNotNeeded(instance string) {
 	}
 }
 
-// TestAControlPlaneNodeGoesOnlyWhenNobodyNeedsItAnyMore checks the world at the moment at which each instance is told
+// TestAControlPlaneNodeGoesOnlyWhenNothingNeedsItAnyMore checks the world at the moment at which each instance is told
 // to end.
-func TestAControlPlaneNodeGoesOnlyWhenNobodyNeedsItAnyMore(t *testing.T) {
+func TestAControlPlaneNodeGoesOnlyWhenNothingNeedsItAnyMore(t *testing.T) {
 	t.Parallel()
 	for name, manifests := range map[string][2]string{
 		"behind a network load balancer": {small, large},

@@ -98,7 +98,7 @@ func items(sim *sim, kind string) map[string]awssim.Item {
 
 const its = "ha.example.com"
 
-func TestTwoResourcesOfOneNameStopThePassBeforeItsFirstChange(t *testing.T) {
+func TestTwoResourcesOfOneNameStopTheReconcileBeforeItsFirstChange(t *testing.T) {
 	sim := newSim(t)
 	never.commit(t, sim, small, "small")
 	o := newOperator(t, sim)

@@ -23,7 +23,7 @@ var untold = []string{
 	"security-group/strange.ha.example.com",
 }
 
-func TestWhoeverMadeDriftIsNamed(t *testing.T) {
+func TestTheAuthorOfDriftIsNamed(t *testing.T) {
 	n := newWatch(t, guarded("report"))
 	n.hears(t)
 	n.sim.region.SetPrincipal("AKIDALICE", "arn:aws:iam::123456789012:user/alice")

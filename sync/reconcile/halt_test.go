@@ -89,8 +89,8 @@ func TestResumeLetsTheSameTemplateRollAgain(t *testing.T) {
 	n.wantQuorum()
 }
 
-// TestAnInstanceThatComesBackLateStays lets the instance boot when the roll has halted already.
-func TestAnInstanceThatComesBackLateStays(t *testing.T) {
+// TestAnInstanceThatRecoversLateStays lets the instance boot when the roll has halted already.
+func TestAnInstanceThatRecoversLateStays(t *testing.T) {
 	t.Parallel()
 	n := newScenario(t, small)
 	n.sim.region.SetBoots(notVersion(2))

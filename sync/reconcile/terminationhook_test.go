@@ -43,7 +43,7 @@ func (n *scenario) ends(zone string) (instance string) {
 	return ""
 }
 
-func TestAInstanceThatWasDrainedDoesNotWaitToBeDrained(t *testing.T) {
+func TestAnInstanceThatWasDrainedDoesNotWaitToBeDrained(t *testing.T) {
 	t.Parallel()
 	n := newScenario(t, small)
 	n.commits(large, "large")
@@ -58,7 +58,7 @@ func TestAInstanceThatWasDrainedDoesNotWaitToBeDrained(t *testing.T) {
 }
 
 // The node termination handler drains it, and answers the hook.
-func TestAInstanceThatOthersEndedIsLeftToWhoDrainsIt(t *testing.T) {
+func TestAnInstanceThatOthersEndedIsLeftToItsDrainer(t *testing.T) {
 	t.Parallel()
 	n := newScenario(t, small)
 	instance := n.instanceOf(workers)
@@ -76,7 +76,7 @@ func TestAInstanceThatOthersEndedIsLeftToWhoDrainsIt(t *testing.T) {
 }
 
 // A member on an instance that waits for its end may be the one that keeps the majority.
-func TestAInstanceThatWasDrainedWaitsOnIfAnotherMemberIsLost(t *testing.T) {
+func TestAnInstanceThatWasDrainedWaitsOnIfAnotherMemberIsLost(t *testing.T) {
 	t.Parallel()
 	n := newScenario(t, small)
 	n.commits(large, "large")

@@ -119,7 +119,7 @@ func TestAControlPlaneGoesUpOneMinorVersionAtATime(t *testing.T) {
 	}
 }
 
-func TestTheManifestMayNameTheHops(t *testing.T) {
+func TestTheManifestMayNameTheUpgradeSteps(t *testing.T) {
 	have, instances := running(t, "1.31.1 1.31.1 1.31.1", "1.31.1")
 	at, upgradeStep, _ := nextUpgradeStep(versioned(t, "v1.34.2", `quorate.dev/upgrade-steps: "1.32.9, v1.33.5"`), have, instances)
 	if diff := cmp.Diff([]string{"1.32.9", "upgrade step 1 of 3: v1.32.9 now, then v1.33.5, v1.34.2"}, []string{at.KubernetesVersion, upgradeStep.String()}); diff != "" {

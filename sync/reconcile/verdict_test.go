@@ -50,8 +50,8 @@ func TestAThrottledVerdictIsNotCarriedOutLater(t *testing.T) {
 	n.wantHeard("AWS is throttling our calls")
 }
 
-// TestTheOthersAreLookedAtRightBeforeAControlPlaneNodeEnds lets a zone fail after a reconcile has found that a control-plane node may go.
-func TestTheOthersAreLookedAtRightBeforeAControlPlaneNodeEnds(t *testing.T) {
+// TestTheOthersAreCheckedRightBeforeAControlPlaneNodeEnds lets a zone fail after a reconcile has found that a control-plane node may go.
+func TestTheOthersAreCheckedRightBeforeAControlPlaneNodeEnds(t *testing.T) {
 	t.Parallel()
 	n := newScenario(t, small)
 	n.commits(large, "large")
@@ -73,8 +73,8 @@ func (n *scenario) cutOff(zones ...string) {
 	}
 }
 
-// TestADayCutOffFromAControlPlaneNodeEndsNobody cuts the service off for far longer than a control-plane node may be away.
-func TestADayCutOffFromAControlPlaneNodeEndsNobody(t *testing.T) {
+// TestADayCutOffFromAControlPlaneNodeEndsNoInstance cuts the service off for far longer than a control-plane node may be away.
+func TestADayCutOffFromAControlPlaneNodeEndsNoInstance(t *testing.T) {
 	behindDNS := strings.Replace(small, "  api:\n    loadBalancer:\n      class: Network\n      type: Public\n", "  api: {dns: {}}\n", 1)
 	for _, c := range []struct {
 		name     string

@@ -114,7 +114,7 @@ func TestAWebhookOvertakesAndDoesNotTouchTheRetry(t *testing.T) {
 	})
 }
 
-func TestWhatFallsDueWhileAPassRunsIsMerged(t *testing.T) {
+func TestWhatFallsDueWhileAReconcileRunsIsMerged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := calm()
 		cfg.Poll, cfg.Drift = 30*time.Second, "* * * * *"
@@ -189,7 +189,7 @@ func TestAWrongCronLineIsRefused(t *testing.T) {
 	}
 }
 
-func TestAClusterWithALineOfItsOwnIsLookedAtByItsOwnClock(t *testing.T) {
+func TestAClusterWithALineOfItsOwnIsCheckedByItsOwnClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // starts at midnight, UTC, when it is one o'clock in Berlin
 		s := newSchedule(t, calm())
 		for _, told := range []string{"0 1 * * *", "CRON_TZ=Europe/Berlin 0 3 * * *", "CRON_TZ=Europe/Berlin 0 3 * * *"} {

@@ -279,7 +279,7 @@ func TestAMemberAtTheAddressOfAnotherIsNotMistakenForIt(t *testing.T) {
 	}
 }
 
-func TestACancelledLookKnowsNobody(t *testing.T) {
+func TestACancelledObservationKnowsNoMember(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, "a", "b", "c")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -317,7 +317,7 @@ func TestLeadershipIsHandedOver(t *testing.T) {
 	}
 }
 
-func TestHandingOverAMemberWithoutAInstanceIsRefused(t *testing.T) {
+func TestHandingOverAMemberWithoutAnInstanceIsRefused(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, "a", "b", "c")
 	expect(t, prober(), r.Cluster, every(quorum.Healthy))

@@ -146,7 +146,7 @@ func TestLearnersAreMarkedAndJudgedLikeTheOthers(t *testing.T) {
 	}
 }
 
-func TestMembersThatNobodyWantedAreListedAsUnknown(t *testing.T) {
+func TestUnwantedMembersAreListedAsUnknown(t *testing.T) {
 	grown := func(r round) round {
 		for name := range ids {
 			r = r.with(name, func(a *answer) {

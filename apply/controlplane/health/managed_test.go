@@ -205,7 +205,7 @@ func TestAMemberInQuarantineIsFoundAtItsOtherPort(t *testing.T) {
 	}
 }
 
-func TestAInstanceIsAskedThroughKubernetesAndDirectlyWhenThatFails(t *testing.T) {
+func TestAnInstanceIsAskedThroughKubernetesAndDirectlyWhenThatFails(t *testing.T) {
 	t.Parallel()
 	clients := newAuthority(t)
 	main := managed3(t, clients, ha, "main", 4001)

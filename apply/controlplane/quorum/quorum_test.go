@@ -278,7 +278,7 @@ func TestEveryVerdictHasASentenceThatNamesItsCluster(t *testing.T) {
 	}
 }
 
-func TestAHealthNobodyDefinedIsUnknown(t *testing.T) {
+func TestAnUndefinedHealthIsUnknown(t *testing.T) {
 	c := three(Healthy, Health(42), Healthy)
 	if v := Decide(c, named("b")); v.Answer != Wait || v.Reason.Code != condition.EtcdHealthUnknown {
 		t.Errorf("got %v: %s", v.Answer, v.Reason)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestTheKernelTellsWhereSomebodyTakesConnections(t *testing.T) {
+func TestTheKernelTellsWhereAProcessTakesConnections(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

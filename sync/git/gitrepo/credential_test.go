@@ -26,7 +26,7 @@ func writeFile(t *testing.T, text string) string {
 	return file
 }
 
-func TestAReplacedCredentialIsUsedAtTheNextLook(t *testing.T) {
+func TestAReplacedCredentialIsUsedAtTheNextPoll(t *testing.T) {
 	o := newOrigin(t)
 	o.commit(map[string]string{"a.yaml": "a"})
 	token := "first"

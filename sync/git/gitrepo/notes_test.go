@@ -124,7 +124,7 @@ func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
 	}
 }
 
-func TestAWriterWhoComesBetweenLookAndPushIsKept(t *testing.T) {
+func TestAWriterWhoComesBetweenFetchAndPushIsKept(t *testing.T) {
 	for _, transport := range []string{"path", "HTTP"} {
 		t.Run(transport, func(t *testing.T) {
 			o := newOrigin(t)

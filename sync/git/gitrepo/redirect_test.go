@@ -25,7 +25,7 @@ func redirecting(t *testing.T, to func(path string) string) (*httptest.Server, f
 }
 
 // Whoever has the redirect would have the token, and say what production is to be.
-func TestNobodyIsAskedWhomTheHostOnlyNames(t *testing.T) {
+func TestNoServerIsAskedWhomTheHostOnlyNames(t *testing.T) {
 	o := newOrigin(t)
 	commit := o.commit(map[string]string{"a/c.yaml": "x"})
 	stranger := o.serve("") // takes all, with or without credentials

@@ -56,7 +56,7 @@ func TestRelativePathsAreFollowedAndNotConfused(t *testing.T) {
 	}
 }
 
-func TestAQuietRemoteCostsOneRequestPerLookEvenAfterARestart(t *testing.T) {
+func TestAQuietRemoteCostsOneRequestPerPollEvenAfterARestart(t *testing.T) {
 	o := newOrigin(t)
 	o.commit(someFiles)
 	web, dir := o.serve(""), t.TempDir()
@@ -173,7 +173,7 @@ func TestADamagedMirrorIsClonedAgain(t *testing.T) {
 	}
 }
 
-func TestDamageFoundWhileReadingIsRepairedAtTheNextLook(t *testing.T) {
+func TestDamageFoundWhileReadingIsRepairedAtTheNextPoll(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commit(someFiles)
 	r := open(t, o.dir)
@@ -294,7 +294,7 @@ func TestUnusableConfigurationIsRefusedBeforeAnyRequest(t *testing.T) {
 	}
 }
 
-func TestALookEndsWithItsContextEvenIfTheHostIsSilent(t *testing.T) {
+func TestAPollEndsWithItsContextEvenIfTheHostIsSilent(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

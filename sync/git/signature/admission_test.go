@@ -322,7 +322,7 @@ func TestOnlyWhatSomebodySignedWhoMayIsApplied(t *testing.T) {
 	}
 }
 
-func TestARefusedPushIsMendedByPushingWithoutIt(t *testing.T) {
+func TestARefusedPushIsRepairedByPushingWithoutIt(t *testing.T) {
 	p := newCommitters(t)
 	good := p.head()
 	p.change("", dev)
@@ -341,7 +341,7 @@ func TestARefusedPushIsMendedByPushingWithoutIt(t *testing.T) {
 	}
 }
 
-func TestNobodyRollsABranchBackToAnOldCommitOfSomebodyElse(t *testing.T) {
+func TestNoUserRollsABranchBackToAnOldCommitOfAnotherAuthor(t *testing.T) {
 	p := newCommitters(t)
 	old := p.change("ada", prod)
 	p.push()

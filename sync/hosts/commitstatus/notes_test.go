@@ -122,7 +122,7 @@ quorate/apply/ha: success: converged (2026-03-01T12:00:00Z)
 	}
 }
 
-func TestASpooledNoteArrivesWhenTheRepositoryIsBack(t *testing.T) {
+func TestASpooledNoteArrivesWhenTheRepositoryRecovers(t *testing.T) {
 	u := newUpstream(t)
 	p, err := commitstatus.NewSpool(t.TempDir(), u.poster())
 	if err != nil {

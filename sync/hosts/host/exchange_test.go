@@ -102,7 +102,7 @@ func send(t *testing.T, c *http.Client, method, address string) error {
 	return err
 }
 
-func TestWhoeverIsRateLimitedIsSilentUntilTheTimeIsOver(t *testing.T) {
+func TestARateLimitedClientIsSilentUntilTheTimeIsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		host := &answers{next: func(*http.Request) (*http.Response, error) {
 			return answer(429, http.Header{"Retry-After": {"60"}}, ""), nil

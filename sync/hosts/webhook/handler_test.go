@@ -172,7 +172,7 @@ func (c *counted) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func TestAFloodOfForgeriesWakesNobodyAndIsForgotten(t *testing.T) {
+func TestAFloodOfForgeriesWakesNothingAndIsForgotten(t *testing.T) {
 	each(t, func(t *testing.T, s sender, h *hook) {
 		for i := range 2000 {
 			body := &counted{Reader: strings.NewReader(s.push)}

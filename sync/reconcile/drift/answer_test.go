@@ -56,7 +56,7 @@ func TestAnAnswerReleasesWhatItNamesOnce(t *testing.T) {
 	}
 }
 
-func TestAFightIsTakenUpAgainWhenPeopleAnswer(t *testing.T) {
+func TestAFightIsTakenUpAgainWhenUsersAnswer(t *testing.T) {
 	m := Memory{Corrected: map[string][]time.Time{"autoscaling-group/nodes.ha.example.com max": {noon.Add(-time.Hour), noon.Add(-30 * time.Minute)}}}
 	_, report := Judge(planOf(raised), "", m, noon)
 	if report.Answer() == "" {

@@ -61,7 +61,7 @@ func TestEachClassIsTreatedAsThePolicySays(t *testing.T) {
 }
 
 // What cannot be made without something that waits for people waits with it.
-func TestWhatLeansOnAHeldChangeIsHeldToo(t *testing.T) {
+func TestWhatLeansOnABlockedChangeIsBlockedToo(t *testing.T) {
 	vpc := topology.VPC{Name: "ha.example.com", Ownership: topology.Owned}
 	lower, upper := topology.Subnet{Name: "a.ha.example.com", VPC: vpc.Ref()}, topology.SecurityGroup{Name: "nodes.ha.example.com", VPC: vpc.Ref()}
 	missing := diff.Change{Ref: vpc.Ref(), Effect: diff.Create, Want: vpc}

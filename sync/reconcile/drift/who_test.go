@@ -55,7 +55,7 @@ func at(minute int, call, by string) Event {
 	return Event{call, by, noon.Add(time.Duration(minute) * time.Minute)}
 }
 
-func TestTheLastFittingCallOfAnybodyIsNamed(t *testing.T) {
+func TestTheLastFittingCallOfAnyCallerIsNamed(t *testing.T) {
 	tagged := diff.Change{Ref: aSubnet.Ref(), Effect: diff.InPlace, Want: aSubnet, Have: aSubnet, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}
 	for name, c := range map[string]struct {
 		change diff.Change
@@ -86,7 +86,7 @@ func TestTheLastFittingCallOfAnybodyIsNamed(t *testing.T) {
 	}
 }
 
-func TestWithoutDriftNobodyIsAsked(t *testing.T) {
+func TestWithoutDriftCloudTrailIsNotAsked(t *testing.T) {
 	w := newWitness(t)
 	if _, asked := w.recall(diff.Plan{}, noon); asked > 0 {
 		t.Errorf("asked %d times", asked)
@@ -136,7 +136,7 @@ func TestACloudTrailThatMayNotBeReadIsSaidOnceAndHoldsNothingUp(t *testing.T) {
 	}
 }
 
-func TestOneLookAsksForAFewResourcesOnly(t *testing.T) {
+func TestOneCheckAsksForAFewResourcesOnly(t *testing.T) {
 	w := newWitness(t)
 	var many []diff.Change
 	for i := range 40 {
@@ -154,7 +154,7 @@ func TestOneLookAsksForAFewResourcesOnly(t *testing.T) {
 	}
 }
 
-func TestWhatIsGoneIsLookedForByWhatItBelongedTo(t *testing.T) {
+func TestWhatIsGoneIsSearchedForByWhatItBelongedTo(t *testing.T) {
 	masters := topology.SecurityGroup{Name: "masters.ha.example.com", Ownership: topology.Owned}
 	rule := topology.SecurityGroupRule{Group: masters.Ref()}
 	hook := topology.LifecycleHook{Name: "hook", Group: aGroup.Ref()}

@@ -193,7 +193,7 @@ func TestAClusterThatGrowsGetsVolumes(t *testing.T) {
 }
 
 // Clusters are older than what is written of them: kops made them, or a Quorate of another time.
-func TestOfAClusterThatNobodyWroteDownTheStoreAndItsVolumesTell(t *testing.T) {
+func TestOfAClusterThatHasNoRecordTheStoreAndItsVolumesTell(t *testing.T) {
 	for story, c := range map[string]struct {
 		happens func(w *world)
 		founded bool

@@ -207,7 +207,7 @@ func TestOneWhoWasFollowedMeanwhileHearsOfIt(t *testing.T) {
 	})
 }
 
-func TestAnAnswerThatWasLostIsNotTakenForSomebodyElse(t *testing.T) {
+func TestAnAnswerThatWasLostIsNotTakenForAnotherProcess(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		at := &shelf{lose: 1}
 		if _, err := Take(t.Context(), at, by(1, 0)); !errors.Is(err, errAway) {
@@ -292,7 +292,7 @@ func TestTheNextHolderWaitsUntilItSeesWhatWasDone(t *testing.T) {
 	})
 }
 
-func TestALeaseThatSomebodyDeletedHasOneHolderAfterwards(t *testing.T) {
+func TestALeaseThatAUserDeletedHasOneHolderAfterwards(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		at := &shelf{}
 		first := take(t, at, by(1, 0))

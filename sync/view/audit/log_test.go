@@ -264,7 +264,7 @@ func TestAPushWhoseAnswerWasLostIsNotMadeTwice(t *testing.T) {
 	}
 }
 
-func TestAKilledPassLeavesARecord(t *testing.T) {
+func TestAKilledReconcileLeavesARecord(t *testing.T) {
 	u := newUpstream(t)
 	state := t.TempDir()
 	l := u.log(state, "a/1", nil)
@@ -367,9 +367,9 @@ func TestARecordOfNoClusterOrNoCommitIsRefused(t *testing.T) {
 	}
 }
 
-// TestAnOrderIsOnRecordWhileAPassGoesOn tells of an order in the middle of a reconcile of the same cluster, twice the
+// TestAnOrderIsOnRecordWhileAReconcileGoesOn tells of an order in the middle of a reconcile of the same cluster, twice the
 // same, and both the orders and the reconcile are there afterwards.
-func TestAnOrderIsOnRecordWhileAPassGoesOn(t *testing.T) {
+func TestAnOrderIsOnRecordWhileAReconcileGoesOn(t *testing.T) {
 	u := newUpstream(t)
 	l := u.log(t.TempDir(), "host/1", nil)
 	changed := reconcile("ha.example.com", u.first, 1)

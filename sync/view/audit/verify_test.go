@@ -93,7 +93,7 @@ func (t Trail) copy() Trail {
 	return out
 }
 
-func TestATrailThatNobodyTouchedHasNoFindings(t *testing.T) {
+func TestATrailThatNoUserTouchedHasNoFindings(t *testing.T) {
 	trail := trailOf(t, 25, "ha.example.com", "small.example.com", "repository")
 	if found := trail.Verify(); len(found) > 0 {
 		t.Errorf("findings: %v", found)

@@ -104,7 +104,7 @@ func TestTheDocumentedOutcomesAreTheOnesThatThereAre(t *testing.T) {
 	}
 }
 
-func TestAPassIsCountedAsWhatItCameTo(t *testing.T) {
+func TestAReconcileIsCountedAsWhatItCameTo(t *testing.T) {
 	forbidden := diff.Plan{Changes: []diff.Change{{Effect: diff.Forbid}}}
 	acted := apply.Report{Outcomes: []apply.Outcome{{State: apply.Done, Acted: true}}}
 	some := diff.Plan{Changes: []diff.Change{{Effect: diff.Create}}}
@@ -123,7 +123,7 @@ func TestAPassIsCountedAsWhatItCameTo(t *testing.T) {
 	}
 }
 
-func TestStepsAndMarginsOfAPassAreCounted(t *testing.T) {
+func TestStepsAndMarginsOfAReconcileAreCounted(t *testing.T) {
 	m := used(t)
 	for name, c := range map[string]struct{ got, want float64 }{
 		"created":                 {testutil.ToFloat64(m.steps.WithLabelValues("create", "done")), 1},
@@ -164,7 +164,7 @@ func TestDriftIsWhatDiffersSinceTheManifestWasApplied(t *testing.T) {
 	}
 }
 
-func TestTroubleIsWhatPeopleAreNotifiedOf(t *testing.T) {
+func TestTroubleIsWhatUsersAreNotifiedOf(t *testing.T) {
 	m := New("")
 	kinds := func() (all []string) {
 		for _, kind := range []string{"needs-action", "halted", "failed"} {
@@ -191,7 +191,7 @@ func TestTroubleIsWhatPeopleAreNotifiedOf(t *testing.T) {
 	}
 }
 
-func TestWhoStandsByTellsNothingOfClusters(t *testing.T) {
+func TestAStandbyTellsNothingOfClusters(t *testing.T) {
 	m := used(t)
 	m.Leads(false)
 	w := httptest.NewRecorder()

@@ -240,7 +240,7 @@ func (p *pager) Send(_ context.Context, n Notice) error {
 	return nil
 }
 
-func TestAReceiverThatIsAwayGetsAllInOrderWhenItIsBack(t *testing.T) {
+func TestAReceiverThatIsAwayGetsAllInOrderWhenItRecovers(t *testing.T) {
 	errAway := errors.New("no route to host")
 	for name, c := range map[string]struct {
 		away  time.Duration
@@ -299,7 +299,7 @@ func TestWhatAKilledProcessCouldNotSendTheNextOneSends(t *testing.T) {
 	}
 }
 
-func TestNobodyWaitsForAReceiverThatWasTakenOffTheList(t *testing.T) {
+func TestNothingWaitsForAReceiverThatWasTakenOffTheList(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said.json")
 	n, _ := notifier(t, []Receiver{&pager{}, &pager{}}, file, t.Output())
 	n.Reconciled(ha, "abc", halted)

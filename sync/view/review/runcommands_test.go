@@ -316,7 +316,7 @@ func TestAnApprovalFallsWithWhatItWasGivenBy(t *testing.T) {
 	}
 }
 
-func TestAForkIsPlannedForTheCommitThatSomebodyAskedFor(t *testing.T) {
+func TestAForkIsPlannedForTheCommitThatAUserAskedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDesk(t)
 		fork := func(pr *host.PullRequest) { pr.Fork, pr.Author = true, "mallory" }

@@ -65,7 +65,7 @@ func TestProblemsAreCommentedWithTheirPlacesAndFail(t *testing.T) {
 	})
 }
 
-func TestAFailedLookAtAWSIsNeverGreenAndIsTriedAgain(t *testing.T) {
+func TestAFailedObservationOfAWSIsNeverGreenAndIsTriedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDesk(t)
 		var mended atomic.Bool
@@ -380,7 +380,7 @@ func TestAChangeOfTheRulesSaysWhichClustersItMeans(t *testing.T) {
 	})
 }
 
-func TestTheCommentIsKeptWhenTheHostIsBack(t *testing.T) {
+func TestTheCommentIsKeptWhenTheHostRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDesk(t)
 		d.push("a", nil)

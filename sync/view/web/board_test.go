@@ -146,7 +146,7 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
-func TestAPassIsShownWhileItGoesOnAndAfterIt(t *testing.T) {
+func TestAReconcileIsShownWhileItGoesOnAndAfterIt(t *testing.T) {
 	b, paper := board(t), &paper{}
 	trail := b.heardBy(paper)
 	b.Planned(planned())
@@ -174,7 +174,7 @@ func because(text string) condition.Condition {
 	return condition.Of(condition.RequestFailed, "why", text)
 }
 
-func TestTheClusterIsShownAsTheLastPassFoundIt(t *testing.T) {
+func TestTheClusterIsShownAsTheLastReconcileFoundIt(t *testing.T) {
 	b := board(t)
 	b.Reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
 		Outcomes: []apply.Outcome{
@@ -197,7 +197,7 @@ func TestThePageNamesTheCommitThatTheClusterIsAsGoodAs(t *testing.T) {
 	shows(t, b, "/", "AWS is what the manifest of commit "+commit[:10]+" says")
 }
 
-func TestAPassThatChangedNothingLeavesNoPage(t *testing.T) {
+func TestAReconcileThatChangedNothingLeavesNoPage(t *testing.T) {
 	b := board(t)
 	trail := b.heardBy(&paper{})
 	must(t, trail.Begin(begun()), trail.Forget(ha))
@@ -287,7 +287,7 @@ func TestAPageThatCannotBeKeptStopsNothing(t *testing.T) {
 	}
 }
 
-func TestAPassThatCannotBeNotedIsNotShownAsBegun(t *testing.T) {
+func TestAReconcileThatCannotBeNotedIsNotShownAsBegun(t *testing.T) {
 	b := board(t)
 	if err := b.heardBy(&paper{err: errors.New("disk full")}).Begin(begun()); err == nil {
 		t.Error("it began")

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-func TestWhoStandsByIsReadyIfItCouldFollow(t *testing.T) {
+func TestAStandbyIsReadyIfItCouldFollow(t *testing.T) {
 	fresh := NewHealth(t.TempDir(), 30*time.Second, nil)
 	follower, _ := healthy(t)
 	follower.StandBy("")

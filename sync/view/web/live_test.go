@@ -106,8 +106,8 @@ func TestARollIsWatchedLive(t *testing.T) {
 	b.Until("document.getElementById('news').textContent === 'Live' && window.same")
 }
 
-// TestEverybodyCanReadThePages has others judge them, in light and dark, on a phone and beside it.
-func TestEverybodyCanReadThePages(t *testing.T) {
+// TestThePagesAreAccessible has others judge them, in light and dark, on a phone and beside it.
+func TestThePagesAreAccessible(t *testing.T) {
 	axe, err := os.ReadFile(testprocess.Built(t, "axe/axe.min.js", "bin/axe/axe.min.js"))
 	must(t, err)
 	b, url := open(t), site(t, Config{Board: busy(t), Plans: plans(t, proposal())})

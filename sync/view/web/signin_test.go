@@ -100,8 +100,8 @@ func TestTwoPagesMaySignInAtOnce(t *testing.T) {
 	}
 }
 
-// TestGiteaSignsPeopleIn has three of them click their way through a real identity provider, which is another site.
-func TestGiteaSignsPeopleIn(t *testing.T) {
+// TestGiteaSignsUsersIn has three of them click their way through a real identity provider, which is another site.
+func TestGiteaSignsUsersIn(t *testing.T) {
 	gitea := giteatest.Start(t)
 	people := map[string]giteatest.Person{}
 	for name, group := range map[string]string{"ada": "ops", "lin": "staff", "eve": "sales"} {
