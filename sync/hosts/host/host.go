@@ -1,6 +1,6 @@
 // Package host answers: how do we read pull requests and reviews on a Git host, and post to it?
 //
-// Start with [Host], the one interface, and make.go, which says what a kind of host needs. github.go, gitlab.go and gitea.go
+// Start with [Host], the one interface, and register.go, which says what a kind of host needs. github.go, gitlab.go and gitea.go
 // have what is special about each, hosted.go has what they share, and plain.go is Git without a host. All requests go
 // through exchange.go. It bounds time and size, obeys rate limits, and turns every answer that is not a success into
 // one of the classes of errors.go.
