@@ -14,8 +14,6 @@ import (
 
 const (
 	watchPause = 100 * time.Millisecond
-	// connectLimit is when a member counts as absent: the kernel takes connections for a member however busy that is.
-	connectLimit = 300 * time.Millisecond
 	// askLimit is how late a member may answer on a busy computer.
 	askLimit = 3 * time.Second
 	// lastProbes is how often the last check asks before it reports a missing member.
@@ -77,9 +75,9 @@ func (w *watcher) ask(ctx context.Context) int {
 	return healthy
 }
 
+// there has no limit of its own: the kernel refuses a connection to an absent member at once, and the TLS handshake of a
+// busy member is as slow as its answers.
 func (w *watcher) there(ctx context.Context, endpoint string) bool {
-	ctx, cancel := context.WithTimeout(ctx, connectLimit)
-	defer cancel()
 	conn, err := w.dial(ctx, "tcp", strings.TrimPrefix(endpoint, "http://"))
 	if err != nil {
 		return false

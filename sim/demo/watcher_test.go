@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -30,5 +32,21 @@ func TestTheLastCheckTellsASlowMemberFromAMissingOne(t *testing.T) {
 		if got := w.summary(t.Context()).Healthy; got != want {
 			t.Errorf("a member missed %d probes: %d are healthy, want %d", missed, got, want)
 		}
+	}
+}
+
+func TestASlowHandshakeIsNoLossOfQuorum(t *testing.T) {
+	for handshake, want := range map[time.Duration]int{time.Second: 3, 2 * askLimit: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			w := watcher{endpoints: []string{"a", "b", "c"}, client: &clientv3.Client{Maintenance: healthyMembers{}}}
+			w.dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
+				pause(ctx, handshake)
+				near, _ := net.Pipe()
+				return near, ctx.Err()
+			}
+			if got := w.ask(t.Context()); got != want {
+				t.Errorf("a handshake takes %s: %d are healthy, want %d", handshake, got, want)
+			}
+		})
 	}
 }
