@@ -45,11 +45,13 @@ func members(r health.Report) []Finding {
 			well = append(well, Finding{Severity: OK, Subject: subject, Message: "the member votes and is healthy"})
 		}
 	}
-	if len(found) == 0 && r.Leader == "" {
+	switch {
+	case len(found) == 0 && r.Leader == "":
 		found = append(found, failure(r.Name, "no leader that a majority agrees on", "ask again in a moment; an election takes seconds"))
-	}
-	if len(found) == 0 {
+	case len(found) == 0:
 		return nil
+	case r.Leader == "":
+		found[0].Action += "; if quorum is lost, follow docs/restoring.md"
 	}
 	return append(found, well...)
 }

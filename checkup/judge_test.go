@@ -305,3 +305,14 @@ func TestASnapshotIsACopyToo(t *testing.T) {
 		t.Error(told(r))
 	}
 }
+
+func TestOnlyAnEtcdClusterWithoutALeaderPointsToTheStepsForLostQuorum(t *testing.T) {
+	for leader, want := range map[string]bool{"a": false, "": true} {
+		f := healthy(t)
+		etcd := &f.Control.Value.Status.Etcd[0]
+		etcd.Leader, etcd.Members[1].Health = leader, quorum.Unknown
+		if got := slices.ContainsFunc(Judge(f).Findings, func(f Finding) bool { return strings.Contains(f.Action, "restoring.md") }); got != want {
+			t.Errorf("leader %q: %t, want %t", leader, got, want)
+		}
+	}
+}

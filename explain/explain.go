@@ -39,9 +39,8 @@ type Drain struct {
 // Of lists what the cluster waits for: first what users have ordered or must decide, then what is down, then
 // what is in progress, then what is only to be done.
 func Of(f Facts) Report {
-	r := Report{Cluster: f.Cluster.Name, At: f.At}
-	r.Waiting = append([]condition.Condition{}, slices.Concat(f.paused(), f.unheld(), f.forbidden(), f.broken(), f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest())...) // JSON has a list, also of none
-	return r
+	waiting := append([]condition.Condition{}, slices.Concat(f.paused(), f.unheld(), f.forbidden(), f.broken(), f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest())...) // JSON has a list, also of none
+	return Report{Cluster: f.Cluster.Name, At: f.At, Waiting: waiting}
 }
 
 func (f Facts) paused() []condition.Condition {
@@ -142,8 +141,8 @@ func (f Facts) there(ref topology.Ref) bool {
 func (f Facts) drains() []condition.Condition {
 	var all []condition.Condition
 	for _, d := range f.Drains {
-		if d.Node.Name == "" && !f.served() {
-			continue // the control plane that could tell is told of already
+		if d.Node.Name == "" && !slices.ContainsFunc(f.Control.Value.Status.Nodes, controlplane.Node.Ready) {
+			continue // Kubernetes cannot answer, and the control plane is reported already
 		}
 		c := d.why().Begun(d.Node.Draining)
 		if d.Node.SetAside && len(d.Obstacles) > 0 {
@@ -155,11 +154,6 @@ func (f Facts) drains() []condition.Condition {
 		all = append(all, c)
 	}
 	return all
-}
-
-// served reports that some control-plane node is ready, so that Kubernetes could answer.
-func (f Facts) served() bool {
-	return slices.ContainsFunc(f.Control.Value.Status.Nodes, controlplane.Node.Ready)
 }
 
 func (d Drain) why() condition.Condition {

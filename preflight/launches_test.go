@@ -39,7 +39,7 @@ func TestATemplateThatMakesNoInstanceIsFoundByADryRun(t *testing.T) {
 		"a quota is used up until one goes":  {answer: trier{code: "VcpuLimitExceeded"}, warn: "EC2 would start no instance of g at the moment"},
 		"nothing can be told of new subnets": {answer: trier{code: "InvalidSubnetID.NotFound"}, fresh: true},
 		"nobody may": {answer: trier{code: "UnauthorizedOperation", message: "You are not authorized to perform: iam:PassRole on resource: x "},
-			problem: "AWS denied iam:PassRole when it was asked in a dry run for an instance of g; give the role that quorate uses the policy that quorate iam-policy --apply prints"},
+			problem: "AWS denied iam:PassRole when it was asked in a dry run for an instance of g; grant what quorate iam-policy --apply prints"},
 		"nobody may in a subnet without tags": {answer: trier{code: "UnauthorizedOperation", message: "You are not authorized to perform: ec2:RunInstances on resource: "}, fresh: true},
 		"this role only looks":                {answer: trier{code: "UnauthorizedOperation"}, readOnly: true},
 	} {

@@ -72,13 +72,13 @@ func TestAMissingPermissionIsToldBeforehand(t *testing.T) {
 	}{
 		"all is allowed": {judge{caller: user}, create, nil},
 		"one is not": {judge{caller: session, denied: "iam:CreateRole"}, create, []string{
-			"iam-role/masters.ha.example.com: IAM does not allow this role iam:CreateRole, and 1 change needs it; give the role that quorate uses the policy that quorate iam-policy --apply prints"}},
+			"iam-role/masters.ha.example.com: IAM does not allow this role iam:CreateRole, and 1 change needs it; grant what quorate iam-policy --apply prints"}},
 		"a roll would stop at its first instance": {judge{caller: session, denied: "autoscaling:TerminateInstanceInAutoScalingGroup"}, roll, []string{
-			"autoscaling-group/nodes.ha.example.com: IAM does not allow this role autoscaling:TerminateInstanceInAutoScalingGroup, and 1 change needs it; give the role that quorate uses the policy that quorate iam-policy --apply prints"}},
+			"autoscaling-group/nodes.ha.example.com: IAM does not allow this role autoscaling:TerminateInstanceInAutoScalingGroup, and 1 change needs it; grant what quorate iam-policy --apply prints"}},
 		"a table of routes, a tag and a rule": {judge{caller: session, denied: "ec2:ReplaceRoute ec2:CreateTags ec2:RevokeSecurityGroupEgress"}, network, []string{
-			"route-table/main: IAM does not allow this role ec2:CreateTags, and 1 change needs it; give the role that quorate uses the policy that quorate iam-policy --apply prints",
-			"route-table/main: IAM does not allow this role ec2:ReplaceRoute, and 1 change needs it; give the role that quorate uses the policy that quorate iam-policy --apply prints",
-			"security-group-rule/" + out.Ref().Name + ": IAM does not allow this role ec2:RevokeSecurityGroupEgress, and 1 change needs it; give the role that quorate uses the policy that quorate iam-policy --apply prints"}},
+			"route-table/main: IAM does not allow this role ec2:CreateTags, and 1 change needs it; grant what quorate iam-policy --apply prints",
+			"route-table/main: IAM does not allow this role ec2:ReplaceRoute, and 1 change needs it; grant what quorate iam-policy --apply prints",
+			"security-group-rule/" + out.Ref().Name + ": IAM does not allow this role ec2:RevokeSecurityGroupEgress, and 1 change needs it; grant what quorate iam-policy --apply prints"}},
 		"nobody can tell":             {judge{caller: user, unsaid: "iam:CreateRole"}, create, nil},
 		"the root user may do it all": {judge{caller: "arn:aws:iam::123456789012:root", denied: "iam:CreateRole"}, create, nil},
 	} {

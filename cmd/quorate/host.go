@@ -28,7 +28,7 @@ func (h *hosting) flags(c *cobra.Command) {
 	f.StringVar((*string)(&h.config.Kind), "host", "", "Git host, such as github, gitlab, gitea (also Forgejo), or git, which posts Git notes (default by the repository's URL)")
 	f.StringVar(&h.config.URL, "host-url", "", "web address of the Git host, if it is not that of the repository")
 	f.StringVar(&h.config.TokenFile, "host-token-file", "", "file with an access token for the Git host, read anew each time")
-	f.Int64Var(&h.config.App.ID, "host-app-id", 0, "GitHub App to speak as, rather than with a token")
+	f.Int64Var(&h.config.App.ID, "host-app-id", 0, "ID of the GitHub App to authenticate as, instead of a token")
 	f.Int64Var(&h.config.App.Installation, "host-app-installation", 0, "installation of the GitHub App")
 	f.StringVar(&h.config.App.KeyFile, "host-app-key-file", "", "file with the private key of the GitHub App")
 	f.StringVar(&h.secret, "webhook-secret-file", "", "file with the secret that webhooks are signed with")

@@ -24,17 +24,17 @@ control-plane zone at a time, never losing etcd quorum.`,
 		SilenceErrors: true,
 	}
 	root.PersistentFlags().String("color", "auto", "colour the text output: auto (on a terminal), always, never")
-	root.PersistentFlags().String("log-level", "info", "least level of the log on standard error: debug, info, warn, error")
+	root.PersistentFlags().String("log-level", "info", "minimum level of the log on standard error: debug, info, warn, error")
 	root.Version = versionText()
 	root.SetVersionTemplate("quorate {{.Version}}\n")
 	for _, g := range []struct {
 		title    string
 		commands []*cobra.Command
 	}{
-		{"From manifests to clusters:", []*cobra.Command{importCommand(), validateCommand(), planCommand(), applyCommand(), topologyCommand(), pricesCommand()}},
-		{"From a repository to clusters, all the time:", []*cobra.Command{runCommand(), historyCommand(), auditCommand()}},
-		{"How a cluster is:", []*cobra.Command{statusCommand(), checkCommand(), explainCommand()}},
-		{"Before you give it a role:", []*cobra.Command{demoCommand(), simCommand(), iamPolicyCommand()}},
+		{"Plan and apply manifests:", []*cobra.Command{importCommand(), validateCommand(), planCommand(), applyCommand(), topologyCommand(), pricesCommand()}},
+		{"Run the service, and read its audit trail:", []*cobra.Command{runCommand(), historyCommand(), auditCommand()}},
+		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), explainCommand()}},
+		{"Get started:", []*cobra.Command{demoCommand(), simCommand(), iamPolicyCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
 		for _, c := range g.commands {
@@ -47,7 +47,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 	return root
 }
 
-// manCommand is for who packs a release.
+// manCommand is for make release.
 func manCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "man FOLDER", Short: "Write the manual pages of all commands into a folder", Args: cobra.ExactArgs(1), Hidden: true,
@@ -87,10 +87,7 @@ func versionText() string {
 
 // logger writes to standard error, so that the output of a command stays clean.
 func logger(c *cobra.Command) (*slog.Logger, error) {
-	text, err := c.Flags().GetString("log-level")
-	if err != nil {
-		return nil, err
-	}
+	text := c.Flag("log-level").Value.String()
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(text)); err != nil {
 		return nil, fmt.Errorf("--log-level %q: use debug, info, warn or error", text)

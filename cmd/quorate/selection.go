@@ -28,7 +28,7 @@ func (s *selection) flags(c *cobra.Command) {
 		}
 		return nil
 	}
-	c.Flags().StringVar(&s.name, "cluster", "", "only the cluster of that name, whatever is wrong with others")
+	c.Flags().StringVar(&s.name, "cluster", "", "select this cluster, and ignore problems in the others")
 	cobra.CheckErr(c.RegisterFlagCompletionFunc("cluster", func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		if len(args) == 0 {
 			args = []string{"."}

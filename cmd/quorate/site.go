@@ -47,12 +47,12 @@ type site struct {
 
 func (s *site) flags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&s.listen, "listen", "", "address for /healthz, /readyz, /metrics and the pages of runs, such as :8081 (default none); not meant for strangers, unlike --webhook-listen")
+	f.StringVar(&s.listen, "listen", "", "address for /healthz, /readyz, /metrics and the pages of runs, such as :8081 (default none); health and metrics need no sign-in")
 	f.StringVar(&s.public, "public-url", "", "the public address of what --listen shows; statuses then link to the pages of their runs")
 	f.StringVar(&s.signIn.Issuer, "oidc-issuer", "", "URL of the identity provider at which viewers sign in; without it, the pages are shown on this host only (docs/pages.md)")
 	f.StringVar(&s.signIn.ClientID, "oidc-client-id", "", "name of this service at the identity provider")
 	f.StringVar(&s.secretFile, "oidc-client-secret-file", "", "file with its secret there")
-	f.StringVar(&s.signIn.GroupsClaim, "oidc-groups-claim", "groups", "claim that names the groups of who signs in")
+	f.StringVar(&s.signIn.GroupsClaim, "oidc-groups-claim", "groups", "claim that lists a user's groups")
 	f.StringSliceVar(&s.signIn.Viewers, "viewers", nil, "groups that may see the pages; \"*\" is all who can sign in")
 	f.StringSliceVar(&s.signIn.Operators, "operators", nil, "groups that may also ask for a check")
 	f.StringSliceVar(&s.names, "listen-name", nil, "further name that browsers may ask --listen by, besides localhost, addresses and that of --public-url")

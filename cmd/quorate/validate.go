@@ -15,7 +15,8 @@ func validateCommand() *cobra.Command {
 		Short:   "Check manifests, without AWS, and print every problem",
 		Example: "  quorate validate clusters",
 		Long: `Check kops manifests and print every problem at once, each with its file, line, column
-and YAML path: what kops has against them, and the rules in quorate.yaml, too. No AWS access is needed. Exits 1 if there is any error; warnings alone exit 0.`,
+and YAML path: also those that kops finds, and those in quorate.yaml.
+No AWS access is needed. Exits 1 if there is any error; warnings alone exit 0.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, paths []string) error {
 			files, err := readManifests(paths...)

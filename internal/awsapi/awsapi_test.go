@@ -214,8 +214,8 @@ func TestWhatManyCallsMetIsSaidOnceAndTheGravestFirst(t *testing.T) {
 		subnets awssim.Fate
 		want    string
 	}{
-		{"both are denied", awssim.Deny, "AWS denied ec2:DescribeSubnets, ec2:DescribeVpcs: give the role that quorate uses the policy that quorate iam-policy --plan prints"},
-		{"one is throttled", awssim.Throttle, "AWS denied ec2:DescribeVpcs: give the role that quorate uses the policy that quorate iam-policy --plan prints (and 1 more)"},
+		{"both are denied", awssim.Deny, "AWS denied ec2:DescribeSubnets, ec2:DescribeVpcs: grant what quorate iam-policy --plan prints"},
+		{"one is throttled", awssim.Throttle, "AWS denied ec2:DescribeVpcs: grant what quorate iam-policy --plan prints (and 1 more)"},
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
@@ -329,5 +329,12 @@ func TestADenialNamesTheMissingAction(t *testing.T) {
 		if action, denied := awsapi.Denied(err); !denied || action != c.action {
 			t.Errorf("%s %s: %q, want %q", c.service, c.operation, action, c.action)
 		}
+	}
+}
+
+func TestARoleThatCannotBeAssumedNeedsTrustAndNotAPolicy(t *testing.T) {
+	err := &smithy.OperationError{ServiceID: "STS", OperationName: "AssumeRole", Err: &smithy.GenericAPIError{Code: "AccessDenied"}}
+	if got := awsapi.Explain(err); !strings.Contains(got, "trust policy") || strings.Contains(got, "iam-policy") {
+		t.Error(got)
 	}
 }

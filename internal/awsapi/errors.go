@@ -146,15 +146,18 @@ func actionOf(service, operation string) string {
 	return service + ":" + operation
 }
 
-// Remedy is what to do about actions that were denied.
+// Remedy is what to do about actions that were denied. It is short, so that a commit status has room for it.
 func Remedy(actions ...string) string {
 	use := "--plan"
 	for _, action := range actions {
-		if _, operation, _ := strings.Cut(action, ":"); Mutating(operation) || operation == "LookupEvents" {
+		switch _, operation, _ := strings.Cut(action, ":"); {
+		case operation == "AssumeRole": // no policy that iam-policy prints has it
+			return "check the role's ARN, its trust policy, and that the caller may assume it"
+		case Mutating(operation) || operation == "LookupEvents":
 			use = "--apply"
 		}
 	}
-	return "give the role that quorate uses the policy that quorate iam-policy " + use + " prints"
+	return "grant what quorate iam-policy " + use + " prints"
 }
 
 // BadCredentials reports that AWS does not accept who we say we are, or that no
