@@ -133,10 +133,10 @@ func (c Condition) Cause() string {
 }
 
 // Within is the sentence with its remedy, for a place of so many characters. The remedy comes first if it would be cut off.
-// A sentence that only quotes an error stays as it is: the error says more than the general remedy.
+// A quoted error stays as it is, and so does an author's problem that fits: they say more than the general remedy.
 func (c Condition) Within(most int) string {
 	whole, r := c.String(), table[c.Code]
-	if !strings.HasSuffix(r.says, "{do}") {
+	if problem := r.says == "{why}" && r.who == Author; !problem && !strings.HasSuffix(r.says, "{do}") {
 		if !c.Who.Person() || c.Remedy() == "" || r.says == "{why}" {
 			return whole
 		}

@@ -105,3 +105,10 @@ func TestAPersonIsToldTheRemedyHoweverLongTheCauseIs(t *testing.T) {
 		}
 	}
 }
+
+func TestAProblemThatIsCutOffSaysWhereToReadTheRest(t *testing.T) {
+	c := Of(ManifestInvalid, "why", "a.yaml:1:1: no plugin; write one")
+	if short, long := c.Within(20), c.Within(140); short != "run quorate validate: "+long || long != c.String() {
+		t.Errorf("it says %q without room, and %q with room", short, long)
+	}
+}

@@ -39,7 +39,7 @@ type Drain struct {
 // Of lists what the cluster waits for: first what users have ordered or must decide, then what is down, then
 // what is in progress, then what is only to be done.
 func Of(f Facts) Report {
-	waiting := append([]condition.Condition{}, slices.Concat(f.paused(), f.unheld(), f.forbidden(), f.broken(), f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest())...) // JSON has a list, also of none
+	waiting := append([]condition.Condition{}, slices.Concat(f.paused(), f.unheld(), f.forbidden(), f.withoutQuorum(), f.broken(), f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest())...) // JSON has a list, also of none
 	return Report{Cluster: f.Cluster.Name, At: f.At, Waiting: waiting}
 }
 
@@ -62,6 +62,20 @@ func (f Facts) forbidden() []condition.Condition {
 	var all []condition.Condition
 	for _, c := range f.Plan.Forbidden() {
 		all = append(all, c.Reason.On(c.Ref).Prefix("forbidden: "+c.Ref.String()+": "))
+	}
+	return all
+}
+
+// withoutQuorum are the etcd clusters that show no majority while a node is down. That is expected of a new cluster, and of one
+// that tolerates no failure.
+func (f Facts) withoutQuorum() (all []condition.Condition) {
+	status := f.Control.Value.Status
+	down := slices.ContainsFunc(status.Nodes, func(n controlplane.Node) bool { return f.there(n.Group) && !n.Ready() && !n.Unseen() })
+	established := slices.ContainsFunc(f.State.Instances, func(m topology.Instance) bool { return f.At.Sub(m.Launched) > topology.DefaultBackWithin })
+	for _, v := range status.Quorum() {
+		if m := v.Margin; down && established && m.Voters > m.Majority && m.HealthyNow < m.Majority {
+			all = append(all, condition.Of(condition.QuorumUnproven, "etcd", v.Cluster, "healthy", m.HealthyNow, "voters", m.Voters))
+		}
 	}
 	return all
 }

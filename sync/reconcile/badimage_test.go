@@ -72,3 +72,21 @@ func TestABadImageIsExplainedUntilTheNextCommitRepairsIt(t *testing.T) {
 	n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
 	n.wantQuorum()
 }
+
+func TestALostQuorumIsExplainedAsTheOperatorsToRestore(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	for range 20 {
+		n.minute()
+	}
+	n.sim.region.SetBoots(notVersion(1))
+	for i, zone := range []string{"a", "b"} {
+		n.terminate(n.instanceOf(masterIn(zone)))
+		for range 4 {
+			n.minute()
+		}
+		if text := n.explained(); strings.Contains(text, "operator: follow docs/restoring.md") != (i == 1) {
+			t.Errorf("with %d zones down it is explained:\n%s", i+1, text)
+		}
+	}
+}
