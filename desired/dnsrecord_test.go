@@ -78,6 +78,13 @@ kops-controller.internal.k.example.com/A [203.0.113.123] for 10 s`},
 	}
 }
 
+func TestAGossipClusterHasNothingInRoute53AndNoNameForItsAPI(t *testing.T) {
+	records, c := dnsOf(t, edit{"*k.example.com", "k.k8s.local"}, spec("topology: {dns: {type: Private}}"), spec("masterPublicName: api.k.k8s.local"))
+	if zones := topology.Of[topology.ZoneAssociation](c.Topology); records != "" || len(zones) > 0 || c.API != "" {
+		t.Errorf("records %q, zones %v, API %q; want none", records, zones, c.API)
+	}
+}
+
 func TestTheHostedZoneIsGivenOrFoundByTheClustersName(t *testing.T) {
 	for name, c := range map[string]struct {
 		edits []edit

@@ -148,7 +148,13 @@ func (m manifest) controlPlane() []kopsspec.InstanceGroup {
 }
 
 // publishesDNS tells whether the cluster keeps records in a hosted zone.
-func (m manifest) publishesDNS() bool { return m.Spec.Topology.DNS.Type != "None" }
+func (m manifest) publishesDNS() bool { return m.Spec.Topology.DNS.Type != "None" && !m.gossips() }
+
+// gossips tells whether instances resolve the cluster's names by gossip. kops decides that by the name: the DNS type
+// of such a cluster is Public or Private.
+func (m manifest) gossips() bool {
+	return strings.HasSuffix(m.Name(), ".k8s.local") && m.Spec.Topology.DNS.Type != "None"
+}
 
 // groupInfixes stand between the names of a group and its cluster, for the roles that have one.
 var groupInfixes = map[kopsspec.Role]string{kopsspec.ControlPlane: ".masters", kopsspec.APIServer: ".apiservers"}

@@ -44,8 +44,8 @@ func clusterNameRule(m manifest, r *report) {
 		r.errorf(m.Source, path, "%q is not a DNS name; use lower-case letters, digits, dashes and dots", name)
 	case len(name) > maxClusterName:
 		r.errorf(m.Source, path, "the name has %d characters, and the tag kubernetes.io/cluster/NAME, by which everything of the cluster is found again, has room for %d; shorten it", len(name), maxClusterName)
-	case strings.HasSuffix(name, ".k8s.local") && m.publishesDNS():
-		r.errorf(m.Source, path, "a name ending in .k8s.local has no hosted zone; set topology.dns.type to None")
+	case m.gossips():
+		r.warnf(m.Source, path, "a name ending in .k8s.local means gossip DNS, which kops drops for new clusters in 1.37 and for all in 1.38; once the cluster runs kops 1.36 with a network load balancer, set topology.dns.type to None")
 	}
 }
 
@@ -129,6 +129,8 @@ func loadBalancerRule(m manifest, r *report) {
 	switch {
 	case api.LoadBalancer == nil && implied, api.LoadBalancer != nil && api.LoadBalancer.Class == "":
 		r.errorf(m.Source, path, "older versions of kops took a missing class for Classic; write api.loadBalancer.class: Network, or Classic to keep the load balancer that one of them made")
+	case api.LoadBalancer != nil && api.LoadBalancer.Class == classClassic && m.gossips():
+		r.warnf(m.Source, path, "kops has given up Classic load balancers, and Quorate cannot replace that of a gossip cluster, because clients use its address; move to class: Network with kops, and import the cluster again")
 	case api.LoadBalancer != nil && api.LoadBalancer.Class == classClassic:
 		r.warnf(m.Source, path, "kops has given up Classic load balancers; write class: Network to have the one that is there replaced, without a moment when the API does not answer")
 	}

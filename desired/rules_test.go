@@ -35,7 +35,7 @@ const memberA = "    - name: a\n      instanceGroup: master-a\n"
 var cases = map[string][]ruleCase{
 	"the cluster's name is a DNS name": {
 		everywhere("k.example.com", "K.example.com", `metadata.name: "K.example.com" is not a DNS name`),
-		everywhere("k.example.com", "k.k8s.local", `metadata.name: a name ending in .k8s.local has no hosted zone`),
+		everywhere("k.example.com", "k.k8s.local", `warning: metadata.name: a name ending in .k8s.local means gossip DNS`),
 		everywhere("k.example.com", strings.Repeat("k", 60)+"."+strings.Repeat("k", 50), `metadata.name: the name has 111 characters, and the tag kubernetes.io/cluster/NAME, by which everything of the cluster is found again, has room for 106`),
 	},
 	"annotations for Quorate are known and well-formed": {
@@ -89,6 +89,7 @@ var cases = map[string][]ruleCase{
 		one("      class: Network\n", "", `spec.api.loadBalancer.class: older versions of kops took a missing class for Classic`),
 		one("  api:\n    loadBalancer:\n      class: Network\n      type: Public\n", "", `spec.api.loadBalancer.class: older versions of kops took a missing class for Classic`),
 		one("      class: Network\n", "      class: Classic\n", `spec.api.loadBalancer.class: kops has given up Classic load balancers`),
+		{[]edit{{"*k.example.com", "k.k8s.local"}, {"class: Network", "class: Classic"}}, `warning: spec.api.loadBalancer.class: kops has given up Classic load balancers, and Quorate cannot replace`},
 	},
 	"records have names and a zone of their own": {
 		in("dnsZone: example", `spec.dnsZone: "example" is neither the name of a hosted zone`),

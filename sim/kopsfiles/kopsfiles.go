@@ -57,6 +57,8 @@ type Cluster struct {
 	// Older makes the files as kops 1.35 does: a shell runs each etcd-manager, and workers that are sent to an address
 	// expect it in the certificate of kops-controller.
 	Older bool
+	// Gossip has workers read their configuration from the store.
+	Gossip bool
 }
 
 // keysets are made once for all tests of a program: eight RSA keys take a second.
@@ -140,7 +142,7 @@ func (c *Cluster) UserData(role, group string) string {
 	server, _ := url.Parse(c.Servers[0])
 	byAddress := net.ParseIP(server.Hostname()) != nil
 	document := "CloudProvider: aws\nClusterName: " + c.Name + "\n"
-	if role == ControlPlane {
+	if role == ControlPlane || c.Gossip {
 		document += "ConfigBase: " + c.Store + "\n"
 		if c.Older && byAddress {
 			document += "APIServerIPs:\n- " + server.Hostname() + "\n"
@@ -188,6 +190,8 @@ func (c *Cluster) config(role, group string) []byte {
 			b.WriteString("  " + name + ": |\n" + indent(c.Keysets[name].Trusted(), "    "))
 		}
 		b.WriteString("EtcdClusterNames:\n- main\n- events\n")
+	} else if c.Gossip {
+		b.WriteString("CAs:\n  kubernetes-ca: |\n" + indent(c.Keysets["kubernetes-ca"].Trusted(), "    "))
 	}
 	fmt.Fprintf(&b, "ClusterName: %s\nKeypairIDs:\n", c.Name)
 	for _, name := range names {

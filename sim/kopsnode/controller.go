@@ -106,6 +106,14 @@ func (n *node) join(ctx context.Context) error {
 	return errors.New("no kops-controller has a configuration for this node")
 }
 
+// joinByGossip is for a worker that has read its configuration from the store, as in a gossip cluster whose load
+// balancer does not serve kops-controller. It may read no keys, so it still asks for certificates.
+func (n *node) joinByGossip(ctx context.Context, c nodeConfig) error {
+	n.nodeup, n.boot.Server.CAs = c, c.CAs["kubernetes-ca"]
+	server := fmt.Sprintf("https://kops-controller.internal.%s:%d/", n.boot.Cluster, controllerPort)
+	return n.ask(ctx, server, bootstrapRequest{KeypairIDs: c.KeypairIDs}, &bootstrapResponse{})
+}
+
 // ask repeats a call until somebody answers it, at the same address and with pauses that double without end:
 // that is what kops's client does, and why a worker hangs while the first address in its list is dead.
 func (n *node) ask(ctx context.Context, server string, in bootstrapRequest, out *bootstrapResponse) error {

@@ -76,6 +76,9 @@ func (n *node) configure(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if n.boot.Role == "Node" {
+		return n.joinByGossip(ctx, c)
+	}
 	keys, err := n.readAuthorities(c)
 	if err != nil {
 		return err

@@ -209,6 +209,22 @@ func TestAClusterOfKops135ComesUp(t *testing.T) {
 	})
 }
 
+func TestAWorkerOfAGossipClusterJoinsWithoutReadingKeys(t *testing.T) {
+	s := newSite(t, 1)
+	s.Gossip = true
+	s.publish()
+	s.volumes("a")
+	a := s.master("a")
+	s.formed([]string{"a"}, a)
+	s.put(s.Store+"/pki/private/kubernetes-ca/keyset.yaml", []byte("unreadable"))
+	worker := s.launch(kopsfiles.Node, "nodes", "a")
+	client := must(kubernetes.NewForConfig(s.administrator(a)))(t)
+	s.eventually("a worker joins", func() error {
+		_, err := client.CoreV1().Nodes().Get(t.Context(), worker, metav1.GetOptions{})
+		return err
+	})
+}
+
 func TestANodeWaitsUntilTheStoreIsTheOneOfItsUserData(t *testing.T) {
 	for name, spoil := range map[string]func(s *site){
 		"another configuration": func(s *site) { s.put(s.ConfigURL(kopsfiles.ControlPlane, group("a")), []byte("ClusterName: other\n")) },

@@ -22,7 +22,7 @@ type BootConfig struct {
 	Role    string `yaml:"InstanceGroupRole"` // ControlPlane, APIServer, Node
 	// Hash is that of the group's nodeupconfig.yaml.
 	Hash string `yaml:"NodeupConfigHash"`
-	// Store is where a control-plane node finds its configuration; others ask Server.
+	// Store is where control-plane nodes and gossiping workers find their configuration; others ask Server.
 	Store string `yaml:"ConfigBase"`
 	// Addresses are those of the API's load balancer, where a control-plane node is told of them.
 	Addresses []string `yaml:"APIServerIPs"`

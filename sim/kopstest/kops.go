@@ -35,6 +35,8 @@ type World struct {
 	// from.
 	Env       []string
 	Downloads string
+	// Cluster is the name of the cluster under test. The test sets it for its helpers.
+	Cluster string
 
 	program string
 }

@@ -1,6 +1,7 @@
 package kopstest_test
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -40,6 +41,8 @@ var clusters = []struct {
 	edits []edit
 	// object is one of another API, which kops applies to the cluster.
 	object string
+	// cluster replaces the usual name.
+	cluster string
 }{
 	{name: "public with Cilium", flags: threeZones + " " + public + " --networking=cilium " + noDNS},
 	{name: "private with Calico", flags: threeZones + " " + private + " --networking=calico " + zone},
@@ -50,7 +53,7 @@ var clusters = []struct {
 	{name: "service accounts with roles", flags: threeZones + " " + public + " --networking=cilium " + noDNS + " --discovery-store=s3://" + discovery + "/" + name, edits: []edit{
 		{"Cluster", "iam: {serviceAccountExternalPermissions: [{name: web, namespace: default, aws: {policyARNs: ['arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess']}}]}"},
 	}},
-	{name: "graphics processors", flags: oneZone + " " + public + " --networking=cilium " + noDNS, edits: []edit{
+	{name: "graphics processors and gossip", cluster: "made.k8s.local", flags: oneZone + " " + public + " --networking=cilium --dns=private", edits: []edit{
 		{"Cluster", "containerd: {nvidiaGPU: {enabled: true}}"},
 		{"Node", "{machineType: g4dn.xlarge, containerd: {nvidiaGPU: {enabled: true}}}"},
 	}},
@@ -59,7 +62,7 @@ var clusters = []struct {
 // created is the manifest that kops writes for flags. All is said that it would otherwise ask of the internet.
 func created(t *testing.T, w *kopstest.World, flags string) string {
 	t.Helper()
-	return w.Run(t, append(strings.Fields(flags), "create", "cluster", "--name="+name, "--cloud=aws", "--channel=none", "--kubernetes-version=1.35.5",
+	return w.Run(t, append(strings.Fields(flags), "create", "cluster", "--name="+w.Cluster, "--cloud=aws", "--channel=none", "--kubernetes-version=1.35.5",
 		"--image="+image, "--control-plane-size=t3.medium", "--node-size=t3.large", "--dry-run", "-o=yaml")...)
 }
 
@@ -80,6 +83,7 @@ func start(t *testing.T) *kopstest.World {
 		Clock: hasty{awssim.NewScaledClock(1000)}, Seed: 1, // the same ids each time
 		Zones: []string{"us-east-1a", "us-east-1b", "us-east-1c", "us-east-1d", "us-east-1e"},
 	})
+	w.Cluster = name
 	makeZone(t, w)
 	openBucket(t, w)
 	return w
@@ -122,9 +126,10 @@ func TestKopsMakesClustersWithAnEmptyPlan(t *testing.T) {
 	for i, c := range clusters {
 		t.Run(c.name, func(t *testing.T) {
 			w := start(t)
-			w.Make(t, name, with(t, created(t, w, c.flags), c.edits)+c.object)
+			w.Cluster = cmp.Or(c.cluster, name)
+			w.Make(t, w.Cluster, with(t, created(t, w, c.flags), c.edits)+c.object)
 			wantNoChanges(t, w)
-			wantEmpty(t, w, name)
+			wantEmpty(t, w, w.Cluster)
 			if i == 0 { // which takes as long as the rest
 				w.Run(t, "delete", "cluster", "--name="+name, "--yes")
 			}

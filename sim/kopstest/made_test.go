@@ -109,7 +109,7 @@ func wantNoChanges(t *testing.T, w *kopstest.World) {
 // stored is what a bucket has below a cluster's folder, by path; of what kops keeps the time of, without the time.
 func stored(t *testing.T, w *kopstest.World, bucket string) map[string]string {
 	t.Helper()
-	store, err := kopsstore.Open(t.Context(), "s3://"+bucket+"/"+name, "us-east-1", func(context.Context, string) (awsapi.Clients, error) { return w.Clients, nil })
+	store, err := kopsstore.Open(t.Context(), "s3://"+bucket+"/"+w.Cluster, "us-east-1", func(context.Context, string) (awsapi.Clients, error) { return w.Clients, nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,17 +152,20 @@ func TestKopsHasNothingToChangeInAClusterOfQuorate(t *testing.T) {
 	for _, c := range clusters {
 		t.Run(c.name, func(t *testing.T) {
 			w := start(t)
+			if c.cluster != "" {
+				w.Cluster = c.cluster
+			}
 			manifest := with(t, created(t, w, c.flags), c.edits) + c.object
 			finish(t, reconciles(t, w, manifest))
 			wantNoChanges(t, w)
-			w.Run(t, "get", "all", "--name="+name)
+			w.Run(t, "get", "all", "--name="+w.Cluster)
 			before := stored(t, w, kopstest.Bucket)
 			for path, text := range manifestsByKops(t, w, manifest) {
 				if diff := cmp.Diff(text, before[path]); diff != "" {
 					t.Errorf("kops keeps another %s (-kops +Quorate):\n%s", path, diff)
 				}
 			}
-			w.Run(t, "update", "cluster", "--name="+name, "--yes", "--create-kube-config=false")
+			w.Run(t, "update", "cluster", "--name="+w.Cluster, "--yes", "--create-kube-config=false")
 			if diff := cmp.Diff(before, stored(t, w, kopstest.Bucket)); diff != "" {
 				t.Errorf("kops wrote something else into the store (-Quorate +kops):\n%s", diff)
 			}

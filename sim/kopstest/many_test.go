@@ -66,7 +66,7 @@ func wantSameStore(t *testing.T, byKops, byQuorate map[string]string) {
 // wouldChange is what kops says that it would change; empty for nothing.
 func wouldChange(t *testing.T, w *kopstest.World) string {
 	t.Helper()
-	out := w.Run(t, "update", "cluster", "--name="+name)
+	out := w.Run(t, "update", "cluster", "--name="+w.Cluster)
 	if strings.Contains(out, "No changes need to be applied") {
 		return ""
 	}
