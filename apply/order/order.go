@@ -53,6 +53,7 @@ func Steps(plan diff.Plan, now Status) []Step {
 	// Instances need not wait for names: a broken one may be what a name waits for.
 	steps = slices.Concat(steps, moving(in.moves, steps), rolling(in.rolls, steps, now))
 	steps = append(steps, behind(in.late, steps, "instances that do not know of the hook would wait at it in vain")...)
+	steps = append(steps, behind(in.checks, steps, "old instances may fail the new health check")...)
 	return append(steps, clearing(in.removals, steps)...)
 }
 
@@ -65,6 +66,7 @@ type parts struct {
 	moves        []diff.Change // clients that are led elsewhere
 	rolls        []diff.Change
 	late         []diff.Change // hooks of which the new instances know
+	checks       []diff.Change // health checks that the new instances answer
 	removals     []diff.Change
 }
 
@@ -81,6 +83,8 @@ func sorted(changes []diff.Change) parts {
 			part = &in.detached
 		case holdsNewInstances(c):
 			part = &in.late
+		case checksMore(c):
+			part = &in.checks
 		case c.Effect == diff.Delete:
 			part = &in.removals
 		case c.Effect == diff.Roll:
@@ -162,6 +166,14 @@ func holdsNewInstances(c diff.Change) bool {
 		hook, ok = c.Have.(topology.LifecycleHook)
 	}
 	return ok && hook.Transition == topology.Launching
+}
+
+// checksMore reports whether a target group that checks only a port is to ask for a path. kops 1.36 does that to
+// kops-controller, which has no such path in 1.35: every old node would be unhealthy, and the gate would let none go.
+func checksMore(c diff.Change) bool {
+	want, _ := c.Want.(topology.TargetGroup)
+	have, _ := c.Have.(topology.TargetGroup)
+	return c.Effect == diff.InPlace && have.HealthPath == "" && want.HealthPath != ""
 }
 
 // unnamed are needs that AWS has and that no field of the resource tells: what faces

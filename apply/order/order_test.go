@@ -255,3 +255,18 @@ func before(t *testing.T, steps []Step, names ...string) {
 		}
 	}
 }
+
+func TestAStricterHealthCheckFollowsTheRollAndACorrectedOnePrecedesIt(t *testing.T) {
+	for before, follows := range map[string]bool{"": true, "/wrong": false} {
+		check := change(diff.InPlace, topology.TargetGroup{Name: "controller", HealthPath: "/healthz"})
+		check.Have = topology.TargetGroup{Name: "controller", HealthPath: before}
+		roll := change(diff.Roll, master("a"))
+		first, second := check.Ref, roll.Ref
+		if follows {
+			first, second = second, first
+		}
+		if last := Steps(diff.Plan{Changes: []diff.Change{check, roll}}, nil)[1]; last.Change.Ref != second || !slices.Contains(last.After, first) {
+			t.Errorf("from path %q: %s comes last, after %v", before, last.Change.Ref, last.After)
+		}
+	}
+}

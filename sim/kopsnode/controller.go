@@ -39,7 +39,10 @@ const identity = "x-aws-sts "
 // controller is kops-controller: it reads the store for workers, which may not.
 func (n *node) controller() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok")) })
+	// The path came with kops 1.36. A node keeps the controller that it began with: the DaemonSet is updated OnDelete.
+	if version, _ := n.host.Read(strings.TrimSuffix(n.boot.Store, "/") + "/kops-version.txt"); !bytes.HasPrefix(version, []byte("1.35.")) {
+		mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok")) })
+	}
 	mux.HandleFunc("POST /bootstrap", n.bootstrap)
 	return mux
 }
