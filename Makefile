@@ -36,6 +36,10 @@ export GOFLAGS += -vet=off
 export GOWORK := $(CURDIR)/all.work
 ALONE := GOWORK=off go
 
+# $(call tool,MODULE) PACKAGE puts a program into the target's folder. Unlike go build, go run keeps what it links in Go's
+# cache, which saves a fresh checkout minutes.
+tool = $(ALONE) run -C $(1) -exec 'sh -c "mkdir -p $(CURDIR)/$(@D) && install $$0 $(CURDIR)/$(@D)"'
+
 # The compiler and the tests collect their garbage less often. A build takes a sixth less time for it, and up to 2 GB of
 # memory for a package. The linters would take 12 GB.
 export GOGC ?= 400
@@ -84,8 +88,7 @@ test: export AWS_CA_BUNDLE :=
 # The tests called TestKubernetes… run against the real thing, built from a module of its own. CI=true
 # makes its absence a failure rather than a skip.
 $(KUBERNETES): sim/kubetest/controlplane/go.mod sim/kubetest/controlplane/go.sum
-	$(ALONE) build -C sim/kubetest/controlplane -o $(CURDIR)/bin/kubernetes/ tool
-	touch $@
+	for program in scheduler controller-manager apiserver; do $(call tool,$(<D)) k8s.io/kubernetes/cmd/kube-$$program; done
 
 .PHONY: kubernetes
 kubernetes: $(KUBERNETES) ## Build the Kubernetes that tests run against (five minutes, once), and run those tests
@@ -94,11 +97,9 @@ kubernetes: $(KUBERNETES) ## Build the Kubernetes that tests run against (five m
 # The tests called TestGitea… run against the real thing. Its go.mod replaces modules, so it is built in its
 # own folder rather than as a dependency; go.sum here says what must be in that folder.
 $(GITEA): sim/giteatest/server/go.mod sim/giteatest/server/go.sum
-	mkdir -p bin/gitea
 	version=$$(awk '$$1 == "require" {print $$3}' $<); \
 	dir=$$($(ALONE) -C sim/giteatest/server mod download -json code.gitea.io/gitea@$$version | sed -n 's/^.*"Dir": "\(.*\)".*$$/\1/p'); \
-	CGO_ENABLED=1 $(ALONE) build -C "$$dir" -tags 'sqlite sqlite_unlock_notify' -o $(CURDIR)/$@ . && ln -sfn "$$dir" bin/gitea/static
-	touch $@
+	CGO_ENABLED=1 $(call tool,"$$dir") -tags 'sqlite sqlite_unlock_notify' . && ln -sfn "$$dir" bin/gitea/static
 
 .PHONY: gitea
 gitea: $(GITEA) ## Build the Gitea that tests run against (four minutes, once), and run those tests
@@ -114,8 +115,7 @@ $(AXE):
 # The tests called TestKops… run the real thing. It is built as our own program is, from the module of the program
 # that renders with it, so that what they share is compiled once.
 $(KOPS): desired/kops/go.mod desired/kops/go.sum
-	$(ALONE) build -C desired/kops -o $(CURDIR)/bin/kops/ k8s.io/kops/cmd/kops
-	touch $@
+	$(call tool,$(<D)) k8s.io/kops/cmd/kops
 
 .PHONY: kops
 kops: $(KOPS) $(RENDERER) $(GITEA) ## Build the kops that tests run, once, and run those tests, and all conversations on its machines
@@ -170,8 +170,7 @@ $(OLDER): $(wildcard desired/kops/* desired/rendering/*.go)
 
 # The tests called TestHelm… run the real one on the chart.
 $(HELM): sim/helmtest/cli/go.mod sim/helmtest/cli/go.sum
-	$(ALONE) build -C sim/helmtest/cli -o $(CURDIR)/bin/helm/ tool
-	touch $@
+	$(call tool,$(<D)) helm.sh/helm/v4/cmd/helm
 
 .PHONY: chart
 chart: $(HELM) $(KUBERNETES) $(PROMETHEUS) ## Build the Helm that tests run, once, and check the chart
@@ -228,7 +227,7 @@ vet: ## Run go vet
 
 # The tools live in a module of their own, so none of their dependencies is one of the product.
 $(TOOLS)/golangci-lint: tools/go.mod tools/go.sum
-	$(ALONE) build -C tools -o ../$(TOOLS)/ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+	$(call tool,$(<D)) github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
 .PHONY: lint
 lint: export GOGC := 100
