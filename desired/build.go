@@ -191,15 +191,21 @@ func (r *report) add(ps ...Problem) {
 	r.problems = append(r.problems, ps...)
 }
 
-// Brief says in one sentence why files cannot be used; empty without a problem.
+// briefRoom is what a commit status of 140 characters has left beside its code.
+const briefRoom = 120
+
+// Brief says in one sentence why files cannot be used; empty without a problem. A long problem gives up its YAML path,
+// because its line says where it is.
 func Brief(problems []Problem) string {
-	switch n := len(problems); n {
-	case 0:
+	if len(problems) == 0 {
 		return ""
-	case 1:
-		return problems[0].String()
-	default:
-		first := problems[max(0, slices.IndexFunc(problems, func(p Problem) bool { return p.Syntax }))]
-		return fmt.Sprintf("%d problems, the first: %s", n, first)
 	}
+	first := problems[max(0, slices.IndexFunc(problems, func(p Problem) bool { return p.Syntax }))]
+	if first.Line > 0 && len(first.String()) > briefRoom {
+		first.Path = ""
+	}
+	if len(problems) == 1 {
+		return first.String()
+	}
+	return fmt.Sprintf("%d problems, the first: %s", len(problems), first)
 }

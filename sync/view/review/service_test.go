@@ -371,7 +371,7 @@ func TestAChangeOfTheRulesSaysWhichClustersItMeans(t *testing.T) {
 		after(time.Second)
 		contains(t, "valid", d.status("b", "quorate/plan"), "success: no cluster is touched; quorate.yaml is valid, and changes the rules of one cluster")
 		contains(t, "valid", d.remark(7, "plan"), "**The rules change**\n\n- of `two.example.com`\n  - `environment: prod → '\\|prod`\n  - `soak: 2 h → 30 min`\n")
-		contains(t, "broken", d.status("c", "quorate/plan"), "failure: run quorate validate: quorate.yaml:")
+		contains(t, "broken", d.status("c", "quorate/plan"), "failure: quorate.yaml:")
 		if text := d.remark(8, "plan"); strings.Contains(text, "The rules change") {
 			t.Errorf("what cannot be read changes rules:\n%s", text)
 		}
