@@ -128,7 +128,7 @@ func (p *replacement) judge(s Status) {
 		p.facts.Open, p.facts.Closed = false, condition.Of(condition.NoLongerBroken)
 	}
 	p.facts.OtherBroken = s.otherBroken(p.group.Ref())
-	p.facts.Unhealthy = len(p.mine.Faults) > 0
+	p.facts.Unhealthy, p.facts.Repair = len(p.mine.Faults) > 0, p.broken != nil
 	p.facts.Downtime = s.alone(p.mine)
 	p.facts.Leads = s.leads(p.mine)
 	p.facts.Balancers = p.mine.Balancers

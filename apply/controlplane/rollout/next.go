@@ -19,6 +19,8 @@ type Replacement struct {
 	OtherBroken string
 	// Unhealthy control-plane nodes do not work as they are; what was taken from one for its replacement does not count.
 	Unhealthy bool
+	// Repair is set if the instance goes because witnesses call it broken, and not for a roll.
+	Repair bool
 	// Downtime is set for the only control-plane node of a cluster. The gate is open for it only if the manifest allows
 	// the cluster to be down meanwhile.
 	Downtime bool
@@ -176,10 +178,10 @@ func (r Replacement) forsaken() bool {
 	return slices.ContainsFunc(r.Balancers, func(b Balancer) bool { return b.Others == 0 })
 }
 
-// SentClientsBy reports whether a load balancer may send clients to the instance. One that found an unhealthy instance
-// unhealthy sends none, and is left to say so until the end.
+// SentClientsBy reports whether a load balancer may send clients to the instance. In a roll every one may: an instance
+// that is still booting becomes healthy at any moment. In a repair, one that finds it unhealthy stays a witness until the end.
 func (r Replacement) SentClientsBy(b Balancer) bool {
-	return b.State == Registered && (b.Serves || !r.Unhealthy)
+	return b.State == Registered && (b.Serves || !r.Unhealthy || !r.Repair)
 }
 
 // lone is the load balancer that has no other node to serve its clients.
