@@ -42,7 +42,9 @@ func (w *Watch) Asked(caller string) {
 func (w *Watch) Blow(ctx context.Context, zone string, strike func()) (struck bool) {
 	w.judging.Lock()
 	defer w.judging.Unlock()
-	if looks := w.Look(ctx); !looks.Whole(MemberIn(zone)) || !w.othersRun(looks, zone) {
+	// Asking takes time: an instance that is ending may still answer, and its successor run afterwards.
+	before := w.Masters()
+	if looks := w.Look(ctx); !looks.Whole(MemberIn(zone)) || !w.othersRun(before, looks, zone) || !w.othersRun(w.Masters(), looks, zone) {
 		return false
 	}
 	strike()
@@ -68,8 +70,7 @@ func (w *Watch) fallen(zone string) bool {
 
 // othersRun reports whether each other zone with voters has one control-plane node, which runs and was not told to end. No instance may
 // be waiting for its members to be taken in: etcd-manager does that at any moment, and asks nobody.
-func (w *Watch) othersRun(looks Looks, zone string) bool {
-	masters := w.Masters()
+func (w *Watch) othersRun(masters map[string][]awssim.Instance, looks Looks, zone string) bool {
 	for _, z := range w.voting(looks) {
 		if z != zone && (len(masters[z]) != 1 || masters[z][0].State != "running" || !masters[z][0].Up || w.taken(masters[z][0].ID)) {
 			return false
