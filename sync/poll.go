@@ -149,7 +149,7 @@ func (s *Service) refuseRivals(units map[string]manifests.Unit) error {
 	for path, u := range units {
 		for _, c := range u.Clusters {
 			if others := rivals[c.Name]; len(others) > 0 {
-				units[path] = units[path].Refuse(path, fmt.Sprintf("cluster %s is described in this repository and in %s, and applied from none; keep one", c.Name, strings.Join(others, " and ")))
+				units[path] = units[path].Refuse(path, fmt.Sprintf("cluster %s is described in this repository and in %s; keep one", c.Name, strings.Join(others, " and ")))
 			}
 		}
 	}
