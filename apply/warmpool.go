@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
@@ -60,6 +61,7 @@ func (r *run) renewWarm(ctx context.Context, group topology.AutoScalingGroup) ([
 	if err != nil {
 		return nil, err
 	}
+	ctx = awsapi.Decided(ctx, time.Now()) // for all of them: the last one may be in service by its turn
 	for _, m := range old {
 		if !slices.Contains(waiting, m.ID) {
 			continue

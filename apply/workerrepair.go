@@ -80,9 +80,18 @@ func (r *run) repairWorkers(ctx context.Context, j controlplane.Judgement) contr
 	return done.With(err)
 }
 
-// endWorker ends an instance that nothing depends on: it never joined.
+// endWorker ends an instance that nothing depends on: it never joined. It checks that again, for the judgement has the age
+// of the plan.
 func (r *run) endWorker(ctx context.Context, j controlplane.Judgement) error {
-	ctx = awsapi.Decided(ctx, time.Now())
+	_, workers, err := r.observeWorkers(ctx, j.Group, r.isOld, nil)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(workers, func(w worker) bool { return w.ID == j.Advice.Instance })
+	if i < 0 || workers[i].Ready {
+		return condition.Wait(condition.Of(condition.NoLongerBroken))
+	}
+	ctx = awsapi.Decided(ctx, workers[i].observed)
 	if err := r.control.MarkEnded(ctx, j.Facts, j.Advice.Instance); err != nil {
 		return err
 	}

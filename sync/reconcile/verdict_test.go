@@ -177,3 +177,22 @@ func TestAWorkerThatFailsDuringADrainKeepsTheNextOneInService(t *testing.T) {
 		t.Errorf("the last worker with a ready node was ended: %s", n.last.Reason())
 	}
 }
+
+func TestAWorkerThatJoinsAfterItWasJudgedStays(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	worker := n.instanceOf(workers)
+	n.sim.change(func() { n.sim.nodeless = worker })
+	n.clock.Advance(20 * time.Minute)
+	n.life.answer = func(body string) string { // the judgement asks Kubernetes first, and then AWS for this group alone
+		if strings.Count(body, "<AutoScalingGroupARN>") == 1 && strings.Contains(body, worker) {
+			n.sim.change(func() { n.sim.nodeless = "" })
+		}
+		return body
+	}
+	n.reconcile()
+	n.wantHeard("no longer known to be broken")
+	if zones := n.zones(); len(zones) != 3 {
+		t.Errorf("in service: %v", zones)
+	}
+}
