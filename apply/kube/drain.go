@@ -68,18 +68,19 @@ func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpda
 	if err := c.mark(ctx, &node); err != nil {
 		return Progress{}, err
 	}
-	helper := c.helper(ctx)
-	list, errs := helper.GetPodsForDeletion(node.Name)
+	list, errs := c.helper(ctx).GetPodsForDeletion(node.Name)
 	if len(errs) > 0 {
 		return Progress{}, fmt.Errorf("list the pods of node %s: %w", node.Name, errs[0])
 	}
 	var progress Progress
 	force := pace.ForceAfter > 0 && c.now().Sub(node.Draining) >= pace.ForceAfter
 	for _, pod := range list.Pods() {
-		if err := c.guard(ctx, "the eviction of pod "+nameOf(pod)); err != nil {
-			return progress, err
-		}
-		switch blocked, err := c.release(helper, pod, pace, force); {
+		var blocked *Blocked
+		err := c.change(ctx, "the eviction of pod "+nameOf(pod), func(ctx context.Context) (err error) {
+			blocked, err = c.release(c.helper(ctx), pod, pace, force)
+			return err
+		})
+		switch {
 		case err != nil:
 			return progress, err
 		case blocked != nil:
@@ -144,9 +145,6 @@ func (c Cluster) giveBack(ctx context.Context, node Node, setAside any) error {
 }
 
 func (c Cluster) patch(ctx context.Context, name string, annotations map[string]any, excluded any, cordoned bool) error {
-	if err := c.guard(ctx, "the change of node "+name); err != nil {
-		return err
-	}
 	body, err := json.Marshal(map[string]any{
 		"metadata": map[string]any{
 			"annotations": annotations,
@@ -157,8 +155,10 @@ func (c Cluster) patch(ctx context.Context, name string, annotations map[string]
 	if err != nil {
 		return err
 	}
-	_, err = c.api.CoreV1().Nodes().Patch(ctx, name, types.MergePatchType, body, metav1.PatchOptions{})
-	return err
+	return c.change(ctx, "the change of node "+name, func(ctx context.Context) error {
+		_, err := c.api.CoreV1().Nodes().Patch(ctx, name, types.MergePatchType, body, metav1.PatchOptions{})
+		return err
+	})
 }
 
 // release asks one pod to go, and says what keeps it if it may not.

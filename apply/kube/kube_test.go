@@ -302,7 +302,7 @@ func leaseLost(t *testing.T, k8s *kubetest.ControlPlane) {
 			return nil
 		}
 		return lost
-	})
+	}, func() time.Time { return time.Now().Add(time.Hour) })
 	if progress, err := guarded.Drain(t.Context(), s.node("a"), topology.RollingUpdate{}); !errors.Is(err, lost) || len(progress.Leaving) > 0 {
 		t.Errorf("%v, and these pods leave: %v", err, progress.Leaving)
 	}

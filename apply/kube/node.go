@@ -3,7 +3,10 @@ package kube
 import (
 	"context"
 	"fmt"
+	"net"
+	"net/http/httptrace"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,7 +18,8 @@ import (
 type Cluster struct {
 	api   kubernetes.Interface
 	now   func() time.Time
-	guard func(ctx context.Context, operation string) error
+	guard func(ctx context.Context, operation string) error // nil allows everything
+	until func() time.Time
 }
 
 // New makes no call. A nil clock is the computer's.
@@ -23,13 +27,36 @@ func New(api kubernetes.Interface, now func() time.Time) Cluster {
 	if now == nil {
 		now = time.Now
 	}
-	return Cluster{api, now, func(context.Context, string) error { return nil }}
+	return Cluster{api: api, now: now}
 }
 
-// Guarded asks guard before each request that changes a node or removes a pod. After an error the request is not sent.
-func (c Cluster) Guarded(guard func(ctx context.Context, operation string) error) Cluster {
-	c.guard = guard
+// Guarded asks guard before each request that changes a node or removes a pod. After an error the request is not sent. It is
+// given up at the moment that until names.
+func (c Cluster) Guarded(guard func(ctx context.Context, operation string) error, until func() time.Time) Cluster {
+	c.guard, c.until = guard, until
 	return c
+}
+
+// change sends one such request. It asks the guard again before the body goes to the socket: client-go retries by itself, and
+// a process that was stopped goes on before its timers fire.
+func (c Cluster) change(ctx context.Context, operation string, send func(context.Context) error) error {
+	if c.guard == nil {
+		return send(ctx)
+	}
+	if err := c.guard(ctx, operation); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithDeadline(ctx, c.until())
+	defer cancel()
+	var conn atomic.Pointer[net.Conn]
+	return send(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(got httptrace.GotConnInfo) { conn.Store(&got.Conn) },
+		WroteHeaders: func() {
+			if open := conn.Load(); open != nil && c.guard(ctx, operation) != nil {
+				_ = (*open).Close()
+			}
+		},
+	}))
 }
 
 // Node is what Kubernetes knows of an instance.

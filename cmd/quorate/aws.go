@@ -154,7 +154,7 @@ func (r *reach) applier(ctx context.Context, cluster desired.Cluster, commit str
 	c.members.Guard = c.guard
 	config := apply.Config{Clients: c.writer, Cluster: cluster.Name, Commit: commit, Etcd: c.members}
 	if c.nodes != nil {
-		config.Nodes = c.nodes.Guarded(c.guard)
+		config.Nodes = c.nodes.Guarded(c.guard, c.until)
 	}
 	furnisher, err := r.furnisher(ctx, cluster)
 	if err != nil {

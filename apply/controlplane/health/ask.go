@@ -96,11 +96,12 @@ func (s *session) adviseRoute() {
 }
 
 func (p Prober) client(m Member, conn net.Conn) (*clientv3.Client, error) {
+	fence := &fenced{Conn: conn}
 	return clientv3.New(clientv3.Config{
 		Endpoints:       []string{"http://" + m.Address.String()}, // the connection has its TLS already
 		Logger:          zap.NewNop(),                             // what goes wrong is in the answers
 		MaxUnaryRetries: 1,                                        // attempts, in truth
-		DialOptions:     []grpc.DialOption{grpc.WithChainUnaryInterceptor(p.Guard.ask, failFast), grpc.WithContextDialer(once(conn))},
+		DialOptions:     []grpc.DialOption{grpc.WithChainUnaryInterceptor(fence.guard(p.Guard), failFast), grpc.WithContextDialer(once(fence))},
 	})
 }
 

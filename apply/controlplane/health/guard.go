@@ -3,7 +3,9 @@ package health
 import (
 	"context"
 	"errors"
+	"net"
 	"path"
+	"sync/atomic"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -42,4 +44,30 @@ func (g Guard) ask(ctx context.Context, method string, req, reply any, cc *grpc.
 func reads(method string, req any) bool {
 	alarm, is := req.(*etcdserverpb.AlarmRequest)
 	return reading[method] || is && alarm.GetAction() == etcdserverpb.AlarmRequest_GET
+}
+
+// A fenced connection asks once more before each write, from the moment at which it has something to ask. gRPC writes from a
+// queue, and a process can be stopped while a call waits there.
+type fenced struct {
+	net.Conn
+	ask atomic.Pointer[func() error]
+}
+
+func (f *fenced) Write(b []byte) (int, error) {
+	if ask := f.ask.Load(); ask != nil {
+		if err := (*ask)(); err != nil {
+			return 0, err
+		}
+	}
+	return f.Conn.Write(b)
+}
+
+// guard is [Guard.ask] for this connection: after the first call that changes something, every write needs the guard.
+func (f *fenced) guard(g Guard) grpc.UnaryClientInterceptor {
+	return func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		if g != nil && !reads(method, req) {
+			f.ask.Store(new(func() error { return g(ctx, path.Base(method)) }))
+		}
+		return g.ask(ctx, method, req, reply, cc, invoke, opts...)
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -356,5 +357,22 @@ func eventually(t *testing.T, try func(context.Context) error) {
 		case <-ctx.Done():
 			t.Fatal(err)
 		}
+	}
+}
+
+func TestAProcessThatIsStoppedAfterItAskedTheGuardMovesNoLeader(t *testing.T) {
+	t.Parallel()
+	r := newRing(t, "a", "b", "c")
+	p := prober()
+	expect(t, p, r.Cluster, every(quorum.Healthy))
+	var resumed atomic.Bool
+	p.Guard = func(context.Context, string) error {
+		if resumed.Swap(true) {
+			return errors.New("the lease is lost")
+		}
+		return nil
+	}
+	if err := p.HandOver(t.Context(), r.Cluster, r.leader()); err == nil || !resumed.Load() {
+		t.Errorf("the guard was asked: %t; error: %v", resumed.Load(), err)
 	}
 }
