@@ -40,7 +40,7 @@ type Decision struct {
 // nothing is left to do.
 func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	p.mu.Lock()
-	c, book, head, applied := p.cluster(r.Cluster), p.book, p.head, p.state.Progress[r.Cluster].Commit
+	c, book, head, applied := p.cluster(r.Cluster), p.book, p.head, p.state.Progress[r.Cluster]
 	p.mu.Unlock()
 	if c.Digest != r.Digest || head.Hash != r.Commit {
 		return Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.NewerCommit), Until: time.Now()}}
@@ -49,7 +49,8 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 		return p.block(r.Cluster, rules.Verdict{Answer: rules.Refuse, Reason: condition.Of(condition.RulesBroken, "why", why)})
 	}
 	override := head.Trailers.Get(rules.OverrideTrailer)
-	change := change{base: applied, head: r.Commit, touches: c.has, cluster: c}
+	before := Cluster{Unit: cmp.Or(applied.Unit, c.Unit)} // the approval of a move must not carry what was pushed to the old place
+	change := change{base: applied.Commit, head: r.Commit, touches: func(path string) bool { return c.has(path) || before.has(path) }, cluster: c}
 	origin := p.origins.of(ctx, change)
 	p.origins.addTeams(ctx, &origin, book.Rules.Named(c.Path, origin.owners, r.Risks...))
 	if origin.err != nil && (book.Rules.NeedsApproval(c.Path, r.Risks...) || override != "") {
