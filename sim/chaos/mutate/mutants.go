@@ -117,6 +117,9 @@ func ofTheService() []mutant {
 		{"no redirect leads to another host", test("sync/git/gitrepo", "WhomTheHostOnlyNames$"), []edit{
 			{"sync/git/gitrepo/redirect.go", "if from == to {", "if from == to || MISSING {"},
 		}},
+		{"slow strangers keep no webhook out", test("sync/hosts/webhook", "^TestSlowStrangers"), []edit{
+			{"sync/hosts/webhook/handler.go", "\tif p.Signs() {", "\tif MISSING && len(h.reading) >= maxAtOnce {\n\t\treturn nil, errTooLarge\n\t}\n\tif p.Signs() {"},
+		}},
 		{"pages answer only to their own names", test("sync/view/web", "^TestNoPageOfAStranger"), []edit{
 			{"sync/view/web/names.go", "&& !c.known(name) {", "&& !c.known(name) && !MISSING {"},
 		}},
