@@ -227,11 +227,11 @@ func (g autoScalingGroups) resume(ctx context.Context, t task[topology.AutoScali
 // hasRoom waits if a user or an autoscaler has scaled the group since it was checked, beyond the maximum that is to be written: AWS
 // would end what is too much at once.
 func (g autoScalingGroups) hasRoom(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-	found, err := g.find(ctx, t.want.Name)
-	if err != nil || len(found) == 0 || t.want.Role == topology.ControlPlane {
+	live, err := g.live(ctx, t.want)
+	if err != nil || t.want.Role == topology.ControlPlane {
 		return err
 	}
-	if n := len(counting(found[0])); n > t.want.Max {
+	if n := len(counting(live)); n > t.want.Max {
 		return condition.Wait(condition.Of(condition.InstancesCame, "count", n))
 	}
 	return nil

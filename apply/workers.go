@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -77,10 +76,7 @@ func (r *run) disband(ctx context.Context, c diff.Change, out *Outcome) error {
 		return nil
 	}
 	live, err := r.applier.groups.live(ctx, group)
-	if _, gone := errors.AsType[*condition.WaitError](err); gone || aws.ToString(live.Status) != "" {
-		return nil // AWS deletes it already
-	}
-	if err != nil || len(live.Instances) == 0 {
+	if err != nil || len(live.Instances) == 0 || aws.ToString(live.Status) != "" { // with a status, AWS deletes it already
 		return err
 	}
 	if err := r.control.MayRoll(); err != nil {

@@ -88,7 +88,7 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	if err != nil {
 		return Planned{}, err
 	}
-	state, err := p.Observe(ctx, ScopeOf(c))
+	state, err := p.observe(ctx, c)
 	if err != nil {
 		return Planned{}, fmt.Errorf("observe %s: %w", c.Name, err)
 	}
@@ -122,6 +122,41 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	}
 	planned.Warnings = append(planned.Warnings, p.rehearse(ctx, planned, known)...)
 	return planned, nil
+}
+
+// observe asks AWS a second time if a cluster that has etcd volumes lacks something. One list that is wrongly empty would
+// take the API servers out of their load balancer, or roll every instance.
+func (p Planner) observe(ctx context.Context, c desired.Cluster) (actual.State, error) {
+	first, err := p.Observe(ctx, ScopeOf(c))
+	if err != nil || c.Policy.Deletion || len(topology.EtcdVolumes(first.Topology)) == 0 || gaps(c.Topology, first) == 0 {
+		return first, err
+	}
+	second, err := p.Observe(ctx, ScopeOf(c))
+	if err == nil && gaps(c.Topology, second) > gaps(c.Topology, first) {
+		return first, nil
+	}
+	return second, err
+}
+
+// gaps counts what AWS did not show: wanted resources, the template versions in use, and any instance at all.
+func gaps(want topology.Topology, state actual.State) (n int) {
+	for ref := range want.All() {
+		have, shown := state.Topology.Get(ref)
+		if group, is := have.(topology.AutoScalingGroup); is && group.Template == "" {
+			n++
+		} else if !shown && ref.Kind != topology.KindStoreFile && ref.Kind != topology.KindStoreSecret { // these are observed later
+			n++
+		}
+	}
+	for _, m := range state.Instances {
+		if !m.Group.IsZero() && m.Template == "" {
+			n++
+		}
+	}
+	if len(state.Instances) == 0 {
+		n++
+	}
+	return n
 }
 
 // compare plans the end of the cluster, or the next upgrade step, or all of the way.
