@@ -20,6 +20,8 @@ type Plan struct {
 	Instances []topology.Instance
 	// ends has no setter, so that no other plan can take an etcd volume away.
 	ends bool
+	// relaxed are the groups whose rolls and repairs may do more from now on; see [Plan.Relax].
+	relaxed []topology.AutoScalingGroup
 	// Notes tell what is nothing to change now, and good to know.
 	Notes []Note
 	// UpgradeStep is nil unless the way goes through several minor versions of Kubernetes; the plan is then of this

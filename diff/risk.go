@@ -58,12 +58,31 @@ func (p Plan) Risk() Risk {
 	return risk
 }
 
-// Risks counts the changes by risk.
+// Relax adds the groups whose settings allow more than the approved ones. That changes nothing in AWS, but has the risk of a
+// roll of the group: the next repair goes by it. A group without approved settings is new, or was never recorded.
+func (p *Plan) Relax(want topology.Topology, rolling, approved map[topology.Ref]topology.RollingUpdate) {
+	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
+		if earlier, recorded := approved[group.Ref()]; recorded && rolling[group.Ref()].Relaxes(earlier, group.Max) {
+			p.relaxed = append(p.relaxed, group)
+			p.Notes = append(p.Notes, Note{Ref: group.Ref(), Text: "its rollingUpdate or annotations allow more than before, which needs the approval of a roll"})
+		}
+	}
+}
+
+// Relaxes reports whether [Plan.Relax] found a group.
+func (p Plan) Relaxes() bool { return len(p.relaxed) > 0 }
+
+// Risks counts the changes by risk, and the relaxed groups that do not roll.
 func (p Plan) Risks() map[Risk]int {
 	running := p.running()
 	counts := map[Risk]int{}
 	for _, c := range p.Changes {
-		counts[c.risk(running)]++
+		counts[max(c.risk(running), p.scalesIn(c))]++
+	}
+	for _, group := range p.relaxed {
+		if p.Change(group.Ref()).Effect != Roll {
+			counts[Change{Effect: Roll, Want: group}.risk(running)]++
+		}
 	}
 	return counts
 }
@@ -74,7 +93,22 @@ func Risks() []Risk {
 }
 
 // RiskOf is the risk of one change of the plan.
-func (p Plan) RiskOf(c Change) Risk { return c.risk(p.running()) }
+func (p Plan) RiskOf(c Change) Risk { return max(c.risk(p.running()), p.scalesIn(c)) }
+
+// scalesIn is the risk of a schedule or scaling policy for a group that exists: AWS may end its instances by them.
+func (p Plan) scalesIn(c Change) Risk {
+	var group topology.Ref
+	switch want := c.Want.(type) {
+	case topology.ScheduledAction:
+		group = want.Group
+	case topology.ScalingPolicy:
+		group = want.Group
+	}
+	if group.IsZero() || c.Effect == Forbid || p.Change(group).Effect == Create {
+		return RiskNothing
+	}
+	return RiskRolling
+}
 
 // running reports that there is a control plane already. Another member changes the tags of the volumes that
 // there are: each lists them all. A volume that is made where no group is made is one that was lost.

@@ -2,6 +2,7 @@ package topology
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -29,12 +30,28 @@ type RollingUpdate struct {
 	BackWithin time.Duration `json:"backWithin,omitzero"`
 	// AllowDowntime lets the instance of the only control-plane node be replaced: the API and etcd are away meanwhile.
 	AllowDowntime bool `json:"allowDowntime,omitzero"`
-	// SnapshotMaxAge is how old a snapshot of etcd may be when a control-plane node goes. Zero is half an hour.
+	// SnapshotMaxAge is how old a snapshot of etcd may be when a control-plane node goes. Zero is [DefaultSnapshotMaxAge].
 	SnapshotMaxAge time.Duration `json:"snapshotMaxAge,omitzero"`
 }
 
 // DefaultBackWithin is how long kops waits for a cluster to validate (--validation-timeout).
 const DefaultBackWithin = 15 * time.Minute
+
+// DefaultSnapshotMaxAge is about what the roll of one zone takes, so that each zone has a snapshot of its own.
+const DefaultSnapshotMaxAge = 30 * time.Minute
+
+// Relaxes reports whether the settings let a roll or a repair of a group of that size do anything that the earlier ones did
+// not. Any other BackWithin does: a shorter one ends instances sooner, and a longer one delays a halt.
+func (u RollingUpdate) Relaxes(earlier RollingUpdate, size int) bool {
+	sooner := func(is, was time.Duration) bool { return is > 0 && (was == 0 || is < was) }
+	_, missing := u.Pace(size)
+	_, missed := earlier.Pace(size)
+	return u.AllowDowntime && !earlier.AllowDowntime || u.Unmanaged && !earlier.Unmanaged || earlier.SurgeOnly && !u.SurgeOnly ||
+		missing > missed || sooner(u.ForceAfter, earlier.ForceAfter) || sooner(u.MaxAge, earlier.MaxAge) ||
+		u.RecoveryLimit() != earlier.RecoveryLimit() ||
+		cmp.Or(u.SnapshotMaxAge, DefaultSnapshotMaxAge) > cmp.Or(earlier.SnapshotMaxAge, DefaultSnapshotMaxAge) ||
+		slices.ContainsFunc(u.RollAt, func(at time.Time) bool { return !slices.ContainsFunc(earlier.RollAt, at.Equal) })
+}
 
 // RecoveryLimit is how long an instance made anew may take to become ready; what happens then is the business of repair.
 func (u RollingUpdate) RecoveryLimit() time.Duration { return cmp.Or(u.BackWithin, DefaultBackWithin) }

@@ -10,12 +10,10 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
+	"github.com/quorate/quorate/topology"
 )
 
 const (
-	// BackupMaxAge is how old a snapshot may be that counts as fresh: about what the roll of one zone takes, so that each is
-	// renewed while the zone before boots.
-	BackupMaxAge = 30 * time.Minute
 	// backupRetry is how long nothing is tried again after AWS could not take a snapshot.
 	backupRetry = 5 * time.Minute
 )
@@ -110,7 +108,7 @@ func (s Status) source(etcd string, mine Node) (Member, bool) {
 func (s Status) backups(all Backups, mine Node, now time.Time) []rollout.Backup {
 	var of []rollout.Backup
 	for _, m := range mine.Members {
-		state := all.Of(m.Etcd, now, cmp.Or(s.rolling[mine.Group].SnapshotMaxAge, BackupMaxAge))
+		state := all.Of(m.Etcd, now, cmp.Or(s.rolling[mine.Group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge))
 		if from, ok := s.source(m.Etcd, mine); ok && state.Lack == "" {
 			state.From = from.Name
 		} else if state.Lack == "" {

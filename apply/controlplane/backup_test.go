@@ -12,10 +12,10 @@ import (
 func TestAFailedSnapshotIsTriedAgainLater(t *testing.T) {
 	begun := time.Date(2026, 8, 6, 12, 0, 0, 0, time.UTC)
 	failed := Backups{{ID: "snap-1", Etcd: "main", Begun: begun, State: BackupFailed, Message: "no key"}}
-	if s := failed.Of("main", begun, BackupMaxAge); s.Fresh || s.Pending != "" || s.Lack == "" {
+	if s := failed.Of("main", begun, topology.DefaultSnapshotMaxAge); s.Fresh || s.Pending != "" || s.Lack == "" {
 		t.Errorf("a failed one is %+v", s)
 	}
-	if s := failed.Of("main", begun.Add(backupRetry), BackupMaxAge); s.Lack != "" {
+	if s := failed.Of("main", begun.Add(backupRetry), topology.DefaultSnapshotMaxAge); s.Lack != "" {
 		t.Errorf("it still says %q", s.Lack)
 	}
 }

@@ -117,7 +117,7 @@ func (w *world) judge(letter string) {
 	promise(w.leader != letter, "and leads")
 	for _, etcd := range []string{"events", "main"} {
 		age := w.now.Sub(w.backups[etcd])
-		promise(age >= time.Minute && age <= BackupMaxAge, "without a fresh snapshot of "+etcd)
+		promise(age >= time.Minute && age <= topology.DefaultSnapshotMaxAge, "without a fresh snapshot of "+etcd)
 	}
 }
 

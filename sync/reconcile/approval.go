@@ -16,7 +16,7 @@ import (
 // ask asks whether the plan may be carried out; nil if it is not to be carried out anyway. It is asked in
 // each reconcile, so that a roll in progress hears of a window that has closed.
 func (p Reconciler) ask(ctx context.Context, c desired.Cluster, commit string, planned Planned) *promotion.Decision {
-	if p.Decision == nil || len(planned.Steps) == 0 || len(planned.Plan.Forbidden()) > 0 || c.Policy.Paused != "" {
+	if p.Decision == nil || len(planned.Steps) == 0 && !planned.Plan.Relaxes() || len(planned.Plan.Forbidden()) > 0 || c.Policy.Paused != "" {
 		return nil
 	}
 	decision := p.Decision(ctx, promotion.Request{
@@ -32,9 +32,10 @@ func (r Result) BlockedByRules() bool { return r.Decision != nil && r.Decision.A
 // whyBlocked is what the rules say, and what is wrong besides.
 func (r Result) whyBlocked() condition.Condition {
 	why := r.Decision.Reason
-	if r.Planned.Plan.EndsCluster() {
-		why = why.Suffix("; nothing is repaired while a deletion waits")
-	} else if len(r.Report.Repairs) > 0 {
+	if r.Planned.Plan.Empty() {
+		why = why.Suffix("; the commit lets rolls and repairs do more")
+	}
+	if len(r.Report.Repairs) > 0 {
 		why = why.Suffix("; " + r.Report.Repairs[0].Reason.String())
 	}
 	return why
@@ -51,7 +52,7 @@ func (r Result) Outcome(c desired.Cluster, commit string) promotion.Outcome {
 
 // carriedOut reports that nothing is left to be changed, whether it works or not.
 func (r Result) carriedOut() bool {
-	return r.Err == nil && r.Planned.Plan.Empty() && r.Planned.Plan.UpgradeStep.Last()
+	return r.Err == nil && r.Planned.Plan.Empty() && r.Planned.Plan.UpgradeStep.Last() && !r.BlockedByRules()
 }
 
 // trouble says why a cluster cannot be taken for healthy after the reconcile, and whether that comes and goes by itself.

@@ -108,6 +108,9 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 		return Planned{}, err
 	}
 	planned.Home = seen
+	if planned.compared {
+		planned.Plan.Relax(planned.Cluster.Topology, c.Rolling, seen.Home.Rolling)
+	}
 	for ref, why := range seen.Refused {
 		planned.Plan.Refuse(ref, why)
 	}

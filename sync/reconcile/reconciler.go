@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/topology"
@@ -58,6 +59,9 @@ func (p Reconciler) Run(ctx context.Context, c desired.Cluster, commit string) R
 	}
 	in := planned.Input(c)
 	if result.BlockedByRules() {
+		if planned.Plan.EndsCluster() && !planned.Home.DeletionBegan() {
+			in = p.asItIs(ctx, c, in)
+		}
 		in.Paused = result.Decision.Reason
 	} else if err := p.begins(ctx, c, planned); err != nil {
 		return Result{Err: fmt.Errorf("nothing was changed, for it could not be noted that other manifests begin: %w", err)}
@@ -70,6 +74,19 @@ func (p Reconciler) Run(ctx context.Context, c desired.Cluster, commit string) R
 	result.Report = p.NewApplier(c, commit).Run(ctx, in)
 	p.learn(ctx, c, &result)
 	return result
+}
+
+// asItIs is the input for a cluster whose deletion waits: no step, and all that repairs go by. The plan of a deletion lacks
+// the state store, so its own input repairs nothing; it is returned if the cluster cannot be observed in full.
+func (p Reconciler) asItIs(ctx context.Context, c desired.Cluster, deletion apply.Input) apply.Input {
+	c.Policy.Deletion, p.Drift, p.Preflight = false, nil, nil
+	planned, err := p.Plan(ctx, c)
+	in := planned.Input(c)
+	if err != nil || !in.Recover {
+		return deletion
+	}
+	in.Plan, in.Steps = diff.Plan{}, nil
+	return in
 }
 
 // note has what the plan may change from now on written down. A reconcile that leaves no trace must not happen.

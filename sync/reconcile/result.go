@@ -28,7 +28,7 @@ func (r Result) Converged() bool { return r.settled() && r.Planned.blocked() == 
 
 // settled reports that it is, but for what drifted and waits for an answer.
 func (r Result) settled() bool {
-	return r.Err == nil && r.Planned.Plan.Empty() && r.Planned.Plan.UpgradeStep.Last() && r.Report.State() == apply.Done
+	return r.carriedOut() && r.Report.State() == apply.Done
 }
 
 // Idle reports that nothing more happens before the next commit, or the next check for drift.

@@ -105,3 +105,14 @@ func TestWorkersLeaveAtThePaceOfTheirGroup(t *testing.T) {
 		})
 	}
 }
+
+func TestScalingThatLetsAWSEndWorkersHasTheRiskOfARoll(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	for _, annotation := range []string{`scaling-schedule: "0 20 * * * min=0 max=0"`, `scaling-cpu-target: "99"`} {
+		n.proposes(withAnnotation(small, "nodes", annotation))
+		if n.reconcile(); n.last.Planned.Plan.Risk() != diff.RiskRolling {
+			t.Errorf("%s: the risk is %s", annotation, n.last.Planned.Plan.Risk())
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/approval/rules"
@@ -178,6 +179,7 @@ func TestARepairCausesDowntimeOnlyIfTheApprovedAndTheNewestCommitAllowIt(t *test
 		replaced           bool
 	}{
 		"only the newest":   {small, whereDowntimeIsAllowed(large), false},
+		"an empty plan":     {small, whereDowntimeIsAllowed(small), false},
 		"only the approved": {whereDowntimeIsAllowed(small), large, false},
 		"both":              {whereDowntimeIsAllowed(small), whereDowntimeIsAllowed(large), true},
 	} {
@@ -251,7 +253,7 @@ func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 		if n.want.Policy.Deletion = deletion; !deletion {
 			n.want.Policy.Lost = []string{vpc}
 		}
-		if n.reconciles(1); deletion != strings.Contains(n.last.Reason(), "nothing is repaired") {
+		if n.reconciles(1); !n.last.BlockedByRules() {
 			t.Errorf("deletion %t: %s", deletion, n.last.Reason())
 		}
 		n.commits(small, "reverted")
@@ -260,4 +262,53 @@ func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 			t.Errorf("deletion %t: after the revert: %s", deletion, n.last.Reason())
 		}
 	}
+}
+
+func TestSettingsThatAllowMoreNeedTheApprovalOfARoll(t *testing.T) {
+	t.Parallel()
+	cautious := withAnnotation(small, "nodes", "drain-force-after: 2h")
+	n := recording(t, cautious)
+	forWorkers := func(annotation string) string { return withAnnotation(small, "nodes", annotation) }
+	forAll := func(annotation string) string { return withAnnotation(cautious, "ha.example.com", annotation) }
+	for name, c := range map[string]struct {
+		manifest string
+		risk     diff.Risk
+	}{
+		"downtime":              {whereDowntimeIsAllowed(cautious), diff.RiskQuorum},
+		"an older snapshot":     {forAll("snapshot-max-age: 24h"), diff.RiskQuorum},
+		"less time to recover":  {forAll("back-within: 5m"), diff.RiskQuorum},
+		"a roll to come":        {forAll(`roll-at: "2030-01-01T00:00:00Z"`), diff.RiskQuorum},
+		"a shorter life":        {forWorkers("max-instance-age: 24h"), diff.RiskRolling},
+		"an earlier force":      {forWorkers("drain-force-after: 5m"), diff.RiskRolling},
+		"unmanaged pods":        {forWorkers(`drain-unmanaged: "true"`), diff.RiskRolling},
+		"all workers at a time": {withWorkerSpec(cautious, "rollingUpdate: {maxUnavailable: 100%}"), diff.RiskRolling},
+		"a later force":         {forWorkers("drain-force-after: 3h"), diff.RiskNothing},
+		"no force":              {small, diff.RiskNothing},
+		"a newer snapshot":      {forAll("snapshot-max-age: 10m"), diff.RiskNothing},
+	} {
+		n.commits(cautious, "approved")
+		n.unapproved = false
+		n.reconciles(1)
+		n.proposes(c.manifest)
+		n.reconciles(2)
+		blocked := c.risk > diff.RiskNothing
+		if r := n.last; r.Planned.Plan.Risk() != c.risk || r.BlockedByRules() != blocked || r.Converged() == blocked || r.InProgress() {
+			t.Errorf("%s: the risk is %s, converged %t: %s", name, r.Planned.Plan.Risk(), r.Converged(), r.Reason())
+		}
+		n.unapproved = false
+		if n.reconciles(2); !n.well() || n.last.Planned.Plan.Risk() != diff.RiskNothing {
+			t.Errorf("%s: after the approval the risk is %s: %s", name, n.last.Planned.Plan.Risk(), n.last.Reason())
+		}
+	}
+}
+
+func TestANodeIsRepairedWhileADeletionWaitsForApproval(t *testing.T) {
+	t.Parallel()
+	n := recording(t, small)
+	n.proposes(small)
+	n.want.Policy.Deletion = true
+	n.sim.region.KillInstance(n.instanceOf(masterIn("b")))
+	n.until("its successor is up", time.Hour, func() bool { return strings.HasSuffix(n.sim.out(), "6 of 6 members up") })
+	n.comesToRest(10 * time.Minute)
+	n.sim.check(t, "us-east-1b")
 }

@@ -36,6 +36,9 @@ type Result struct {
 	known *record // nil if nothing was checked
 }
 
+// DeletionBegan reports that an earlier reconcile was allowed to delete the cluster.
+func (r Result) DeletionBegan() bool { return r.known != nil && r.known.Deleting }
+
 // Check compares what AWS lists with the record. After an error nothing may be changed: the cluster is in another account
 // or region, AWS has a resource that it did not list, or a request failed.
 func (k *Keeper) Check(ctx context.Context, c desired.Cluster, state actual.State) (Result, error) {
@@ -52,7 +55,7 @@ func (k *Keeper) Check(ctx context.Context, c desired.Cluster, state actual.Stat
 		return Result{}, fmt.Errorf("find out where %s lives: %w", c.Name, err)
 	}
 	if slices.Contains(c.Policy.Lost, known.VPC) {
-		known.Home = Home{} // the author has given up the VPC, and all that was in it
+		known.Home = Home{Rolling: known.Rolling} // the author has given up the VPC, and all that was in it
 	}
 	if err := samePlace(c.Name, known.Home, observed); err != nil {
 		return Result{}, err
