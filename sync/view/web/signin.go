@@ -229,9 +229,14 @@ func (d *door) find(ctx context.Context) (*oidc.Provider, error) {
 	return d.provider, nil
 }
 
-// patient bounds the requests to the provider.
+// patient bounds the requests to the provider. A POST has the client secret, so it follows no redirect.
 func patient(ctx context.Context) context.Context {
-	return oidc.ClientContext(ctx, &http.Client{Timeout: 10 * time.Second})
+	return oidc.ClientContext(ctx, &http.Client{Timeout: 10 * time.Second, CheckRedirect: func(_ *http.Request, via []*http.Request) error {
+		if via[0].Method == http.MethodPost {
+			return http.ErrUseLastResponse
+		}
+		return nil
+	}})
 }
 
 func (d *door) client(ctx context.Context) (oauth2.Config, error) {

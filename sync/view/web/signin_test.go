@@ -100,6 +100,30 @@ func TestTwoPagesMaySignInAtOnce(t *testing.T) {
 	}
 }
 
+func TestTheClientSecretFollowsNoRedirect(t *testing.T) {
+	stranger := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		t.Errorf("another host got a request, with the secret %q", r.FormValue("client_secret"))
+	}))
+	defer stranger.Close()
+	provider := &oidctest.Server{}
+	routes := http.NewServeMux()
+	routes.Handle("GET /", provider)
+	routes.Handle("POST /", http.RedirectHandler(stranger.URL, http.StatusTemporaryRedirect))
+	server := httptest.NewServer(routes)
+	defer server.Close()
+	provider.SetIssuer(server.URL)
+	h, _ := healthy(t)
+	handler := Handler(Config{Health: h, Board: board(t), Metrics: http.NotFoundHandler(), SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }}})
+	begun := get(t, handler, "/").Result()
+	to, err := begun.Location()
+	must(t, err)
+	r, w := httptest.NewRequest(http.MethodGet, "http://localhost/signin?code=x&state="+to.Query().Get("state"), nil), httptest.NewRecorder()
+	r.AddCookie(begun.Cookies()[0])
+	if handler.ServeHTTP(w, r); !strings.Contains(w.Body.String(), "the identity provider does not confirm it") {
+		t.Errorf("%d %s", w.Code, w.Body)
+	}
+}
+
 // TestGiteaSignsUsersIn has three of them click their way through a real identity provider, which is another site.
 func TestGiteaSignsUsersIn(t *testing.T) {
 	gitea := giteatest.Start(t)
