@@ -167,13 +167,7 @@ func ReasonOf(err error) condition.Condition {
 	if failure, is := errors.AsType[*condition.FailureError](err); is {
 		return failure.Reason
 	}
-	switch {
-	case awsapi.Throttled(err):
-		return condition.Of(condition.Throttled, "why", awsapi.Explain(err))
-	case awsapi.Postponed(err):
-		return condition.Of(condition.AnswerLost, "why", awsapi.Explain(err))
-	}
-	return condition.Of(condition.RequestFailed, "why", awsapi.Explain(err))
+	return awsapi.Reason(err)
 }
 
 // Explain turns any error of a reconcile into a sentence for users: which action IAM

@@ -2,9 +2,14 @@ package condition
 
 // What AWS has to settle first, and what its answers to requests stand for.
 var (
-	AnswerLost          = code("AnswerLost", Service, "{why}", "A request that may be sent only once got no answer, or was too old to be sent. The next reconcile checks what became of it.", "")
+	AWSUnreachable      = code("AWSUnreachable", Operator, "AWS cannot be reached: {why}", "The request did not arrive. Quorate tries again by itself.", "check the network and AWS_ENDPOINT_URL")
+	AccessDenied        = code("AccessDenied", Operator, "AWS denied {actions}: {do}", "The role lacks a permission, or a boundary or a service control policy denies it.", "{how}")
+	AnswerLost          = code("AnswerLost", Service, "{operation} may or may not have happened, the next reconcile checks: {why}", "A request that may be sent only once got no answer.", "")
 	ConnectionsDraining = code("ConnectionsDraining", AWS, "connections to {what} are being drained", "The load balancer sends no new clients there, and lets those that are connected finish.", "")
 	ContentUnknown      = code("ContentUnknown", AWS, "its content is not known yet: {why}", "What instances boot from holds an address that AWS has yet to give, or keys that are still to be made.", "")
+	CredentialsFailed   = code("CredentialsFailed", Operator, "AWS credentials cannot be had: {why}", "The source of the credentials, such as a profile or a web identity, failed.", "run aws sts get-caller-identity")
+	CredentialsMissing  = code("CredentialsMissing", Operator, "no AWS credentials were found: {do}", "The default chain of the SDK has none.", "set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or run where a role is attached")
+	CredentialsRefused  = code("CredentialsRefused", Operator, "AWS does not accept the credentials: {why}", "They are wrong, or have expired.", "renew the credentials")
 	InstancesEnding     = code("InstancesEnding", AWS, "AWS is ending {instances}", "An instance takes minutes to end, with its hooks and its connections.", "")
 	MadeAndDeleted      = code("MadeAndDeleted", Operator, "it was made and deleted many times within minutes: {ids}", "Another program or user deletes what Quorate makes.", "find who deletes it: CloudTrail names the caller")
 	NameRemembered      = code("NameRemembered", AWS, "until {time}, clients may remember that the name led to the Classic load balancer", "DNS answers are kept for two minutes; the old load balancer stays for as long.", "")
@@ -17,7 +22,8 @@ var (
 	StillBusy           = code("StillBusy", AWS, "AWS is still busy with {what}", "AWS takes no other change before the last one has settled.", "")
 	StillInUse          = code("StillInUse", AWS, "{user} still uses it", "AWS removes nothing that is in use. What uses it goes first.", "")
 	TargetNotHealthy    = code("TargetNotHealthy", AWS, "instance {instance} is not healthy at {balancer} yet", "A name moves to a load balancer when all instances are healthy there that served behind the old one.", "")
-	Throttled           = code("Throttled", AWS, "{why}", "AWS refused a request because there were too many in this account and region.", "")
+	Throttled           = code("Throttled", AWS, "AWS is throttling our calls: {why}", "AWS refused a request because there were too many in this account and region.", "")
+	VerdictExpired      = code("VerdictExpired", Service, "{operation} was not sent: the verdict that allowed it is too old, and the next reconcile decides again", "A verdict is good for one call, within seconds.", "")
 	VolumeAttached      = code("VolumeAttached", AWS, "it is still attached to {instance}", "An etcd volume goes when its instance has ended.", "")
 	VolumeJustChanged   = code("VolumeJustChanged", AWS, "AWS changes a volume once in {hours} hours, and has not finished, or only just finished, the last change", "EBS lets a volume rest between two modifications.", "")
 	WaitingForSnapshot  = code("WaitingForSnapshot", AWS, "AWS takes a snapshot of {what}: {progress}", "No etcd volume, and no control-plane instance, goes without a copy of its data.", "")

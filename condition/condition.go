@@ -9,6 +9,7 @@ package condition
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -64,13 +65,21 @@ type Condition struct {
 	After  string `json:"-"`
 }
 
+// A Long is a parameter with a second form, for a place in which the whole sentence does not fit.
+type Long struct{ Whole, Short string }
+
+func (l Long) String() string { return l.Whole }
+
+// MarshalText makes a string of it in JSON.
+func (l Long) MarshalText() ([]byte, error) { return []byte(l.Whole), nil }
+
 // Of makes a condition. args are the names of its parameters, each followed by its value.
 func Of(code Code, args ...any) Condition {
 	c := Condition{Code: code, Who: table[code].who}
 	for i := 0; i+1 < len(args); i += 2 {
 		value := args[i+1]
 		switch v := value.(type) {
-		case int, Condition:
+		case int, Condition, Long:
 		case time.Duration:
 			value = printable.Duration(v)
 		default:
@@ -144,6 +153,13 @@ func (c Condition) Within(most int) string {
 	}
 	if utf8.RuneCountInString(whole) <= most {
 		return whole
+	}
+	for name, value := range c.Args {
+		if long, is := value.(Long); is {
+			c.Args = maps.Clone(c.Args)
+			c.Args[name] = long.Short
+			return c.Within(most)
+		}
 	}
 	c.Before += c.Remedy() + ": "
 	return c.Cause()

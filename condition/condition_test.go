@@ -112,3 +112,12 @@ func TestAProblemThatIsCutOffSaysWhereToReadTheRest(t *testing.T) {
 		t.Errorf("it says %q without room, and %q with room", short, long)
 	}
 }
+
+func TestALongParameterIsShortenedBeforeTheRemedyTakesItsPlace(t *testing.T) {
+	c := Of(ManifestInvalid, "why", Long{"a.yaml:1:1: spec.networking: no plugin", "a.yaml:1:1: no plugin"})
+	for room, want := range map[int]string{38: c.String(), 37: "a.yaml:1:1: no plugin", 20: "run quorate validate: a.yaml:1:1: no plugin"} {
+		if got := c.Within(room); got != want {
+			t.Errorf("in %d characters it says %q, want %q", room, got, want)
+		}
+	}
+}

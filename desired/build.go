@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/topology"
 )
@@ -191,21 +192,19 @@ func (r *report) add(ps ...Problem) {
 	r.problems = append(r.problems, ps...)
 }
 
-// briefRoom is what a commit status of 140 characters has left beside its code.
-const briefRoom = 120
-
-// Brief says in one sentence why files cannot be used; empty without a problem. A long problem gives up its YAML path,
-// because its line says where it is.
-func Brief(problems []Problem) string {
+// Brief says in one sentence why files cannot be used; empty without a problem. The short form gives up the YAML path,
+// because the line says where it is.
+func Brief(problems []Problem) condition.Long {
 	if len(problems) == 0 {
-		return ""
+		return condition.Long{}
 	}
-	first := problems[max(0, slices.IndexFunc(problems, func(p Problem) bool { return p.Syntax }))]
-	if first.Line > 0 && len(first.String()) > briefRoom {
-		first.Path = ""
+	first, count := problems[max(0, slices.IndexFunc(problems, func(p Problem) bool { return p.Syntax }))], ""
+	if len(problems) > 1 {
+		count = fmt.Sprintf("%d problems, the first: ", len(problems))
 	}
-	if len(problems) == 1 {
-		return first.String()
+	short := first
+	if first.Line > 0 {
+		short.Path = ""
 	}
-	return fmt.Sprintf("%d problems, the first: %s", len(problems), first)
+	return condition.Long{Whole: count + first.String(), Short: count + short.String()}
 }

@@ -372,7 +372,7 @@ func TestRulesHaveNamesOfTheirOwn(t *testing.T) {
 func TestASyntaxErrorIsToldBeforeWhatFollowsFromIt(t *testing.T) {
 	const cluster = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\n"
 	_, problems := Build([]File{{Name: "cluster.yaml", Data: []byte(cluster)}, {Name: "groups.yaml", Data: []byte("kind: [")}})
-	if got := Brief(problems); len(problems) < 2 || !strings.Contains(got, "not valid YAML") {
+	if got := Brief(problems).Whole; len(problems) < 2 || !strings.Contains(got, "not valid YAML") {
 		t.Errorf("%q stands for %v", got, problems)
 	}
 }
@@ -380,7 +380,7 @@ func TestASyntaxErrorIsToldBeforeWhatFollowsFromIt(t *testing.T) {
 func TestAMisspeltFieldIsToldBeforeWhatFollowsFromIt(t *testing.T) {
 	const cluster = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\nspec:\n  subnest: []\n"
 	_, problems := Build([]File{{Name: "cluster.yaml", Data: []byte(cluster)}})
-	if got := Brief(problems); len(problems) < 2 || !strings.Contains(got, `did you mean "subnets"`) {
+	if got := Brief(problems).Whole; len(problems) < 2 || !strings.Contains(got, `did you mean "subnets"`) {
 		t.Errorf("%q stands for %v", got, problems)
 	}
 }

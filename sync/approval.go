@@ -44,7 +44,7 @@ func (s *Service) readRules(ctx context.Context, commit gitrepo.Commit) (promoti
 	}
 	switch before := s.cfg.Promotion.Current(); {
 	case len(book.Problems) > 0:
-		s.fail(ctx, commit.Hash, rulesContext, commitstatus.Failure, condition.Of(condition.RulesBroken, "why", book.Broken()))
+		s.fail(ctx, commit.Hash, rulesContext, commitstatus.Failure, book.Broken())
 	case book.Text != before.Text:
 		s.say(ctx, commitstatus.Status{Commit: commit.Hash, Context: rulesContext, State: commitstatus.Success, Description: book.Summary()})
 	}

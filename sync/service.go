@@ -3,7 +3,6 @@ package sync
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -229,7 +228,7 @@ func (s *Service) guarded(ctx context.Context, want desired.Cluster, commit stri
 	defer func() {
 		if p := recover(); p != nil {
 			s.cfg.Log.Error("a reconcile ended in a bug", "cluster", want.Name, "bug", p)
-			result = reconcile.Result{Err: fmt.Errorf("the reconcile ended in a bug of quorate, and changed nothing more: %v", p)}
+			result = reconcile.Result{Err: condition.Fail(condition.Of(condition.ReconcileCrashed, "bug", p))}
 		}
 	}()
 	return s.cfg.Run(ctx, want, commit)

@@ -275,12 +275,12 @@ func TestAStatusTellsHowLongAClusterHasWaited(t *testing.T) {
 
 func TestAClusterThatAnotherProcessChangesIsWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		held := fmt.Errorf("%w: process 7 holds it", lease.ErrHeld)
+		held := &lease.HeldError{Paper: lease.Paper{ID: "7", Holder: lease.Holder{Service: "quorate run", Host: "b", Process: 7}}}
 		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Err: held} }}}
 		w.branch.push("a", map[string]string{"one": named("one.example.com")})
 		serve(t, w)
 		after(t, w, 6*time.Second, "a one.example.com", "a one.example.com")
-		want := "waiting: another process is changing this cluster: process 7 holds it [LeaseHeld]"
+		want := "waiting: " + held.Error() + " [LeaseHeld]"
 		if got := w.wall.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || got.Description != want {
 			t.Errorf("status: %+v", got)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/durable"
@@ -235,7 +236,7 @@ func (l *leading) term() (*lease.Lease, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.held == nil {
-		return nil, fmt.Errorf("nothing is changed while it is unknown which service leads: %s", apply.Explain(cmp.Or(l.doubt, errNoStore)))
+		return nil, condition.Fail(condition.Of(condition.LeaderUnknown, "why", apply.Explain(cmp.Or(l.doubt, errNoStore))))
 	}
 	return l.held, nil
 }
@@ -313,13 +314,13 @@ func (w *watched) hold(ctx context.Context, c desired.Cluster, commit string) (*
 		}
 		newer, err := w.repo.Overtaken(ctx, commit, before.Commit)
 		if newer {
-			return fmt.Errorf("%w: %s was at work for commit %.10s, which is newer than %.10s; the next poll of the repository brings it",
-				lease.ErrHeld, before.Holder, before.Commit, commit)
+			why := condition.Of(condition.CommitOvertaken, "holder", before.Holder, "newer", fmt.Sprintf("%.10s", before.Commit), "commit", fmt.Sprintf("%.10s", commit))
+			return fmt.Errorf("%w: %w", lease.ErrHeld, condition.Fail(why))
 		}
 		return err
 	}})
 	if err != nil && !errors.Is(err, lease.ErrHeld) && ctx.Err() == nil {
-		err = fmt.Errorf("nothing is changed without the cluster's lease: %s", apply.Explain(err))
+		err = condition.Fail(condition.Of(condition.LeaseNotTaken, "why", apply.Explain(err)))
 	}
 	return held, err
 }

@@ -18,7 +18,7 @@ var table = map[string]row{
 	"topology":  {nil, "everybody imports the model, so it may import nobody"},
 	"condition": {[]string{"internal/printable"}, "every package that waits or refuses imports it, so it imports only what formats text"},
 
-	"desired":              {[]string{"desired/instancetype", "desired/kopsspec", "desired/rendering", "topology"}, pureStage},
+	"desired":              {[]string{"condition", "desired/instancetype", "desired/kopsspec", "desired/rendering", "topology"}, pureStage},
 	"desired/instancetype": {nil, "it is AWS's list of what it sells, and no opinion of ours"},
 	"desired/kopsspec":     {[]string{"internal/printable"}, "it is the manifest format and knows nothing of what we make of it"},
 	"desired/rendering":    {[]string{"topology"}, "it is the question to kops and its answer, which a program of another module shares"},
@@ -129,7 +129,7 @@ var table = map[string]row{
 		"it says in words what a plan and a check of the control plane show",
 	},
 
-	"internal/awsapi":   {[]string{"internal/printable"}, "it knows AWS and no kind"},
+	"internal/awsapi":   {[]string{"condition", "internal/printable"}, "it knows AWS and no kind"},
 	"internal/archtest": {nil, "it only looks"},
 	"internal/durable":  {nil, "it keeps bytes and does not know what they mean"},
 

@@ -9,15 +9,18 @@ import (
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Explain turns the error of one or of many AWS calls into one sentence for users. What
+// Explain is the sentence of [Reason].
+func Explain(err error) string { return Reason(err).String() }
+
+// Reason turns the error of one or of many AWS calls into one condition. What
 // many calls met alike is said once, the gravest first, since it is the one to repair; all
-// actions that IAM denied are named together. Errors it knows nothing better about stay as
-// they are.
-func Explain(err error) string {
-	var told []sentence
+// actions that IAM denied are named together. Errors it knows nothing better about are quoted.
+func Reason(err error) condition.Condition {
+	var told []reason
 	var actions []string
 	for _, e := range joined(err) {
 		if action, is := Denied(e); is {
@@ -28,14 +31,14 @@ func Explain(err error) string {
 	}
 	slices.Sort(actions)
 	if actions = slices.Compact(actions); len(actions) > 0 {
-		told = append(told, sentence{denied, "AWS denied " + strings.Join(actions, ", ") + ": " + Remedy(actions...)})
+		told = append(told, reason{denied, condition.Of(condition.AccessDenied, "actions", strings.Join(actions, ", "), "how", Remedy(actions...))})
 	}
-	slices.SortFunc(told, func(a, b sentence) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.text, b.text)) })
-	told = slices.CompactFunc(told, sentence.alike)
+	slices.SortFunc(told, func(a, b reason) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.String(), b.String())) })
+	told = slices.CompactFunc(told, reason.alike)
 	if more := len(told) - 1; more > 0 {
-		return told[0].text + " (" + printable.More(more) + ")"
+		return told[0].Suffix(" (" + printable.More(more) + ")")
 	}
-	return told[0].text
+	return told[0].Condition
 }
 
 // rank orders what went wrong: what an operator must repair, before what may repair itself.
@@ -49,37 +52,37 @@ const (
 	throttled
 )
 
-type sentence struct {
+type reason struct {
 	rank rank
-	text string
+	condition.Condition
 }
 
 // alike is true of what is repaired in one go: services have words of their own for it.
-func (s sentence) alike(other sentence) bool {
-	return s.rank == other.rank && (s.rank != unknown || s.text == other.text)
+func (r reason) alike(other reason) bool {
+	return r.rank == other.rank && (r.rank != unknown || r.String() == other.String())
 }
 
-// tell is the sentence of one call's error.
-func tell(err error) sentence {
+// tell is the reason of one call's error.
+func tell(err error) reason {
 	lost, isLost := errors.AsType[*LostAnswerError](err)
 	send, unsent := errors.AsType[*smithyhttp.RequestSendError](err)
 	late, isLate := errors.AsType[*LateError](err)
 	switch {
 	case isLate:
-		return sentence{throttled, late.Error()}
+		return reason{throttled, late.reason()}
 	case isLost:
 		why := tell(lost.Err)
-		return sentence{why.rank, lost.Operation + " may or may not have happened, the next reconcile checks: " + why.text}
+		return reason{why.rank, lost.reason(why.String())}
 	case BadCredentials(err) && Code(err) == "":
-		return sentence{credentials, withoutCredentials(err)}
+		return reason{credentials, withoutCredentials(err)}
 	case BadCredentials(err):
-		return sentence{credentials, "AWS does not accept the credentials: " + last(err)}
+		return reason{credentials, condition.Of(condition.CredentialsRefused, "why", last(err))}
 	case Throttled(err):
-		return sentence{throttled, "AWS is throttling our calls: " + last(err)}
+		return reason{throttled, condition.Of(condition.Throttled, "why", last(err))}
 	case unsent:
-		return sentence{unreached, "AWS cannot be reached: " + send.Err.Error()}
+		return reason{unreached, condition.Of(condition.AWSUnreachable, "why", send.Err)}
 	}
-	return sentence{unknown, refusal(err)}
+	return reason{unknown, condition.Of(condition.RequestFailed, "why", refusal(err))}
 }
 
 // refusal leaves out what the SDK tells about its request, and keeps what we wrapped around it.
@@ -93,12 +96,12 @@ func refusal(err error) string {
 
 // withoutCredentials says why there are none to sign a call with. The SDK asks the
 // instance's metadata service last, so that one's "no" means that nothing else had any.
-func withoutCredentials(err error) string {
+func withoutCredentials(err error) condition.Condition {
 	if strings.Contains(err.Error(), "no EC2 IMDS role found") {
-		return "no AWS credentials were found: set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or run where a role is attached"
+		return condition.Of(condition.CredentialsMissing)
 	}
 	_, why, _ := strings.Cut(err.Error(), "failed to refresh cached credentials, ")
-	return "AWS credentials cannot be had: " + cmp.Or(why, err.Error())
+	return condition.Of(condition.CredentialsFailed, "why", cmp.Or(why, err.Error()))
 }
 
 // last is the innermost sentence; the SDK wraps it into the story of the call.

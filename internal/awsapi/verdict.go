@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/quorate/quorate/condition"
 )
 
 // VerdictHolds is how long after a decision a call may take something away. What was true of the others when
@@ -61,8 +63,10 @@ func late(ctx context.Context, operation string) error {
 // LateError says that a call was not sent, because what allowed it was decided too long ago.
 type LateError struct{ Operation string }
 
-func (e *LateError) Error() string {
-	return e.Operation + " was not sent: the verdict that allowed it is too old, and the next reconcile decides again"
+func (e *LateError) Error() string { return e.reason().String() }
+
+func (e *LateError) reason() condition.Condition {
+	return condition.Of(condition.VerdictExpired, "operation", e.Operation)
 }
 
 // RetryableError tells the SDK not to try again.

@@ -3,7 +3,6 @@ package awsapi
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -14,6 +13,8 @@ import (
 	awsmiddleware "github.com/aws/aws-sdk-go-v2/aws/middleware"
 	"github.com/aws/smithy-go"
 	"github.com/aws/smithy-go/middleware"
+
+	"github.com/quorate/quorate/condition"
 )
 
 // Mutating reports whether an operation can change anything: whatever does not say
@@ -185,8 +186,10 @@ type LostAnswerError struct {
 	Err       error
 }
 
-func (e *LostAnswerError) Error() string {
-	return fmt.Sprintf("%s may or may not have happened, the next reconcile checks: %v", e.Operation, e.Err)
+func (e *LostAnswerError) Error() string { return e.reason(e.Err.Error()).String() }
+
+func (e *LostAnswerError) reason(why string) condition.Condition {
+	return condition.Of(condition.AnswerLost, "operation", e.Operation, "why", why)
 }
 
 func (e *LostAnswerError) Unwrap() error { return e.Err }

@@ -2,7 +2,6 @@ package reconcile
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
@@ -91,10 +90,7 @@ func (p Reconciler) ends(ctx context.Context, c desired.Cluster, planned Planned
 	if err != nil {
 		return err
 	}
-	if err := p.mark(ctx, planned, drift.After(planned.State.Facts.Marks, drift.Groups(planned.State.Topology), key)); err != nil {
-		return fmt.Errorf("drift cannot be told from new commits, for it could not be noted that this one is applied: %w", err)
-	}
-	return nil
+	return p.mark(ctx, planned, drift.After(planned.State.Facts.Marks, drift.Groups(planned.State.Topology), key))
 }
 
 // done are the resources of which the change was carried out to its end.

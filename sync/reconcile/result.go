@@ -76,9 +76,10 @@ func (r Result) NeedsAction() bool { return r.Blocked() || r.Report.Stopped() &&
 // says no more than that something is still there.
 func (r Result) Why() condition.Condition {
 	why, blocks := r.Report.Why(), r.blocks()
+	taken, byOther := errors.AsType[*lease.HeldError](r.Err)
 	switch forbidden := r.Planned.Plan.Forbidden(); {
-	case errors.Is(r.Err, lease.ErrHeld):
-		return condition.Of(condition.LeaseHeld, "why", r.Err)
+	case byOther:
+		return condition.Of(condition.LeaseHeld, "holder", taken.Paper)
 	case r.Err != nil:
 		return apply.ReasonOf(r.Err)
 	case len(forbidden) > 0:

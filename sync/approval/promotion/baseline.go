@@ -77,7 +77,7 @@ func (p *Promotion) paths() map[string]string {
 // followHead moves the baseline to the head where that needs no approval: there was none, or no cluster is affected. The
 // caller holds p.mu.
 func (p *Promotion) followHead() {
-	if p.book.Broken() != "" {
+	if len(p.book.Problems) > 0 {
 		return
 	}
 	b, known := &p.state.Baseline, p.paths()
@@ -165,7 +165,7 @@ func (p *Promotion) replay(ctx context.Context, b baseline, head gitrepo.Commit,
 		if err != nil {
 			return b, err
 		}
-		if book.Broken() != "" {
+		if len(book.Problems) > 0 {
 			continue // nothing was applied under them
 		}
 		next := b.at(l.Hash, book, nil)

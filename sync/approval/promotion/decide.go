@@ -45,8 +45,8 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	if c.Digest != r.Digest || head.Hash != r.Commit {
 		return Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.NewerCommit), Until: time.Now()}}
 	}
-	if why := book.Broken(); why != "" {
-		return p.block(r.Cluster, rules.Verdict{Answer: rules.Refuse, Reason: condition.Of(condition.RulesBroken, "why", why)})
+	if why := book.Broken(); why.Code != "" {
+		return p.block(r.Cluster, rules.Verdict{Answer: rules.Refuse, Reason: why})
 	}
 	override := head.Trailers.Get(rules.OverrideTrailer)
 	change := change{base: applied, head: r.Commit, touches: c.has, cluster: c}

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -42,8 +43,13 @@ func readRulebook(files History, commit string) (Rulebook, error) {
 	return b, nil
 }
 
-// Broken says why the rules cannot be gone by; empty if they can.
-func (b Rulebook) Broken() string { return desired.Brief(b.Problems) }
+// Broken is why the rules cannot be used; the zero condition if they can.
+func (b Rulebook) Broken() condition.Condition {
+	if len(b.Problems) == 0 {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.RulesBroken, "why", desired.Brief(b.Problems))
+}
 
 // Summary is a sentence about rules that are not broken.
 func (b Rulebook) Summary() string {

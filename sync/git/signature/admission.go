@@ -106,7 +106,7 @@ func (v Verifier) policy(commit string) (Policy, string, error) {
 	}
 	policy, problems := Read(data, func(path string) ([]byte, error) { return v.Histories.File(commit, path) })
 	if len(problems) > 0 {
-		return Policy{}, desired.Brief(problems), nil
+		return Policy{}, desired.Brief(problems).Whole, nil
 	}
 	return policy, "", nil
 }

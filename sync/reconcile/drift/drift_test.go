@@ -343,7 +343,7 @@ func TestAMemoryThatCannotBeKeptIsSaid(t *testing.T) {
 	}
 	k := &Keeper{Dir: file, Log: slog.New(slog.DiscardHandler)}
 	_, report := k.Judge(c, marked("done "+key), planOf(raised), noon)
-	if word, text := report.Status(c.Name, noon); word != commitstatus.Error || !strings.Contains(text, "remember the drift of ha.example.com") {
+	if word, text := report.Status(c.Name, noon); word != commitstatus.Error || !strings.Contains(text, "the record of drift cannot be kept") {
 		t.Errorf("%s: %s", word, text)
 	}
 }

@@ -3,7 +3,6 @@ package drift
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -105,8 +104,5 @@ func (k *Keeper) remember(cluster string, m Memory) error {
 			return nil
 		}
 	}
-	if err := durable.WriteJSON(k.file(cluster), m); err != nil {
-		return fmt.Errorf("remember the drift of %s: %w", cluster, err)
-	}
-	return nil
+	return durable.WriteJSON(k.file(cluster), m)
 }

@@ -46,6 +46,9 @@ type Paper struct {
 
 // String says who has held the lease since when, and for what.
 func (p Paper) String() string {
+	if p.ID == "" {
+		return "its lease was removed"
+	}
 	text := fmt.Sprintf("%s holds the lease since %s", p.Holder, p.Since.Format(time.RFC3339))
 	if p.Commit != "" {
 		text += fmt.Sprintf(", for commit %.10s", p.Commit)
@@ -63,12 +66,7 @@ func (p Paper) text() []byte {
 // A HeldError is [ErrHeld] with what the lease says.
 type HeldError struct{ Paper Paper }
 
-func (e *HeldError) Error() string {
-	if e.Paper.ID == "" {
-		return ErrHeld.Error() + ", or did: its lease was removed"
-	}
-	return ErrHeld.Error() + ": " + e.Paper.String()
-}
+func (e *HeldError) Error() string { return ErrHeld.Error() + ": " + e.Paper.String() }
 
 // Is makes it [ErrHeld].
 func (e *HeldError) Is(target error) bool { return target == ErrHeld }

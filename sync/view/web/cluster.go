@@ -125,7 +125,7 @@ func found(was Cluster, commit Commit, r reconcile.Result, at time.Time) Cluster
 	switch {
 	case r.Err != nil:
 		was.State, was.Commit, was.Text, was.Waiting = condition.Unknown, commit, c.Text, waiting
-		if why.Code == condition.LeaseHeld {
+		if why.Code == condition.LeaseHeld || why.Code == condition.CommitOvertaken {
 			was.State = state
 		}
 		return was
