@@ -51,7 +51,7 @@ func observeAlarmTags(ctx context.Context, o *observation) (err error) {
 }
 
 // convertAlarms binds alarms to their names: nearly all calls take these.
-func convertAlarms(o *observation) error {
+func convertAlarms(o *observation) {
 	for i, a := range o.alarms.found {
 		tags, name := o.alarms.tags[i], aws.ToString(a.AlarmName)
 		if !o.owns(tags) {
@@ -71,7 +71,6 @@ func convertAlarms(o *observation) error {
 			Enabled:       aws.ToBool(a.ActionsEnabled), Tags: tags, Ownership: topology.Owned,
 		})
 	}
-	return nil
 }
 
 // watched tells what a metric is of. CloudWatch names what is behind a load balancer by

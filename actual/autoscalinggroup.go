@@ -37,17 +37,9 @@ func observeAutoScalingGroups(ctx context.Context, o *observation) error {
 	return err
 }
 
-// templateSpecification says what a group makes instances from; nil for none.
-func templateSpecification(g asgtypes.AutoScalingGroup) *asgtypes.LaunchTemplateSpecification {
-	if mixed := g.MixedInstancesPolicy; mixed != nil && mixed.LaunchTemplate != nil {
-		return mixed.LaunchTemplate.LaunchTemplateSpecification
-	}
-	return g.LaunchTemplate
-}
-
 // pinnedVersion is the version of a launch template that a group makes instances from.
 func (o *observation) pinnedVersion(g asgtypes.AutoScalingGroup) templateVersion {
-	spec := templateSpecification(g)
+	spec := awsapi.TemplateOf(g)
 	if spec == nil {
 		return templateVersion{}
 	}
@@ -56,7 +48,7 @@ func (o *observation) pinnedVersion(g asgtypes.AutoScalingGroup) templateVersion
 
 // follows is the word of a group that names its version by none of the numbers.
 func follows(g asgtypes.AutoScalingGroup) string {
-	spec := templateSpecification(g)
+	spec := awsapi.TemplateOf(g)
 	if spec == nil {
 		return ""
 	}
@@ -77,7 +69,7 @@ func (o *observation) pinnedVersions() []templateVersion {
 	return versions
 }
 
-func convertAutoScalingGroups(o *observation) error {
+func convertAutoScalingGroups(o *observation) {
 	for _, g := range o.groups.found {
 		name, tags := aws.ToString(g.AutoScalingGroupName), groupTags(g.Tags)
 		if !o.owns(tags) {
@@ -109,7 +101,6 @@ func convertAutoScalingGroups(o *observation) error {
 			Ownership:            topology.Owned,
 		})
 	}
-	return nil
 }
 
 func groupTags(list []asgtypes.TagDescription) topology.Tags {
@@ -126,10 +117,7 @@ func (o *observation) marks() map[topology.Ref]topology.Tags {
 		ref := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(g.AutoScalingGroupName)}
 		for _, t := range g.Tags {
 			if key := aws.ToString(t.Key); topology.IsMark(key) && o.resources[ref] != nil {
-				if marks[ref] == nil {
-					marks[ref] = topology.Tags{}
-				}
-				marks[ref][key] = aws.ToString(t.Value)
+				marks[ref] = marks[ref].With(topology.Tags{key: aws.ToString(t.Value)})
 			}
 		}
 	}

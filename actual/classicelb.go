@@ -100,7 +100,7 @@ func (o *observation) classicNamed(ctx context.Context, name string) (*classicAn
 	})
 }
 
-func convertClassicELBs(o *observation) error {
+func convertClassicELBs(o *observation) {
 	for _, a := range o.classics {
 		if !o.isOwnBalancer(a.tags) {
 			continue
@@ -117,7 +117,6 @@ func convertClassicELBs(o *observation) error {
 			Tags:            a.tags, Ownership: topology.Owned,
 		})
 	}
-	return nil
 }
 
 func classicListeners(list []classictypes.ListenerDescription) []topology.ClassicListener {

@@ -17,7 +17,7 @@ func observeDHCPOptions(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-func convertDHCPOptions(o *observation) error {
+func convertDHCPOptions(o *observation) {
 	for _, d := range o.dhcpOptions {
 		id, tags := aws.ToString(d.DhcpOptionsId), ec2Tags(d.Tags)
 		who, ok := o.identify(candidate{kind: topology.KindDHCPOptions, id: id, tags: tags})
@@ -35,7 +35,6 @@ func convertDHCPOptions(o *observation) error {
 		}
 		o.add(id, options)
 	}
-	return nil
 }
 
 // first is the first element, or the zero value.

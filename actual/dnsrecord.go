@@ -96,7 +96,7 @@ func recordName(r dnstypes.ResourceRecordSet) string {
 	return strings.TrimSuffix(aws.ToString(r.Name), ".")
 }
 
-func convertDNSRecords(o *observation) error {
+func convertDNSRecords(o *observation) {
 	o.lackOutside()
 	for _, r := range o.records {
 		record := topology.DNSRecord{Name: recordName(r), Type: string(r.Type), Zone: o.scope.Zone, TTL: int(aws.ToInt64(r.TTL)), Ownership: topology.Owned}
@@ -110,7 +110,6 @@ func convertDNSRecords(o *observation) error {
 			o.lack(record.Ref(), condition.Of(condition.RecordTaken, "zone", o.zone.name, "content", content(r)))
 		}
 	}
-	return nil
 }
 
 // lackOutside tells of the names that cannot have a record in the zone.
@@ -137,13 +136,10 @@ func (o *observation) isOwnRecord(r dnstypes.ResourceRecordSet) bool {
 	if o.aliasOf(*r.AliasTarget).Kind != topology.KindGiven {
 		return true
 	}
-	for _, prefix := range []string{"api", "bastion"} {
+	return slices.ContainsFunc(apiAndBastion, func(prefix string) bool {
 		// AWS puts "internal-" before the names of internal Classic load balancers.
-		if strings.HasPrefix(strings.TrimPrefix(host, "internal-"), topology.LoadBalancerName(prefix, o.scope.Cluster)+"-") {
-			return true
-		}
-	}
-	return false
+		return strings.HasPrefix(strings.TrimPrefix(host, "internal-"), topology.LoadBalancerName(prefix, o.scope.Cluster)+"-")
+	})
 }
 
 // isOwnAddress reports whether a record leads to an instance of the cluster, or to where it leads before there is one.

@@ -54,7 +54,7 @@ func (o *observation) observeEgressOnly(ctx context.Context, filters []ec2types.
 	return err
 }
 
-func convertEgressOnlyGateways(o *observation) error {
+func convertEgressOnlyGateways(o *observation) {
 	for _, g := range o.egressOnly.found {
 		id, tags, vpc := aws.ToString(g.EgressOnlyInternetGatewayId), ec2Tags(g.Tags), attachment(g.Attachments)
 		who, ok := identity{aws.ToString(vpc), topology.Shared}, true
@@ -65,5 +65,4 @@ func convertEgressOnlyGateways(o *observation) error {
 			o.add(id, topology.EgressOnlyGateway{Name: who.name, VPC: o.ref(vpc), Tags: tags, Ownership: who.owner})
 		}
 	}
-	return nil
 }

@@ -33,7 +33,7 @@ func observeElasticIPs(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-func convertElasticIPs(o *observation) error {
+func convertElasticIPs(o *observation) {
 	for _, a := range o.elasticIPs {
 		id, tags := aws.ToString(a.AllocationId), ec2Tags(a.Tags)
 		if given := aws.ToString(a.PublicIp); o.isShared(topology.KindElasticIP, given) {
@@ -44,5 +44,4 @@ func convertElasticIPs(o *observation) error {
 			o.add(id, topology.ElasticIP{Name: who.name, Tags: tags, Ownership: who.owner})
 		}
 	}
-	return nil
 }

@@ -2,7 +2,6 @@ package actual
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -77,16 +76,14 @@ func observeEventRuleTargets(ctx context.Context, o *observation) error {
 
 // convertEventRules skips rules of others, whose clusters' names may begin like
 // this one's.
-func convertEventRules(o *observation) error {
+func convertEventRules(o *observation) {
 	for i, r := range o.eventRules.found {
 		name, tags := aws.ToString(r.Name), o.eventRules.tags[i]
 		if !o.owns(tags) {
 			continue
 		}
 		pattern, err := topology.CanonicalPattern(aws.ToString(r.EventPattern))
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
+		o.unreadable("event rule "+name, err)
 		rule := topology.EventRule{
 			Name: name, Pattern: pattern, Enabled: r.State != ebtypes.RuleStateDisabled, Tags: tags, Ownership: topology.Owned,
 		}
@@ -96,5 +93,4 @@ func convertEventRules(o *observation) error {
 		}
 		o.add(aws.ToString(r.Arn), rule)
 	}
-	return nil
 }

@@ -112,12 +112,9 @@ func dnsOrder(name string) string {
 
 // choose takes the zone with the longest of the names. Of two, none is taken.
 func (a *hostedZoneAnswers) choose(wanted topology.HostedZone, names []string, zones []dnstypes.HostedZone) {
-	var fit []dnstypes.HostedZone
-	for _, z := range zones {
-		if isPrivate(z) == wanted.Private && slices.Contains(names, zoneName(z)) {
-			fit = append(fit, z)
-		}
-	}
+	fit := slices.DeleteFunc(zones, func(z dnstypes.HostedZone) bool {
+		return isPrivate(z) != wanted.Private || !slices.Contains(names, zoneName(z))
+	})
 	slices.SortFunc(fit, func(x, y dnstypes.HostedZone) int {
 		return cmp.Or(cmp.Compare(len(zoneName(y)), len(zoneName(x))), cmp.Compare(zoneIDOf(x), zoneIDOf(y)))
 	})
@@ -151,7 +148,7 @@ func visibility(z topology.HostedZone) string {
 	return "public"
 }
 
-func convertHostedZone(o *observation) error {
+func convertHostedZone(o *observation) {
 	ref := topology.HostedZoneRef(o.scope.Cluster)
 	if o.zone.lack.Code != "" {
 		o.lack(ref, o.zone.lack)
@@ -159,5 +156,4 @@ func convertHostedZone(o *observation) error {
 	if o.zone.id != "" {
 		o.bindings[ref] = o.zone.id
 	}
-	return nil
 }

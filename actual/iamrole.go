@@ -2,7 +2,6 @@ package actual
 
 import (
 	"context"
-	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
@@ -108,39 +107,29 @@ func observeInlinePolicies(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-func convertIAMRoles(o *observation) error {
+func convertIAMRoles(o *observation) {
 	for _, r := range o.roles.found {
 		name, tags := aws.ToString(r.RoleName), iamTags(r.Tags)
 		if !o.owns(tags) {
 			o.addLeftover(candidate{topology.KindIAMRole, name, tags, aws.ToTime(r.CreateDate)}, foreignName)
 			continue
 		}
-		if err := o.addRole(r); err != nil {
-			return err
-		}
+		o.addRole(r)
 	}
-	return nil
 }
 
-func (o *observation) addRole(r iamtypes.Role) error {
+func (o *observation) addRole(r iamtypes.Role) {
 	name := aws.ToString(r.RoleName)
 	trust, provider, err := o.trust(r)
-	if err != nil {
-		return fmt.Errorf("trust policy of %s: %w", name, err)
-	}
-	inline, err := o.inlinePolicies(name)
-	if err != nil {
-		return err
-	}
+	o.unreadable("the trust policy of "+name, err)
 	role := topology.IAMRole{
-		Name: name, TrustPolicy: trust, Provider: provider, InlinePolicies: inline, ManagedPolicies: slices.Sorted(slices.Values(o.roles.managed[name])),
+		Name: name, TrustPolicy: trust, Provider: provider, InlinePolicies: o.inlinePolicies(name), ManagedPolicies: slices.Sorted(slices.Values(o.roles.managed[name])),
 		Tags: iamTags(r.Tags), Ownership: topology.Owned,
 	}
 	if r.PermissionsBoundary != nil {
 		role.PermissionsBoundary = aws.ToString(r.PermissionsBoundary.PermissionsBoundaryArn)
 	}
 	o.add(name, role)
-	return nil
 }
 
 // trust is who may assume a role. A provider of the cluster's own stands in it as its
@@ -160,23 +149,21 @@ func (o *observation) trust(r iamtypes.Role) (policy string, provider topology.R
 // for, is left alone.
 const foreignName = "it has a name that kops gives, but not the cluster's tags; add them to have it adopted, or remove it"
 
-func (o *observation) inlinePolicies(role string) ([]topology.InlinePolicy, error) {
+func (o *observation) inlinePolicies(role string) []topology.InlinePolicy {
 	var policies []topology.InlinePolicy
 	for _, p := range o.roles.policies {
 		if p.role != role {
 			continue
 		}
 		document, err := policyDocument(p.document)
-		if err != nil {
-			return nil, fmt.Errorf("policy %s of %s: %w", p.name, role, err)
-		}
+		o.unreadable("policy "+p.name+" of "+role, err)
 		if p.name == role && o.zone.id != "" { // the one that kops writes; others are written by hand
 			document = topology.WithoutZone(document, o.zone.id)
 		}
 		policies = append(policies, topology.InlinePolicy{Name: p.name, Document: document})
 	}
 	slices.SortFunc(policies, func(a, b topology.InlinePolicy) int { return strings.Compare(a.Name, b.Name) })
-	return policies, nil
+	return policies
 }
 
 // policyDocument reads a policy as IAM answers it: URL-encoded by RFC 3986, in which a

@@ -114,12 +114,7 @@ func observeStrayImages(ctx context.Context, o *observation) error {
 	for _, image := range o.images.byName {
 		known[aws.ToString(image.ImageId)] = true
 	}
-	var ids []string
-	for _, id := range o.templateImages() {
-		if !known[id] {
-			ids = append(ids, id)
-		}
-	}
+	ids := slices.DeleteFunc(o.templateImages(), func(id string) bool { return known[id] })
 	strays, err := awsapi.Each(ctx, ids, awsapi.IfThere(o.image))
 	o.images.strays = existing(strays)
 	return err
@@ -136,12 +131,11 @@ func (a imageAnswers) known() map[string]ec2types.Image {
 	return known
 }
 
-func convertImages(o *observation) error {
+func convertImages(o *observation) {
 	for name, image := range o.images.known() {
 		o.bindings[topology.Ref{Kind: topology.KindImage, Name: name}] = aws.ToString(image.ImageId)
 		o.bindings[topology.Ref{Kind: topology.KindRootDevice, Name: name}] = aws.ToString(image.RootDeviceName)
 	}
-	return nil
 }
 
 // imageName writes the AMI id of a launch template as the manifest does, if the manifest means that AMI. Two

@@ -80,7 +80,7 @@ func (o *observation) instanceVersions() []templateVersion {
 	return versions
 }
 
-func convertInstances(o *observation) error {
+func convertInstances(o *observation) {
 	members := o.memberships(o.groups.warm)
 	for _, i := range o.described {
 		tags := ec2Tags(i.Tags)
@@ -114,5 +114,4 @@ func convertInstances(o *observation) error {
 		o.instances = append(o.instances, instance)
 	}
 	slices.SortFunc(o.instances, func(a, b topology.Instance) int { return strings.Compare(a.ID, b.ID) })
-	return nil
 }

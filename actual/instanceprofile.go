@@ -42,7 +42,7 @@ func (o *observation) askForProfiles(ctx context.Context, names []string) error 
 	return err
 }
 
-func convertInstanceProfiles(o *observation) error {
+func convertInstanceProfiles(o *observation) {
 	for _, p := range o.profiles {
 		name, tags := aws.ToString(p.InstanceProfileName), iamTags(p.Tags)
 		switch {
@@ -55,5 +55,4 @@ func convertInstanceProfiles(o *observation) error {
 			o.addLeftover(candidate{topology.KindInstanceProfile, name, tags, aws.ToTime(p.CreateDate)}, foreignName)
 		}
 	}
-	return nil
 }

@@ -19,7 +19,7 @@ func observeInternetGateways(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-func convertInternetGateways(o *observation) error {
+func convertInternetGateways(o *observation) {
 	for _, g := range o.gateways {
 		id, tags, vpc := aws.ToString(g.InternetGatewayId), ec2Tags(g.Tags), attachment(g.Attachments)
 		who, ok := identity{aws.ToString(vpc), topology.Shared}, true
@@ -31,7 +31,6 @@ func convertInternetGateways(o *observation) error {
 			o.add(id, topology.InternetGateway{Name: who.name, VPC: o.ref(vpc), Tags: tags, Ownership: who.owner})
 		}
 	}
-	return nil
 }
 
 // attachment is the VPC that a gateway is attached to, or nil.

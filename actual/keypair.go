@@ -24,7 +24,7 @@ func observeKeyPairs(ctx context.Context, o *observation) (err error) {
 
 // convertKeyPairs names a key pair by its own name: kops gives all of a cluster's one
 // Name tag.
-func convertKeyPairs(o *observation) error {
+func convertKeyPairs(o *observation) {
 	for _, k := range o.keyPairs {
 		name, tags := aws.ToString(k.KeyName), ec2Tags(k.Tags)
 		switch {
@@ -34,7 +34,6 @@ func convertKeyPairs(o *observation) error {
 			o.add(name, topology.KeyPair{Name: name, PublicKey: withoutComment(k.PublicKey), Tags: tags, Ownership: topology.Owned})
 		}
 	}
-	return nil
 }
 
 // withoutComment cuts an OpenSSH public key down to its type and its base64 text.

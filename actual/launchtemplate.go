@@ -103,7 +103,7 @@ func (o *observation) templateImages() []string {
 
 // convertLaunchTemplates makes the newest version's content the resource, and keeps the
 // digest of every version for the groups and instances that use it.
-func convertLaunchTemplates(o *observation) error {
+func convertLaunchTemplates(o *observation) {
 	names := map[string]string{}
 	for _, t := range o.launchTemplates.found {
 		names[aws.ToString(t.LaunchTemplateId)] = aws.ToString(t.LaunchTemplateName)
@@ -117,7 +117,6 @@ func convertLaunchTemplates(o *observation) error {
 	for _, t := range o.launchTemplates.found {
 		o.convertNewest(t)
 	}
-	return nil
 }
 
 func (o *observation) convertNewest(t ec2types.LaunchTemplate) {

@@ -76,9 +76,9 @@ func (o *observation) networks() []string {
 	return slices.Compact(ids)
 }
 
-func convertRemains(o *observation) error {
+func convertRemains(o *observation) {
 	if !o.scope.Ends {
-		return nil
+		return
 	}
 	o.leftoverClaims()
 	o.leftoverServiceBalancers()
@@ -91,7 +91,6 @@ func convertRemains(o *observation) error {
 		}
 		o.addLeftover(candidate{KindSnapshot, aws.ToString(s.SnapshotId), tags, aws.ToTime(s.StartTime)}, reason)
 	}
-	return nil
 }
 
 // block notes what an operator must remove before the cluster's networks can go.

@@ -41,7 +41,7 @@ func hadWarmPool(g asgtypes.AutoScalingGroup) bool {
 
 // convertLifecycleHooks takes the hooks with a name that kops gives. Others are not
 // the cluster's: hooks carry no tags, and who made one cannot be told.
-func convertLifecycleHooks(o *observation) error {
+func convertLifecycleHooks(o *observation) {
 	for _, h := range o.hooks {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(h.AutoScalingGroupName)}
 		owner, ours := o.resources[group]
@@ -54,7 +54,6 @@ func convertLifecycleHooks(o *observation) error {
 		}
 		o.add(hook.Ref().Name, hook)
 	}
-	return nil
 }
 
 func kopsHook(name, instanceGroup string) bool {

@@ -21,7 +21,7 @@ func observeListeners(ctx context.Context, o *observation) error {
 	return err
 }
 
-func convertListeners(o *observation) error {
+func convertListeners(o *observation) {
 	for _, l := range o.listeners {
 		balancer := o.ref(l.LoadBalancerArn)
 		if balancer.Kind == topology.KindGiven {
@@ -36,7 +36,6 @@ func convertListeners(o *observation) error {
 		}
 		o.add(aws.ToString(l.ListenerArn), listener)
 	}
-	return nil
 }
 
 // forwardsTo is the target group of the default action, which ELB tells in either of

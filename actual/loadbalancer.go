@@ -88,22 +88,16 @@ func (o *observation) isOwnBalancer(tags topology.Tags) bool {
 
 // ownLoadBalancers come the newest revision first.
 func (o *observation) ownLoadBalancers() []elbtypes.LoadBalancer {
-	var own []elbtypes.LoadBalancer
-	for _, l := range o.loadBalancers.found {
-		if o.isOwnBalancer(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)]) {
-			own = append(own, l)
-		}
-	}
+	own := slices.DeleteFunc(slices.Clone(o.loadBalancers.found), func(l elbtypes.LoadBalancer) bool {
+		return !o.isOwnBalancer(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)])
+	})
 	slices.SortStableFunc(own, func(a, b elbtypes.LoadBalancer) int { return cmp.Compare(o.revision(b), o.revision(a)) })
 	return own
 }
 
 // revision is zero for a load balancer that replaced no other.
 func (o *observation) revision(l elbtypes.LoadBalancer) int64 {
-	revision, err := strconv.ParseInt(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][tagRevision], 10, 64)
-	if err != nil {
-		return 0
-	}
+	revision, _ := strconv.ParseInt(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][tagRevision], 10, 64) // zero if there is none
 	return revision
 }
 
@@ -120,7 +114,7 @@ func observeLoadBalancerAttributes(ctx context.Context, o *observation) error {
 	return err
 }
 
-func convertLoadBalancers(o *observation) error {
+func convertLoadBalancers(o *observation) {
 	newest := map[string]int64{}
 	for _, l := range o.ownLoadBalancers() {
 		arn := aws.ToString(l.LoadBalancerArn)
@@ -144,7 +138,6 @@ func convertLoadBalancers(o *observation) error {
 			Tags:        tags, Ownership: topology.Owned,
 		})
 	}
-	return nil
 }
 
 func (o *observation) subnetMappings(l elbtypes.LoadBalancer) []topology.SubnetMapping {

@@ -21,7 +21,7 @@ func observeNATGateways(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-func convertNATGateways(o *observation) error {
+func convertNATGateways(o *observation) {
 	for _, n := range o.natGateways {
 		id, tags := aws.ToString(n.NatGatewayId), ec2Tags(n.Tags)
 		who, ok := o.identify(candidate{topology.KindNATGateway, id, tags, aws.ToTime(n.CreateTime)})
@@ -31,7 +31,6 @@ func convertNATGateways(o *observation) error {
 			})
 		}
 	}
-	return nil
 }
 
 // primaryAllocation is the address that a gateway was made with; others can be added

@@ -113,11 +113,7 @@ func (o *observation) ref(id *string) topology.Ref {
 
 // named is [observation.ref] for the kinds that AWS knows by name alone.
 func (o *observation) named(kind topology.Kind, name string) topology.Ref {
-	ref := topology.Ref{Kind: kind, Name: name}
-	if name == "" {
-		return topology.Ref{}
-	}
-	if _, found := o.resources[ref]; found {
+	if ref := refByName(kind, name); name == "" || o.resources[ref] != nil {
 		return ref
 	}
 	return topology.Given(name)
@@ -136,4 +132,11 @@ func (o *observation) wanted(kind topology.Kind) []string {
 
 func (o *observation) isShared(kind topology.Kind, id string) bool {
 	return slices.Contains(o.shared[kind], id)
+}
+
+// unreadable notes that a part of an answer makes no sense, if err says so. The observation then has no result.
+func (o *observation) unreadable(what string, err error) {
+	if err != nil {
+		o.problems = append(o.problems, fmt.Errorf("observe %s: %w", what, err))
+	}
 }

@@ -141,8 +141,8 @@ func (o *observation) round(ctx context.Context, round int) error {
 // state turns the answers into values, parents before children.
 func (o *observation) state() (State, error) {
 	for _, row := range inOrder() {
-		if err := row.convert(o); err != nil {
-			o.problems = append(o.problems, fmt.Errorf("observe %s: %w", row.what, err))
+		if row.convert != nil {
+			row.convert(o)
 		}
 	}
 	if len(o.problems) > 0 {

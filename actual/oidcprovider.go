@@ -66,7 +66,7 @@ func observeOIDCProviderDetails(ctx context.Context, o *observation) error {
 	return err
 }
 
-func convertOIDCProviders(o *observation) error {
+func convertOIDCProviders(o *observation) {
 	for _, p := range o.oidcProviders.found {
 		issuer, tags := "https://"+strings.TrimPrefix(aws.ToString(p.Url), "https://"), iamTags(p.Tags)
 		ref := topology.OIDCProviderRef(issuer)
@@ -80,5 +80,4 @@ func convertOIDCProviders(o *observation) error {
 			o.addLeftover(candidate{topology.KindOIDCProvider, p.arn, tags, aws.ToTime(p.CreateDate)}, foreignName)
 		}
 	}
-	return nil
 }

@@ -56,16 +56,12 @@ func observeStrayRoles(ctx context.Context, o *observation) error {
 	return err
 }
 
-func convertStrayRoles(o *observation) error {
+func convertStrayRoles(o *observation) {
 	for _, r := range o.strayRoles.found {
-		if !o.owns(iamTags(r.Tags)) {
-			continue
-		}
-		if err := o.addRole(r); err != nil {
-			return err
+		if o.owns(iamTags(r.Tags)) {
+			o.addRole(r)
 		}
 	}
-	return nil
 }
 
 func (o *observation) role(ctx context.Context, name string) (*iamtypes.Role, error) {

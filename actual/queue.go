@@ -2,7 +2,6 @@ package actual
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -64,26 +63,21 @@ func (o *observation) queueARN() string {
 	return o.queues.attributes[string(sqstypes.QueueAttributeNameQueueArn)]
 }
 
-func convertQueues(o *observation) error {
+func convertQueues(o *observation) {
 	arn := o.queueARN()
 	if arn == "" {
-		return nil
+		return
 	}
 	name, tags := topology.TerminationQueueName(o.scope.Cluster), sqsTags(o.queues.tags)
 	if !o.owns(tags) {
 		o.addLeftover(candidate{kind: topology.KindQueue, id: arn, tags: tags}, foreignName)
-		return nil
+		return
 	}
 	retention, err := strconv.Atoi(o.queues.attributes[string(sqstypes.QueueAttributeNameMessageRetentionPeriod)])
-	if err != nil {
-		return fmt.Errorf("retention of %s: %w", name, err)
-	}
+	o.unreadable("the retention of "+name, err)
 	policy, err := queuePolicy(o.queues.attributes[string(sqstypes.QueueAttributeNamePolicy)], name, topology.AccountOf(arn))
-	if err != nil {
-		return fmt.Errorf("policy of %s: %w", name, err)
-	}
+	o.unreadable("the policy of "+name, err)
 	o.add(arn, topology.Queue{Name: name, Retention: retention, Policy: policy, Tags: tags, Ownership: topology.Owned})
-	return nil
 }
 
 // queuePolicy is empty for a queue that has none.

@@ -2,7 +2,6 @@ package actual
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -18,39 +17,31 @@ func observeRouteTables(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-func convertRouteTables(o *observation) error {
+func convertRouteTables(o *observation) {
 	for _, t := range o.routeTables {
 		id, tags := aws.ToString(t.RouteTableId), ec2Tags(t.Tags)
 		who, ok := o.identify(candidate{kind: topology.KindRouteTable, id: id, tags: tags})
 		if !ok {
 			continue
 		}
-		routes, err := o.routes(t.Routes)
-		if err != nil {
-			return fmt.Errorf("%s: %w", id, err)
-		}
 		o.add(id, topology.RouteTable{
-			Name: who.name, VPC: o.ref(t.VpcId), Routes: routes, Subnets: o.associated(t), Tags: tags, Ownership: who.owner,
+			Name: who.name, VPC: o.ref(t.VpcId), Routes: o.routes(id, t.Routes), Subnets: o.associated(t), Tags: tags, Ownership: who.owner,
 		})
 	}
-	return nil
 }
 
 // routes are those that were added explicitly: not the local ones, nor what a virtual private
 // gateway propagates. Routes to prefix lists belong to gateway endpoints.
-func (o *observation) routes(list []ec2types.Route) ([]topology.Route, error) {
+func (o *observation) routes(table string, list []ec2types.Route) []topology.Route {
 	var routes []topology.Route
 	for _, r := range list {
 		if aws.ToString(r.GatewayId) == "local" || r.Origin == ec2types.RouteOriginEnableVgwRoutePropagation || r.DestinationPrefixListId != nil {
 			continue
 		}
-		destination, err := prefix(either(r.DestinationCidrBlock, r.DestinationIpv6CidrBlock))
-		if err != nil {
-			return nil, err
-		}
+		destination := o.prefix(table, either(r.DestinationCidrBlock, r.DestinationIpv6CidrBlock))
 		routes = append(routes, topology.Route{Destination: destination, Target: o.ref(routeTarget(r))})
 	}
-	return topology.SortRoutes(routes), nil
+	return topology.SortRoutes(routes)
 }
 
 // routeTarget is where a route leads. A route to an instance also names the instance's

@@ -36,7 +36,7 @@ func observeScalingPolicies(ctx context.Context, o *observation) error {
 
 // convertScalingPolicies takes the policies with our names. Those that users and other
 // tools put on our groups are theirs.
-func convertScalingPolicies(o *observation) error {
+func convertScalingPolicies(o *observation) {
 	for _, p := range o.policies {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(p.AutoScalingGroupName)}
 		if _, ours := o.resources[group]; !ours || !topology.IsScalingName(aws.ToString(p.PolicyName)) {
@@ -52,7 +52,6 @@ func convertScalingPolicies(o *observation) error {
 		}
 		o.add(policy.Ref().Name, policy)
 	}
-	return nil
 }
 
 // trackedMetric names a custom metric by a word that no

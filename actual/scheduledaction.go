@@ -26,7 +26,7 @@ func observeScheduledActions(ctx context.Context, o *observation) error {
 
 // convertScheduledActions takes the actions with our names, as convertScalingPolicies
 // does. When an action began is no matter: AWS sets it to the next time by itself.
-func convertScheduledActions(o *observation) error {
+func convertScheduledActions(o *observation) {
 	for _, a := range o.schedule {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(a.AutoScalingGroupName)}
 		if _, ours := o.resources[group]; !ours || !topology.IsScalingName(aws.ToString(a.ScheduledActionName)) {
@@ -41,7 +41,6 @@ func convertScheduledActions(o *observation) error {
 		}
 		o.add(action.Ref().Name, action)
 	}
-	return nil
 }
 
 // timeZone leaves out the time zone that is meant where none is named.

@@ -20,7 +20,7 @@ func observeSecurityGroups(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-func convertSecurityGroups(o *observation) error {
+func convertSecurityGroups(o *observation) {
 	for _, g := range o.securityGroups {
 		id, tags := aws.ToString(g.GroupId), ec2Tags(g.Tags)
 		found := candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}
@@ -45,5 +45,4 @@ func convertSecurityGroups(o *observation) error {
 		}
 		o.add(id, topology.SecurityGroup{Name: who.name, Description: description, VPC: o.ref(g.VpcId), Network: network, Tags: tags, Ownership: who.owner})
 	}
-	return nil
 }

@@ -2,7 +2,6 @@ package actual
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -30,7 +29,7 @@ func observeSecurityGroupRules(ctx context.Context, o *observation) (err error) 
 	return err
 }
 
-func convertSecurityGroupRules(o *observation) error {
+func convertSecurityGroupRules(o *observation) {
 	for _, r := range o.rules {
 		id, group := aws.ToString(r.SecurityGroupRuleId), o.ref(r.GroupId)
 		if group.Kind == topology.KindGiven {
@@ -49,15 +48,11 @@ func convertSecurityGroupRules(o *observation) error {
 		if r.ReferencedGroupInfo != nil {
 			rule.Peer = o.ref(r.ReferencedGroupInfo.GroupId)
 		}
-		var err error
-		if rule.CIDR, err = prefix(either(r.CidrIpv4, r.CidrIpv6)); err != nil {
-			return fmt.Errorf("%s: %w", id, err)
-		}
+		rule.CIDR = o.prefix(id, either(r.CidrIpv4, r.CidrIpv6))
 		rule.FromPort, rule.ToPort = ports(rule.Protocol, r)
 		rule.Ownership = o.ruleOwner(rule, aws.ToString(r.Description))
 		o.add(id, rule)
 	}
-	return nil
 }
 
 // protocol is AWS's word for the protocols that have one.

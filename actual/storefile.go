@@ -16,10 +16,6 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// foundLater stands in the rows of kinds that [Store] finds: what is wanted of them is only known when
-// everything else was seen.
-func foundLater(*observation) error { return nil }
-
 // Stores opens a folder of a state store by its URL; [kopsstore.Buckets] does, and asks once where a bucket is.
 type Stores interface {
 	Open(ctx context.Context, url string) (kopsstore.Store, error)

@@ -24,23 +24,19 @@ func observeSubnets(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-func convertSubnets(o *observation) error {
+func convertSubnets(o *observation) {
 	for _, s := range o.subnets {
 		id, tags := aws.ToString(s.SubnetId), ec2Tags(s.Tags)
 		who, ok := o.identify(candidate{kind: topology.KindSubnet, id: id, tags: tags})
 		if !ok {
 			continue
 		}
-		cidr, err := prefix(s.CidrBlock)
-		if err != nil {
-			return fmt.Errorf("%s: %w", id, err)
-		}
 		names := cmp.Or(s.PrivateDnsNameOptionsOnLaunch, &ec2types.PrivateDnsNameOptionsOnLaunch{})
 		o.add(id, topology.Subnet{
 			Name:             who.name,
 			VPC:              o.ref(s.VpcId),
 			Zone:             aws.ToString(s.AvailabilityZone),
-			CIDR:             cidr,
+			CIDR:             o.prefix(id, s.CidrBlock),
 			IPv6CIDR:         o.ipv6CIDR(who.name, s),
 			AssignIPv6:       aws.ToBool(s.AssignIpv6AddressOnCreation),
 			DNS64:            aws.ToBool(s.EnableDns64),
@@ -51,7 +47,6 @@ func convertSubnets(o *observation) error {
 			Ownership:        who.owner,
 		})
 	}
-	return nil
 }
 
 // lostBlock are the states of a range that a subnet does not have, or not for long.

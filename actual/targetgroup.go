@@ -59,7 +59,7 @@ func (o *observation) identifyTargetGroup(g elbtypes.TargetGroup) (who identity,
 	return identity{tags[topology.TagName], topology.Owned}, ""
 }
 
-func convertTargetGroups(o *observation) error {
+func convertTargetGroups(o *observation) {
 	for _, g := range o.targetGroups.found {
 		arn := aws.ToString(g.TargetGroupArn)
 		tags := o.loadBalancers.tags[arn]
@@ -89,7 +89,6 @@ func convertTargetGroups(o *observation) error {
 		}
 		o.add(arn, group)
 	}
-	return nil
 }
 
 // attributes are the settings of a load balancer or target group that ELB tells as text.
@@ -107,10 +106,7 @@ func attributesFrom[T any](list []T, pair func(T) (key, value *string)) attribut
 func (a attributes) flag(key string) bool { return a[key] == "true" }
 
 func (a attributes) number(key string) int {
-	n, err := strconv.Atoi(a[key])
-	if err != nil {
-		return 0
-	}
+	n, _ := strconv.Atoi(a[key]) // zero if there is none
 	return n
 }
 

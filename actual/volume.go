@@ -23,7 +23,7 @@ func observeVolumes(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-func convertVolumes(o *observation) error {
+func convertVolumes(o *observation) {
 	for _, v := range o.volumes {
 		id, tags := aws.ToString(v.VolumeId), ec2Tags(v.Tags)
 		etcd, member, members, isEtcd := etcdSeat(tags)
@@ -47,7 +47,6 @@ func convertVolumes(o *observation) error {
 		volume.IOPS, volume.Throughput = performance(v.VolumeType, v.Iops, v.Throughput)
 		o.add(id, volume)
 	}
-	return nil
 }
 
 // etcdSeat reads the tag k8s.io/etcd/CLUSTER=MEMBER/MEMBER,MEMBER,… that makes a volume

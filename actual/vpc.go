@@ -2,7 +2,6 @@ package actual
 
 import (
 	"context"
-	"fmt"
 	"net/netip"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -53,21 +52,17 @@ func observeVPCAttributes(ctx context.Context, o *observation) error {
 	return nil
 }
 
-func convertVPCs(o *observation) error {
+func convertVPCs(o *observation) {
 	for _, v := range o.vpcs.found {
 		id, tags := aws.ToString(v.VpcId), ec2Tags(v.Tags)
 		who, ok := o.identify(candidate{kind: topology.KindVPC, id: id, tags: tags})
 		if !ok {
 			continue
 		}
-		cidr, err := prefix(v.CidrBlock)
-		if err != nil {
-			return fmt.Errorf("%s: %w", id, err)
-		}
 		_, amazon := amazonBlock(v)
 		vpc := topology.VPC{
 			Name:         who.name,
-			CIDR:         cidr,
+			CIDR:         o.prefix(id, v.CidrBlock),
 			AmazonIPv6:   amazon,
 			DNSSupport:   o.vpcs.dnsSupport[id],
 			DNSHostnames: o.vpcs.dnsHostnames[id],
@@ -79,7 +74,6 @@ func convertVPCs(o *observation) error {
 		}
 		o.add(id, vpc)
 	}
-	return nil
 }
 
 // amazonPool is what AWS calls the pool of its own IPv6 addresses.
@@ -102,12 +96,13 @@ func amazonBlock(v ec2types.Vpc) (block netip.Prefix, ok bool) {
 }
 
 // prefix reads a CIDR; nil and empty are the zero prefix.
-func prefix(text *string) (netip.Prefix, error) {
+func (o *observation) prefix(of string, text *string) netip.Prefix {
 	if aws.ToString(text) == "" {
-		return netip.Prefix{}, nil
+		return netip.Prefix{}
 	}
 	p, err := netip.ParsePrefix(*text)
-	return p.Masked(), err
+	o.unreadable(of, err)
+	return p.Masked()
 }
 
 // union asks once with each set of filters.

@@ -1,7 +1,6 @@
 package actual
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -12,7 +11,7 @@ import (
 
 // convertVPCCIDRs reads what [observeVPCs] was told. A range that AWS is still adding or
 // taking away is not there.
-func convertVPCCIDRs(o *observation) error {
+func convertVPCCIDRs(o *observation) {
 	for _, v := range o.vpcs.found {
 		vpc, known := o.resources[o.ref(v.VpcId)].(topology.VPC)
 		if !known {
@@ -23,14 +22,10 @@ func convertVPCCIDRs(o *observation) error {
 				a.CidrBlockState.State != ec2types.VpcCidrBlockStateCodeAssociated {
 				continue
 			}
-			cidr, err := prefix(a.CidrBlock)
-			if err != nil {
-				return fmt.Errorf("%s: %w", aws.ToString(v.VpcId), err)
-			}
+			cidr := o.prefix(vpc.Name, a.CidrBlock)
 			o.add(aws.ToString(a.AssociationId), o.vpcCIDR(vpc, topology.VPCCIDR{VPC: vpc.Ref(), CIDR: cidr, Ownership: topology.Shared}))
 		}
 	}
-	return nil
 }
 
 // vpcCIDR tells whose a range is: the cluster's if its VPC says so, or if the manifest

@@ -24,12 +24,11 @@ func observeZoneAssociations(ctx context.Context, o *observation) error {
 
 // convertZoneAssociations takes those of the cluster's network. That of a network
 // which others share may be theirs, too.
-func convertZoneAssociations(o *observation) error {
+func convertZoneAssociations(o *observation) {
 	for _, network := range o.zone.networks {
 		vpc, known := o.resources[o.ref(network.VPCId)]
 		if known {
 			o.add(o.zone.id+"/"+aws.ToString(network.VPCId), topology.ZoneAssociation{Zone: o.scope.Zone, VPC: vpc.Ref(), Ownership: topology.Owner(vpc)})
 		}
 	}
-	return nil
 }

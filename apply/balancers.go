@@ -85,7 +85,7 @@ func (b balancers) health(ctx context.Context, refs []topology.Ref) (map[topolog
 }
 
 // targetHealth tells of the instances behind a target group, by id.
-func targetHealth(ctx context.Context, api targetReader, arn string) (map[string]controlplane.TargetState, error) {
+func targetHealth(ctx context.Context, api elb.DescribeTargetHealthAPIClient, arn string) (map[string]controlplane.TargetState, error) {
 	out, err := api.DescribeTargetHealth(ctx, &elb.DescribeTargetHealthInput{TargetGroupArn: &arn})
 	if err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func targetHealth(ctx context.Context, api targetReader, arn string) (map[string
 const classicDraining = "Instance deregistration currently in progress."
 
 // classicHealth is [targetHealth] for a Classic load balancer, in the words of target groups.
-func classicHealth(ctx context.Context, api classicHealthReader, name string) (map[string]controlplane.TargetState, error) {
+func classicHealth(ctx context.Context, api classicelb.DescribeInstanceHealthAPIClient, name string) (map[string]controlplane.TargetState, error) {
 	out, err := api.DescribeInstanceHealth(ctx, &classicelb.DescribeInstanceHealthInput{LoadBalancerName: &name})
 	if err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -158,7 +159,7 @@ func (r *run) correct(ctx context.Context, c diff.Change) error {
 	if err != nil {
 		return err
 	}
-	if spec, _ := specificationOf(live); spec != nil {
+	if spec := awsapi.TemplateOf(live); spec != nil {
 		if err := r.applier.boot.keep(ctx, r.known(), want, aws.ToString(spec.Version)); err != nil {
 			return err
 		}
@@ -177,7 +178,7 @@ func (r *run) reboot(ctx context.Context) []controlplane.Repair {
 		reason := condition.Of(condition.BootFilesRestored, "group", group.Ref()).On(group.Ref())
 		done := controlplane.Repair{Advice: repair.Advice{Verb: repair.Restore, Group: group.Ref(), Reason: reason}}
 		live, err := r.applier.groups.live(ctx, group)
-		if spec, _ := specificationOf(live); err == nil && spec != nil {
+		if spec := awsapi.TemplateOf(live); err == nil && spec != nil {
 			done.Acted, err = r.applier.boot.restore(ctx, r.known(), group.Name, aws.ToString(spec.Version))
 		}
 		if done.Acted || err != nil {

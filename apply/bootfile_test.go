@@ -124,7 +124,7 @@ func (w *world) boots(t *testing.T, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	spec, _ := specificationOf(live)
+	spec := awsapi.TemplateOf(live)
 	kept := w.stored(t, ".quorate/"+testCluster+"/boot/"+name+"/"+aws.ToString(spec.Version)+"/"+configFile)
 	if now := w.stored(t, testCluster+"/"+configFile); kept == "" || now != kept {
 		t.Errorf("the group is pinned to version %s of %q, and its instances find %q", aws.ToString(spec.Version), kept, now)

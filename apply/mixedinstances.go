@@ -54,7 +54,7 @@ func (g autoScalingGroups) pinned(ctx context.Context, name string) (*asgtypes.L
 		return nil, err
 	}
 	for _, group := range found {
-		if spec, _ := specificationOf(group); spec != nil {
+		if spec := awsapi.TemplateOf(group); spec != nil {
 			// AWS answers with id and name, and takes only one of them.
 			return &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: spec.LaunchTemplateId, Version: spec.Version}, nil
 		}

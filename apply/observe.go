@@ -56,7 +56,7 @@ func (r reader) Facts(ctx context.Context, groups []string, volumes, balancers [
 
 // groupOf is a group in the words of apply/controlplane.
 func groupOf(g asgtypes.AutoScalingGroup) controlplane.Group {
-	spec, _ := specificationOf(g)
+	spec := awsapi.TemplateOf(g)
 	group := controlplane.Group{
 		Marks: topology.Tags{}, Templated: spec != nil, Desired: int(aws.ToInt32(g.DesiredCapacity)), Deleting: aws.ToString(g.Status) != "",
 		Suspended: slices.ContainsFunc(g.SuspendedProcesses, func(p asgtypes.SuspendedProcess) bool { return aws.ToString(p.ProcessName) == "Launch" }),

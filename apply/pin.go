@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -89,7 +90,7 @@ func (g autoScalingGroups) pinFollowers(ctx context.Context, template string, me
 }
 
 func (g autoScalingGroups) pinFollower(ctx context.Context, group asgtypes.AutoScalingGroup, template string, meant func(word string) (string, error)) error {
-	spec, _ := specificationOf(group)
+	spec := awsapi.TemplateOf(group)
 	if spec == nil || aws.ToString(spec.LaunchTemplateId) != template || aws.ToString(group.Status) != "" {
 		return nil
 	}
@@ -105,24 +106,15 @@ func (g autoScalingGroups) pinFollower(ctx context.Context, group asgtypes.AutoS
 	return settling(err, groupBusy)
 }
 
-// specificationOf says what a group makes instances from, and by which policy; both are
-// nil for a group that launches from no template.
-func specificationOf(group asgtypes.AutoScalingGroup) (*asgtypes.LaunchTemplateSpecification, *asgtypes.MixedInstancesPolicy) {
-	if mixed := group.MixedInstancesPolicy; mixed != nil && mixed.LaunchTemplate != nil {
-		return mixed.LaunchTemplate.LaunchTemplateSpecification, mixed
-	}
-	return group.LaunchTemplate, nil
-}
-
 // pinnedTo is what makes a group launch from a version of the template that it launches from already.
 func pinnedTo(group asgtypes.AutoScalingGroup, version string) *autoscaling.UpdateAutoScalingGroupInput {
-	spec, policy := specificationOf(group)
+	spec, policy := awsapi.TemplateOf(group), group.MixedInstancesPolicy
 	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: group.AutoScalingGroupName}
 	pinned := &asgtypes.LaunchTemplateSpecification{Version: aws.String(version)}
 	if spec != nil {
 		pinned.LaunchTemplateId = spec.LaunchTemplateId
 	}
-	if policy == nil {
+	if policy == nil || policy.LaunchTemplate == nil {
 		in.LaunchTemplate = pinned
 		return in
 	}

@@ -25,16 +25,8 @@ const nameGrace = 120 * time.Second
 
 type takeoverAPI interface {
 	elbTagger
-	targetReader
+	elb.DescribeTargetHealthAPIClient
 	DescribeLoadBalancers(context.Context, *elb.DescribeLoadBalancersInput, ...func(*elb.Options)) (*elb.DescribeLoadBalancersOutput, error)
-}
-
-type targetReader interface {
-	DescribeTargetHealth(context.Context, *elb.DescribeTargetHealthInput, ...func(*elb.Options)) (*elb.DescribeTargetHealthOutput, error)
-}
-
-type classicHealthReader interface {
-	DescribeInstanceHealth(context.Context, *classicelb.DescribeInstanceHealthInput, ...func(*classicelb.Options)) (*classicelb.DescribeInstanceHealthOutput, error)
 }
 
 // takeovers is the gate in front of every step by which a load balancer takes over the work of something else.
@@ -42,7 +34,7 @@ type classicHealthReader interface {
 // since when names lead to the new load balancer, stands in a tag of that one.
 type takeovers struct {
 	api      takeoverAPI
-	classics classicHealthReader
+	classics classicelb.DescribeInstanceHealthAPIClient
 	now      func() time.Time
 }
 

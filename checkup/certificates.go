@@ -3,6 +3,7 @@ package checkup
 import (
 	"crypto/x509"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -39,7 +40,6 @@ func (f Facts) Ends() map[string]time.Time {
 // other.
 func certificates(f Facts) []Finding {
 	var found []Finding
-	first := time.Time{}
 	for _, s := range f.Serving {
 		if !s.Certificate.Known() {
 			found = append(found, unknown(s.Group.Name, "the certificate of the API server: "+s.Certificate.Unknown, "give access to Kubernetes and to the keys in the state store (--kubeconfig, --keys-from-state), make instance "+s.Instance+" reachable from here (--proxy), or leave the check out (--without certificates)"))
@@ -50,20 +50,15 @@ func certificates(f Facts) []Finding {
 		if f.Authority.Known() && !signedBy(c, f.Authority.Value) {
 			found = append(found, failure(s.Group.Name, "the API server shows a certificate that no authority in the state store signed", "see who made it: it was issued by "+c.Issuer.String()))
 		}
-		if first.IsZero() || c.NotAfter.Before(first) {
-			first = c.NotAfter
-		}
 	}
 	if !f.Authority.Known() {
 		found = append(found, unknown("kubernetes-ca", "when the authority ends: "+f.Authority.Unknown, "let quorate read igconfig of the state store, or leave the check out (--without certificates)"))
 	}
 	for _, c := range f.Authority.Value {
 		found = append(found, ends("kubernetes-ca", "the authority "+c.SerialNumber.String(), c.NotAfter, f.At, authoritySoon, authorityNow, "rotate it: kops create keypair kubernetes-ca, then promote, then distrust; after each, wait until Quorate has replaced the instances")...)
-		if first.IsZero() || c.NotAfter.Before(first) {
-			first = c.NotAfter
-		}
 	}
-	if len(found) == 0 && !first.IsZero() {
+	if all := slices.Collect(maps.Values(f.Ends())); len(found) == 0 && len(all) > 0 {
+		first := slices.MinFunc(all, time.Time.Compare)
 		return ok(fmt.Sprintf("%s checked, the first ends in %s", printable.Count(len(f.Serving)+len(f.Authority.Value), "certificate"), printable.Age(first.Sub(f.At))))
 	}
 	return found

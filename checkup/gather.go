@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"path"
@@ -70,12 +71,9 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 	}
 	state := planned.State
 	f := Facts{Cluster: planned.Cluster, State: state, Plan: planned.Plan, Steps: planned.Steps}
-	skip := func(checks ...string) bool {
-		return !slices.ContainsFunc(checks, func(name string) bool { return !slices.Contains(without, name) })
-	}
 	var all gosync.WaitGroup
 	ask := func(question func(), checks ...string) {
-		if !skip(checks...) {
+		if slices.ContainsFunc(checks, func(name string) bool { return !slices.Contains(without, name) }) {
 			all.Go(question)
 		}
 	}
@@ -174,12 +172,7 @@ func storesOf(want topology.Topology, ids topology.Bindings) []Copies {
 		}
 		byName[path.Base(store)] = Copies{Etcd: path.Base(store), Store: store}
 	}
-	var all []Copies
-	for _, c := range byName {
-		all = append(all, c)
-	}
-	slices.SortFunc(all, func(a, b Copies) int { return cmp.Compare(a.Etcd, b.Etcd) })
-	return all
+	return slices.SortedFunc(maps.Values(byName), func(a, b Copies) int { return cmp.Compare(a.Etcd, b.Etcd) })
 }
 
 // apiPort is where API servers serve on their own instance; kops knows no other.

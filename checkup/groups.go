@@ -37,10 +37,7 @@ func templates(f Facts) []Finding {
 // differ where the content does not.
 func (f Facts) older(g vitals.Group) (old []string, all int) {
 	have, there := topology.Find[topology.AutoScalingGroup](f.State.Topology, g.Ref)
-	for _, m := range f.State.Instances {
-		if m.Group != g.Ref || m.Gone() || m.Warm() {
-			continue
-		}
+	for _, m := range topology.Members(g.Ref, f.State.Instances) {
 		all++
 		if there && m.Template != have.Template {
 			version := cmp.Or(g.Versions[m.ID], "unknown")

@@ -35,13 +35,10 @@ func bootFilesChange(want, have topology.AutoScalingGroup) []FieldChange {
 // subnetChange lets workers move between zones, and a control-plane group only
 // between subnets of its own zone.
 func subnetChange(want, have topology.AutoScalingGroup) []FieldChange {
-	decide := func(_, _ []topology.Ref) (Effect, condition.Condition) { return InPlace, condition.Condition{} }
 	if want.Role == topology.ControlPlane && text(want.Zones) != text(have.Zones) {
-		decide = func(_, _ []topology.Ref) (Effect, condition.Condition) {
-			return Forbid, condition.Of(condition.ControlPlaneMoves)
-		}
+		return forbid(condition.Of(condition.ControlPlaneMoves), "subnets")(want, have)
 	}
-	return judged("subnets", decide)(want, have)
+	return on(InPlace, "subnets")(want, have)
 }
 
 // warmPoolChange makes, changes and removes pools in place: what waits there runs nothing.

@@ -10,19 +10,11 @@ import (
 var classicELBFields = []field{
 	// As with [loadBalancerFields], AWS's own name is a detail of making.
 	forbid(condition.Of(condition.ClassicImmutable), "internal"),
-	judged("subnets", onlyMore),
+	judged("subnets", onlyMore[topology.Ref](condition.Of(condition.ClassicImmutable))),
 	on(InPlace, "securityGroups"),
 	judged("listeners", samePorts),
 	on(InPlace, "healthCheck", "crossZone", "idleTimeout", "drainingTimeout", "accessLog"),
 	exactTags,
-}
-
-// onlyMore lets a load balancer reach into more zones, and give none up.
-func onlyMore(want, have []topology.Ref) (Effect, condition.Condition) {
-	if slices.ContainsFunc(have, func(ref topology.Ref) bool { return !slices.Contains(want, ref) }) {
-		return Forbid, condition.Of(condition.ClassicImmutable)
-	}
-	return InPlace, condition.Condition{}
 }
 
 // samePorts lets ports come and go, and a certificate change. What else is different of a port that stays

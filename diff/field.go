@@ -125,3 +125,13 @@ func text(v any) string {
 	}
 	return string(b)
 }
+
+// onlyMore judges a list that can grow in place, and from which nothing can be taken.
+func onlyMore[T comparable](reason condition.Condition) judge[[]T] {
+	return func(want, have []T) (Effect, condition.Condition) {
+		if slices.ContainsFunc(have, func(v T) bool { return !slices.Contains(want, v) }) {
+			return Forbid, reason
+		}
+		return InPlace, condition.Condition{}
+	}
+}

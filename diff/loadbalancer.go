@@ -8,25 +8,10 @@ import (
 var loadBalancerFields = []field{
 	// Two clusters tell theirs apart by the Name tag; AWS's own name is a detail of making.
 	forbid(condition.Of(condition.LoadBalancerScheme), "internal"),
-	judged("subnets", moreSubnets),
+	judged("subnets", onlyMore[topology.SubnetMapping](condition.Of(condition.LoadBalancerPlace))),
 	judged("securityGroups", swapGroups),
 	on(InPlace, "crossZone", "accessLog", "addressType"),
 	exactTags,
-}
-
-// moreSubnets lets a load balancer reach into more zones. A node's own address in a
-// zone cannot change, and a zone is not given up while clients may hold its address.
-func moreSubnets(want, have []topology.SubnetMapping) (Effect, condition.Condition) {
-	wanted := map[topology.SubnetMapping]bool{}
-	for _, m := range want {
-		wanted[m] = true
-	}
-	for _, m := range have {
-		if !wanted[m] {
-			return Forbid, condition.Of(condition.LoadBalancerPlace)
-		}
-	}
-	return InPlace, condition.Condition{}
 }
 
 // swapGroups follows AWS: a network load balancer made without security groups

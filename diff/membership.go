@@ -51,8 +51,8 @@ func (c *Change) refuseRename(want, have topology.Topology) {
 // controlPlaneIn are the control-plane groups of a zone.
 func controlPlaneIn(zone string, in topology.Topology) []topology.Ref {
 	var refs []topology.Ref
-	for _, g := range topology.Of[topology.AutoScalingGroup](in) {
-		if g.Role == topology.ControlPlane && slices.Contains(g.Zones, zone) {
+	for _, g := range topology.ControlPlaneGroups(in) {
+		if slices.Contains(g.Zones, zone) {
 			refs = append(refs, g.Ref())
 		}
 	}

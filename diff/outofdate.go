@@ -2,6 +2,7 @@ package diff
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -86,7 +87,7 @@ func (p Policy) expired(c Change, instances []topology.Instance) []OldInstance {
 	}
 	limit := time.Duration(group.MaxInstanceLifetime) * time.Second
 	var old []OldInstance
-	for _, m := range instancesOf(group, instances) {
+	for _, m := range topology.Members(group.Ref(), instances) {
 		known := slices.ContainsFunc(c.Old, func(o OldInstance) bool { return o.ID == m.ID })
 		if !known && p.Now.Sub(m.Launched) > limit {
 			old = append(old, OldInstance{Instance: m, Why: "launched longer ago than the new maxInstanceLifetime of " + printable.Duration(limit)})
@@ -103,16 +104,11 @@ func oldField(group topology.AutoScalingGroup, old []OldInstance) []FieldChange 
 		return nil
 	}
 	ids := map[string][]string{}
-	var whys []string
 	for _, m := range old {
-		if ids[m.Why] == nil {
-			whys = append(whys, m.Why)
-		}
 		ids[m.Why] = append(ids[m.Why], m.ID)
 	}
-	slices.Sort(whys)
 	var have []string
-	for _, why := range whys {
+	for _, why := range slices.Sorted(maps.Keys(ids)) {
 		have = append(have, strings.Join(slices.Sorted(slices.Values(ids[why])), ", ")+" "+why)
 	}
 	return []FieldChange{{Path: InstancesField, Effect: Roll, Have: strings.Join(have, "; "), Want: "all made from template " + group.Template}}

@@ -2,6 +2,7 @@ package diff
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
@@ -107,5 +108,5 @@ func (c Change) Has(path string) bool {
 
 // HasPrefix reports whether the change touches a field whose path begins so.
 func (c Change) HasPrefix(prefix string) bool {
-	return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return len(f.Path) >= len(prefix) && f.Path[:len(prefix)] == prefix })
+	return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return strings.HasPrefix(f.Path, prefix) })
 }

@@ -1,6 +1,8 @@
 package diff
 
 import (
+	"slices"
+
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -29,13 +31,9 @@ func routeChanges(want, have topology.RouteTable) []FieldChange {
 }
 
 func associationChanges(want, have topology.RouteTable) []FieldChange {
-	associated := map[topology.Ref]bool{}
-	for _, s := range have.Subnets {
-		associated[s] = true
-	}
 	var changes []FieldChange
 	for _, s := range want.Subnets {
-		if !associated[s] {
+		if !slices.Contains(have.Subnets, s) {
 			changes = append(changes, FieldChange{Path: "subnets[" + s.Name + "]", Want: "associated", Effect: InPlace})
 		}
 	}

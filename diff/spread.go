@@ -2,6 +2,7 @@ package diff
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -40,22 +41,14 @@ func even(group topology.AutoScalingGroup, instances []topology.Instance) bool {
 	for _, zone := range group.Zones {
 		perZone[zone] = 0
 	}
-	for _, m := range instancesOf(group, instances) {
+	for _, m := range topology.Members(group.Ref(), instances) {
 		if outside(group, m) {
 			return false
 		}
 		perZone[m.Zone]++
 	}
-	var counts []int
-	for _, n := range perZone {
-		counts = append(counts, n)
-	}
+	counts := slices.Collect(maps.Values(perZone))
 	return len(counts) == 0 || slices.Max(counts)-slices.Min(counts) < 2
-}
-
-// instancesOf are those that make up a group's strength.
-func instancesOf(group topology.AutoScalingGroup, instances []topology.Instance) []topology.Instance {
-	return slices.DeleteFunc(slices.Clone(instances), func(m topology.Instance) bool { return m.Group != group.Ref() || m.Gone() || m.Warm() })
 }
 
 // outside reports that an instance runs where its group is not to be. A control-plane node never moves: its volumes cannot.

@@ -51,7 +51,7 @@ func (c *Change) suspend(process string) {
 // excess are the instances to end: first those that do no work, then those that would be replaced anyway, then from the
 // zone that has the most of them, the oldest first.
 func excess(group topology.AutoScalingGroup, instances []topology.Instance, old []OldInstance) []OldInstance {
-	stay := instancesOf(group, instances)
+	stay := topology.Members(group.Ref(), instances)
 	var surplus []OldInstance
 	for len(stay) > group.Max {
 		perZone := map[string]int{}
@@ -92,7 +92,7 @@ func (c *Change) refuseSpotShare(instances []topology.Instance) {
 	if i < 0 || want.Mixed.IsZero() {
 		return
 	}
-	if n := len(instancesOf(want, instances)); onDemand(want.Mixed, n) == onDemand(have.Mixed, n) {
+	if n := len(topology.Members(want.Ref(), instances)); want.Mixed.OnDemand(n) == have.Mixed.OnDemand(n) {
 		return
 	}
 	c.Fields[i].Effect, c.Fields[i].Reason = Forbid, condition.Of(condition.SpotShareChanged)
@@ -100,12 +100,4 @@ func (c *Change) refuseSpotShare(instances []topology.Instance) {
 		c.Fields[i].Reason = condition.Of(condition.SpotControlPlane)
 	}
 	c.settle()
-}
-
-// onDemand is how many of n instances are no spot instances. AWS rounds in their favour.
-func onDemand(m topology.MixedInstances, n int) int {
-	if m.IsZero() || n <= m.OnDemandBase {
-		return n
-	}
-	return m.OnDemandBase + ((n-m.OnDemandBase)*m.OnDemandPercent+99)/100
 }

@@ -263,11 +263,8 @@ func (f Facts) progress(control bool) (done, total int) {
 		if (g.Role == topology.ControlPlane) != control || !f.there(g.Ref()) {
 			continue
 		}
-		change, seen := f.change(g.Ref()), 0
-		for _, m := range f.State.Instances {
-			if m.Group != g.Ref() || m.Gone() || m.Warm() {
-				continue
-			}
+		change, seen := f.Plan.Change(g.Ref()), 0
+		for _, m := range topology.Members(g.Ref(), f.State.Instances) {
 			seen++
 			if !slices.ContainsFunc(change.Old, func(o diff.OldInstance) bool { return o.ID == m.ID }) {
 				done++
@@ -280,14 +277,6 @@ func (f Facts) progress(control bool) (done, total int) {
 		}
 	}
 	return done, total
-}
-
-func (f Facts) change(ref topology.Ref) diff.Change {
-	i := slices.IndexFunc(f.Plan.Changes, func(c diff.Change) bool { return c.Ref == ref })
-	if i < 0 {
-		return diff.Change{}
-	}
-	return f.Plan.Changes[i]
 }
 
 // gate is what the gate says of the control-plane instance that the plan replaces next. What it refuses comes with the

@@ -91,14 +91,9 @@ func judgeZones(users map[string]topology.Ref, zones map[string]ec2types.Availab
 
 // openZones are those that are available now.
 func openZones(zones map[string]ec2types.AvailabilityZone) []string {
-	var open []string
-	for _, name := range slices.Sorted(maps.Keys(zones)) {
-		z := zones[name]
-		if z.State == ec2types.AvailabilityZoneStateAvailable && z.OptInStatus != ec2types.AvailabilityZoneOptInStatusNotOptedIn {
-			open = append(open, name)
-		}
-	}
-	return open
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(zones)), func(name string) bool {
+		return zones[name].State != ec2types.AvailabilityZoneStateAvailable || zones[name].OptInStatus == ec2types.AvailabilityZoneOptInStatusNotOptedIn
+	})
 }
 
 // movedGroups are the groups whose instances come to types or zones that they did not have.
@@ -123,22 +118,17 @@ func movedGroups(in Input) []topology.AutoScalingGroup {
 
 // offers asks where the types of the groups are offered; one question for all.
 func offers(ctx context.Context, api *ec2.Client, in Input, groups []topology.AutoScalingGroup) (map[place]bool, error) {
-	types, zones := map[string]bool{}, map[string]bool{}
+	var types, zones []string
 	for _, g := range groups {
 		template, _ := topology.Find[topology.LaunchTemplate](in.Want, g.LaunchTemplate)
-		for _, t := range typesOf(g, template) {
-			types[t] = true
-		}
-		for _, z := range g.Zones {
-			zones[z] = true
-		}
+		types, zones = append(types, typesOf(g, template)...), append(zones, g.Zones...)
 	}
 	if len(types) == 0 {
 		return nil, nil
 	}
 	pages := ec2.NewDescribeInstanceTypeOfferingsPaginator(api, &ec2.DescribeInstanceTypeOfferingsInput{
 		LocationType: ec2types.LocationTypeAvailabilityZone,
-		Filters:      []ec2types.Filter{awsapi.Filter("instance-type", slices.Sorted(maps.Keys(types))...), awsapi.Filter("location", slices.Sorted(maps.Keys(zones))...)},
+		Filters:      []ec2types.Filter{awsapi.Filter("instance-type", slices.Compact(slices.Sorted(slices.Values(types)))...), awsapi.Filter("location", slices.Compact(slices.Sorted(slices.Values(zones)))...)},
 	})
 	found, err := awsapi.All(ctx, pages, func(p *ec2.DescribeInstanceTypeOfferingsOutput) []ec2types.InstanceTypeOffering {
 		return p.InstanceTypeOfferings
@@ -181,12 +171,7 @@ func judgeOffers(in Input, groups []topology.AutoScalingGroup, zones map[string]
 
 // elsewhere names the zones of the group that have the type.
 func elsewhere(types []string, g topology.AutoScalingGroup, offered map[place]bool) string {
-	var have []string
-	for _, zone := range g.Zones {
-		if offered[place{types[0], zone}] {
-			have = append(have, zone)
-		}
-	}
+	have := slices.DeleteFunc(slices.Clone(g.Zones), func(zone string) bool { return !offered[place{types[0], zone}] })
 	if len(have) == 0 {
 		return ""
 	}

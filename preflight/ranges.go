@@ -47,13 +47,9 @@ func judgeRanges(coming []topology.Subnet, there []ec2types.Subnet, f *Findings)
 	}
 }
 
-// nameOf is the id of a subnet, with its Name tag.
 func nameOf(s ec2types.Subnet) string {
-	id := aws.ToString(s.SubnetId)
-	for _, tag := range s.Tags {
-		if name := aws.ToString(tag.Value); aws.ToString(tag.Key) == topology.TagName && name != "" {
-			return id + " (" + name + ")"
-		}
+	if name := awsapi.TagOf(s.Tags, topology.TagName); name != "" {
+		return aws.ToString(s.SubnetId) + " (" + name + ")"
 	}
-	return id
+	return aws.ToString(s.SubnetId)
 }

@@ -92,15 +92,10 @@ func computeDemands(ctx context.Context, c Clients, in Input) []demand {
 
 // shares splits the instances to come as the group's policy does.
 func shares(a arrival) (onDemand, spot int) {
-	m := a.group.Mixed
-	switch {
-	case m.IsZero() && a.template.Spot.MaxPrice != "":
+	if a.group.Mixed.IsZero() && a.template.Spot.MaxPrice != "" {
 		return 0, a.count
-	case m.IsZero():
-		return a.count, 0
 	}
-	base := min(a.count, m.OnDemandBase)
-	onDemand = base + ((a.count-base)*m.OnDemandPercent+99)/100
+	onDemand = a.group.Mixed.OnDemand(a.count)
 	return onDemand, a.count - onDemand
 }
 

@@ -102,13 +102,7 @@ func (s *Service) take(ctx context.Context, commit gitrepo.Commit, book promotio
 // refuseTwins refuses every unit that holds a cluster of a name that another one
 // holds too: it is unclear which of them is meant.
 func refuseTwins(units map[string]manifests.Unit) {
-	holders := map[string][]string{}
-	for _, path := range slices.Sorted(maps.Keys(units)) {
-		for _, c := range units[path].Clusters {
-			holders[c.Name] = append(holders[c.Name], path)
-		}
-	}
-	for name, paths := range holders {
+	for name, paths := range manifests.Paths(units) {
 		if len(paths) < 2 {
 			continue
 		}

@@ -2,6 +2,7 @@ package topology
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 )
@@ -65,3 +66,8 @@ func (m Instance) Gone() bool {
 // replaced, with the moment (RFC 3339) when that began. An instance that is to stay after all loses it when it
 // is given back.
 const TagLeaving = "quorate.dev/leaving"
+
+// Members are the instances that count for a group: neither gone, nor waiting in its warm pool.
+func Members(group Ref, instances []Instance) []Instance {
+	return slices.DeleteFunc(slices.Clone(instances), func(m Instance) bool { return m.Group != group || m.Gone() || m.Warm() })
+}

@@ -115,12 +115,7 @@ func (r Ref) String() string {
 func (r Ref) IsZero() bool { return r == Ref{} }
 
 // MarshalText writes the printed form; the zero reference is empty.
-func (r Ref) MarshalText() ([]byte, error) {
-	if r.IsZero() {
-		return nil, nil
-	}
-	return []byte(r.String()), nil
-}
+func (r Ref) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
 // UnmarshalText reads the printed form.
 func (r *Ref) UnmarshalText(text []byte) error {

@@ -39,6 +39,14 @@ const (
 // IsZero reports whether there is no policy. A policy always has a strategy.
 func (m MixedInstances) IsZero() bool { return m.OnDemandStrategy == "" }
 
+// OnDemand is how many of n instances are on demand; AWS rounds in their favour.
+func (m MixedInstances) OnDemand(n int) int {
+	if m.IsZero() || n <= m.OnDemandBase {
+		return n
+	}
+	return m.OnDemandBase + ((n-m.OnDemandBase)*m.OnDemandPercent+99)/100
+}
+
 // DefaultOnDemandStrategy is the one that AWS chooses: types in a list have an order,
 // those that meet requirements have none.
 func (m MixedInstances) DefaultOnDemandStrategy() string {

@@ -65,10 +65,8 @@ type Tags map[string]string
 
 // With returns a copy that has the other tags too; the other's values win.
 func (t Tags) With(other Tags) Tags {
-	merged := maps.Clone(t)
-	if merged == nil {
-		merged = Tags{}
-	}
+	merged := Tags{}
+	maps.Copy(merged, t)
 	maps.Copy(merged, other)
 	return merged
 }

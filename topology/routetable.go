@@ -28,15 +28,5 @@ func (r RouteTable) Ref() Ref { return Ref{KindRouteTable, r.Name} }
 
 // SortRoutes returns the routes sorted by destination.
 func SortRoutes(routes []Route) []Route {
-	sorted := slices.Clone(routes)
-	slices.SortFunc(sorted, func(a, b Route) int { return ComparePrefixes(a.Destination, b.Destination) })
-	return sorted
-}
-
-// ComparePrefixes orders prefixes by address, IPv4 first, then by length.
-func ComparePrefixes(a, b netip.Prefix) int {
-	if c := a.Addr().Compare(b.Addr()); c != 0 {
-		return c
-	}
-	return a.Bits() - b.Bits()
+	return slices.SortedFunc(slices.Values(routes), func(a, b Route) int { return a.Destination.Compare(b.Destination) })
 }

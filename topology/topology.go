@@ -41,10 +41,7 @@ func (t Topology) dangling() []error {
 	var problems []error
 	for _, r := range t.All() {
 		for _, need := range Needs(r) {
-			if need.Kind == KindGiven {
-				continue
-			}
-			if _, ok := t.byRef[need]; !ok {
+			if _, ok := t.byRef[need]; !ok && need.Kind != KindGiven {
 				problems = append(problems, fmt.Errorf("%s needs %s, which is not there", r.Ref(), need))
 			}
 		}

@@ -22,11 +22,6 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// EventReader lists the calls to CloudTrail.
-type EventReader interface {
-	LookupEvents(context.Context, *cloudtrail.LookupEventsInput, ...func(*cloudtrail.Options)) (*cloudtrail.LookupEventsOutput, error)
-}
-
 // CallerReader tells whose credentials these are.
 type CallerReader interface {
 	GetCallerIdentity(context.Context, *sts.GetCallerIdentityInput, ...func(*sts.Options)) (*sts.GetCallerIdentityOutput, error)
@@ -34,7 +29,7 @@ type CallerReader interface {
 
 // A History is that of one account and region. One goroutine uses it at a time.
 type History struct {
-	events EventReader
+	events cloudtrail.LookupEventsAPIClient
 	caller CallerReader
 	self   string
 }

@@ -28,11 +28,6 @@ type GroupReader interface {
 	DescribeScalingActivities(context.Context, *autoscaling.DescribeScalingActivitiesInput, ...func(*autoscaling.Options)) (*autoscaling.DescribeScalingActivitiesOutput, error)
 }
 
-// SnapshotReader lists the calls about snapshots.
-type SnapshotReader interface {
-	DescribeSnapshots(context.Context, *ec2.DescribeSnapshotsInput, ...func(*ec2.Options)) (*ec2.DescribeSnapshotsOutput, error)
-}
-
 // A Group is the condition of one Auto Scaling group.
 type Group struct {
 	Ref     topology.Ref
@@ -88,11 +83,7 @@ func groupOf(g asgtypes.AutoScalingGroup, last []Activity) Group {
 		Ref:     topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(g.AutoScalingGroupName)},
 		Desired: int(aws.ToInt32(g.DesiredCapacity)), Versions: map[string]string{}, Last: last,
 	}
-	spec := g.LaunchTemplate
-	if mixed := g.MixedInstancesPolicy; mixed != nil && mixed.LaunchTemplate != nil {
-		spec = mixed.LaunchTemplate.LaunchTemplateSpecification
-	}
-	if spec != nil {
+	if spec := awsapi.TemplateOf(g); spec != nil {
 		out.Version = cmp.Or(aws.ToString(spec.Version), topology.DefaultVersion)
 	}
 	for _, i := range g.Instances {
@@ -131,7 +122,7 @@ type Snapshot struct {
 
 // Snapshots reads the completed snapshots of these volumes that the account owns, the newest first. It costs a
 // call for each 1000.
-func Snapshots(ctx context.Context, api SnapshotReader, volumes []string) ([]Snapshot, error) {
+func Snapshots(ctx context.Context, api ec2.DescribeSnapshotsAPIClient, volumes []string) ([]Snapshot, error) {
 	if len(volumes) == 0 {
 		return nil, nil
 	}

@@ -87,23 +87,13 @@ func flag(b bool) string {
 }
 
 // parse reads what [Type.Line] wrote.
-func parse(line string) (Type, error) {
-	fields := strings.Split(line, ",")
-	if len(fields) != len(Columns) {
-		return Type{}, fmt.Errorf("%q has %d columns, and should have %d", line, len(fields), len(Columns))
+func parse(line string) (t Type, err error) {
+	var architectures string
+	_, err = fmt.Sscanln(strings.NewReplacer(" ", "+", ",", " ").Replace(line),
+		&t.Name, &architectures, &t.VCPUs, &t.MemoryMiB, &t.GPUs, &t.Nitro, &t.BareMetal, &t.Burstable, &t.Interfaces, &t.AddressesEach, &t.Disks)
+	if err != nil {
+		return Type{}, fmt.Errorf("%q: %w", line, err)
 	}
-	numbers := make([]int, len(fields))
-	for i := 2; i < len(fields); i++ {
-		n, err := strconv.Atoi(fields[i])
-		if err != nil {
-			return Type{}, fmt.Errorf("%q: column %s: %w", line, Columns[i], err)
-		}
-		numbers[i] = n
-	}
-	return Type{
-		Name: fields[0], Architectures: strings.Fields(fields[1]),
-		VCPUs: numbers[2], MemoryMiB: numbers[3], GPUs: numbers[4],
-		Nitro: numbers[5] == 1, BareMetal: numbers[6] == 1, Burstable: numbers[7] == 1,
-		Interfaces: numbers[8], AddressesEach: numbers[9], Disks: numbers[10],
-	}, nil
+	t.Architectures = strings.Split(architectures, "+")
+	return t, nil
 }

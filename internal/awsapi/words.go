@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 )
 
@@ -60,4 +61,12 @@ func Positive(n int) *int32 {
 		return nil
 	}
 	return aws.Int32(int32(n))
+}
+
+// TemplateOf is what a group makes instances from, with or without a policy of mixed instances; nil for no template.
+func TemplateOf(g asgtypes.AutoScalingGroup) *asgtypes.LaunchTemplateSpecification {
+	if mixed := g.MixedInstancesPolicy; mixed != nil && mixed.LaunchTemplate != nil {
+		return mixed.LaunchTemplate.LaunchTemplateSpecification
+	}
+	return g.LaunchTemplate
 }

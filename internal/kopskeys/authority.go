@@ -1,6 +1,7 @@
 package kopskeys
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"crypto/ecdsa"
@@ -12,7 +13,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"sync"
 	"time"
 
@@ -60,18 +60,18 @@ func (Authority) String() string { return "the certificate authority of a cluste
 func (a Authority) GoString() string { return a.String() }
 
 // Open reads an authority of a cluster with its private key. The folder is the cluster's in the store.
-func Open(ctx context.Context, s kopsstore.Store, folder string, purpose Purpose) (Authority, error) {
-	return firstOf(purpose.keysets, func(name string) (Authority, error) {
+func Open(ctx context.Context, s kopsstore.Store, folder string, purpose Purpose) (a Authority, first error) {
+	for _, name := range purpose.keysets {
 		data, err := kopsstore.ReadPrivateKeyset(ctx, s, folder, name)
-		if err != nil {
-			return Authority{}, err
+		if err == nil {
+			if a, err = authorityOf(data, purpose); err == nil {
+				return a, nil
+			}
+			err = fmt.Errorf("read keyset %s: %w", name, err)
 		}
-		a, err := authorityOf(data, purpose)
-		if err != nil {
-			return Authority{}, fmt.Errorf("read keyset %s: %w", name, err)
-		}
-		return a, nil
-	})
+		first = cmp.Or(first, err)
+	}
+	return Authority{}, first
 }
 
 func authorityOf(data []byte, purpose Purpose) (Authority, error) {
@@ -79,16 +79,9 @@ func authorityOf(data []byte, purpose Purpose) (Authority, error) {
 	if err != nil {
 		return Authority{}, err
 	}
-	all, err := k.certificates()
-	if err != nil {
-		return Authority{}, err
-	}
 	a := Authority{purpose: purpose}
-	for _, c := range all {
-		a.trusted = append(a.trusted, c.Certificate)
-		if c.Primary {
-			a.certificate = c.Certificate
-		}
+	if a.trusted, a.certificate, err = k.certificates(); err != nil {
+		return Authority{}, err
 	}
 	if a.certificate == nil {
 		return Authority{}, errors.New("it has no certificate under its primaryId")
@@ -108,17 +101,12 @@ func (a Authority) client(now time.Time) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return tls.Certificate{}, err
-	}
 	template := &x509.Certificate{
-		SerialNumber: serial,
-		Subject:      a.purpose.subject,
-		NotBefore:    now.Add(-5 * time.Minute), // clocks differ
-		NotAfter:     now.Add(a.purpose.lifetime),
-		KeyUsage:     x509.KeyUsageDigitalSignature,
-		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		Subject:     a.purpose.subject,
+		NotBefore:   now.Add(-5 * time.Minute), // clocks differ
+		NotAfter:    now.Add(a.purpose.lifetime),
+		KeyUsage:    x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, key.Public(), a.key)
 	if err != nil {

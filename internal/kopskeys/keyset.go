@@ -80,33 +80,26 @@ func PublicPath(cluster, name, tag string) string {
 	return path.Join(".quorate", cluster, "pki", name+"-"+strings.Trim(tag, `"`)+".yaml")
 }
 
-// A Certificate is one of an authority's.
-type Certificate struct {
-	*x509.Certificate
-	// ID is kops's name of the key pair.
-	ID string
-	// Primary is what signs now; the others are still trusted, or will sign next.
-	Primary bool
-}
-
 // certificates are those that are trusted.
-func (k keyset) certificates() ([]Certificate, error) {
-	var all []Certificate
+func (k keyset) certificates() (all []*x509.Certificate, primary *x509.Certificate, err error) {
 	for _, i := range k.Spec.Keys {
 		if i.Distrusted != "" || i.Public == "" {
 			continue
 		}
 		found, err := base64.StdEncoding.DecodeString(i.Public)
 		if err != nil {
-			return nil, fmt.Errorf("certificate %s: it is not base64", i.ID)
+			return nil, nil, fmt.Errorf("certificate %s: it is not base64", i.ID)
 		}
 		parsed, err := cert.ParseCertsPEM(found)
 		if err != nil {
-			return nil, fmt.Errorf("certificate %s: %w", i.ID, err)
+			return nil, nil, fmt.Errorf("certificate %s: %w", i.ID, err)
 		}
-		all = append(all, Certificate{Certificate: parsed[0], ID: i.ID, Primary: i.ID == k.Spec.PrimaryID})
+		all = append(all, parsed[0])
+		if i.ID == k.Spec.PrimaryID {
+			primary = parsed[0]
+		}
 	}
-	return all, nil
+	return all, primary, nil
 }
 
 // signer is the primary key, in whatever form kops or a user wrote it.
@@ -155,20 +148,4 @@ func Certificates(ctx context.Context, s kopsstore.Store) ([]*x509.Certificate, 
 		return nil, fmt.Errorf("%s names no authority of Kubernetes: %w", files[0], err)
 	}
 	return all, nil
-}
-
-// firstOf tries the names of an authority; what is wrong with the first of them is told.
-func firstOf[T any](names []string, read func(name string) (T, error)) (T, error) {
-	var first error
-	for _, name := range names {
-		found, err := read(name)
-		if err == nil {
-			return found, nil
-		}
-		if first == nil {
-			first = err
-		}
-	}
-	var none T
-	return none, first
 }

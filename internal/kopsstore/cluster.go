@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -95,10 +96,7 @@ func labelled(cluster string, data []byte) []byte {
 		return data
 	}
 	entry := "    " + label + ": " + cluster + "\n"
-	metadata := after
-	if end := blockEnd(after); end >= 0 {
-		metadata = after[:end]
-	}
+	metadata := indented.Find(after)
 	at, text := 0, "  labels:\n"+entry
 	if i := bytes.Index(append([]byte("\n"), metadata...), []byte("\n  labels:\n")); i >= 0 {
 		at, text = i+len("  labels:\n"), entry
@@ -114,12 +112,5 @@ func credential(cluster string, line []byte) []byte {
 		cluster, bytes.TrimSpace(line))
 }
 
-// blockEnd is where the lines that belong to a block end; -1 if none follows.
-func blockEnd(text []byte) int {
-	for i := range text {
-		if (i == 0 || text[i-1] == '\n') && text[i] != ' ' && text[i] != '\n' {
-			return i
-		}
-	}
-	return -1
-}
+// indented matches the lines of a block, up to the first that is not indented.
+var indented = regexp.MustCompile(`^(?:(?: .*)?(?:\n|$))*`)

@@ -281,16 +281,10 @@ func (b bucket) Stat(ctx context.Context, key string) (Object, error) {
 // absent lets S3's word for what is not there be the usual one. A HEAD has no body, and so a code of its own.
 func absent(err error) error {
 	if code := awsapi.Code(err); code == "NoSuchKey" || code == "NotFound" {
-		return &absentError{err}
+		return fmt.Errorf("%w: %w", fs.ErrNotExist, err)
 	}
 	return err
 }
-
-// absentError is S3's word, and [fs.ErrNotExist] besides.
-type absentError struct{ error }
-
-func (e *absentError) Unwrap() error        { return e.error }
-func (e *absentError) Is(target error) bool { return target == fs.ErrNotExist }
 
 // maxObject is far above any manifest.
 const maxObject = 4 << 20

@@ -24,18 +24,13 @@ func Endpoint(region string) string {
 	return "us-east-1"
 }
 
-// Products is the call of the pricing API.
-type Products interface {
-	GetProducts(context.Context, *pricing.GetProductsInput, ...func(*pricing.Options)) (*pricing.GetProductsOutput, error)
-}
-
 // Source is what a table says of prices that came from here.
 const Source = "AWS price list API"
 
 // Fetch reads the prices of a region. What the list does not have, or has twice with
 // two prices, is left out and so stays unknown; missing names the rates among it. A region
 // without any instance is an error: there is no such region.
-func Fetch(ctx context.Context, client Products, region string) (r prices.Region, missing []prices.Rate, err error) {
+func Fetch(ctx context.Context, client pricing.GetProductsAPIClient, region string) (r prices.Region, missing []prices.Rate, err error) {
 	found := findings{region: prices.Region{
 		Instances: prices.Section{Source: Source + "; Linux, on demand, shared tenancy", Prices: map[string]float64{}},
 		Rates:     prices.Section{Source: Source, Prices: map[string]float64{}},
@@ -81,7 +76,7 @@ func (f *findings) take(section *prices.Section, key string, o offer) {
 }
 
 // read takes every product of a shelf, page by page.
-func (s shelf) read(ctx context.Context, client Products, region string, found *findings) error {
+func (s shelf) read(ctx context.Context, client pricing.GetProductsAPIClient, region string, found *findings) error {
 	in := &pricing.GetProductsInput{ServiceCode: aws.String(s.service), FormatVersion: aws.String("aws_v1"), Filters: s.filters(region)}
 	pages := pricing.NewGetProductsPaginator(client, in)
 	for pages.HasMorePages() {

@@ -2,6 +2,7 @@ package prices
 
 import (
 	"math"
+	"slices"
 
 	"github.com/quorate/quorate/topology"
 )
@@ -39,12 +40,4 @@ func (b Bill) Total() float64 {
 }
 
 // Unknown lists the lines without a price.
-func (b Bill) Unknown() []Line {
-	var lines []Line
-	for _, l := range b {
-		if !l.Known() {
-			lines = append(lines, l)
-		}
-	}
-	return lines
-}
+func (b Bill) Unknown() []Line { return slices.DeleteFunc(slices.Clone(b), Line.Known) }

@@ -96,7 +96,7 @@ func market(g topology.AutoScalingGroup, t topology.LaunchTemplate, n int) (spot
 	case !g.Mixed.IsZero():
 		// What is left of an instance is rounded up to one on demand (Auto Scaling user
 		// guide, "Allocation strategies for multiple instance types").
-		return max(0, n-g.Mixed.OnDemandBase) * (100 - g.Mixed.OnDemandPercent) / 100, dollars(g.Mixed.SpotMaxPrice)
+		return n - g.Mixed.OnDemand(n), dollars(g.Mixed.SpotMaxPrice)
 	case t.Spot != topology.SpotOptions{}:
 		return n, dollars(t.Spot.MaxPrice)
 	}
@@ -155,9 +155,6 @@ func (in *invoice) instances(group topology.Ref, tenancy string, m instances) {
 
 // dollars reads a price that AWS takes as text; what is no number sets no limit.
 func dollars(text string) float64 {
-	value, err := strconv.ParseFloat(text, 64)
-	if err != nil {
-		return 0
-	}
+	value, _ := strconv.ParseFloat(text, 64) // zero for no ceiling
 	return value
 }

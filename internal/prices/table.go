@@ -135,10 +135,8 @@ func (s Section) check() error {
 
 // With is the table with the regions of the other one in place of its own.
 func (t Table) With(other Table) Table {
-	regions := maps.Clone(t.Regions)
-	if regions == nil {
-		regions = map[string]Region{}
-	}
+	regions := map[string]Region{}
+	maps.Copy(regions, t.Regions)
 	maps.Copy(regions, other.Regions)
 	return Table{regions}
 }

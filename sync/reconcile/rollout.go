@@ -93,10 +93,7 @@ func backAfter(instances []topology.Instance, role topology.Role) (typical time.
 // pace is how many instances of a group go at a time, and how many turns that takes.
 func (p Planned) pace(c diff.Change, limits topology.RollingUpdate, going int) (pace *render.Pace, turns int) {
 	size, proven := 0, false
-	for _, m := range p.State.Instances {
-		if m.Group != c.Ref || m.Gone() || m.Warm() {
-			continue
-		}
+	for _, m := range topology.Members(c.Ref, p.State.Instances) {
 		size++
 		goes := slices.ContainsFunc(c.Old, func(old diff.OldInstance) bool { return old.ID == m.ID })
 		proven = proven || m.InService() && !goes

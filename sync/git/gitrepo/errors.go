@@ -39,10 +39,9 @@ var (
 // classify turns what go-git and the network return into one of the classes above.
 func classify(ctx context.Context, err error) error {
 	class := ErrUnreachable
-	if away, ok := errors.AsType[*elsewhere](err); ok {
-		return away
-	}
 	switch {
+	case errors.Is(err, ErrElsewhere):
+		return printable.WithoutURL(err)
 	case errors.Is(err, context.Canceled) && errors.Is(ctx.Err(), context.Canceled):
 		return context.Canceled
 	case errors.Is(err, transport.ErrEmptyRemoteRepository):

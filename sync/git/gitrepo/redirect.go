@@ -28,7 +28,7 @@ func stay(next *http.Request, via []*http.Request) error {
 	if from == to {
 		return nil
 	}
-	return &elsewhere{from, to}
+	return fmt.Errorf("%w: from %s to %s, which is not configured; if the repository has moved there, give its new address", ErrElsewhere, from, to)
 }
 
 // place is scheme, name and port, in their usual form.
@@ -42,11 +42,3 @@ func place(u *url.URL) string {
 	}
 	return scheme + "://" + strings.ToLower(u.Hostname()) + port
 }
-
-type elsewhere struct{ from, to string }
-
-func (e *elsewhere) Error() string {
-	return fmt.Sprintf("%s sends us to %s, which is not configured; if the repository has moved there, give its new address", e.from, e.to)
-}
-
-func (e *elsewhere) Unwrap() error { return ErrElsewhere }

@@ -5,6 +5,7 @@
 package manifests
 
 import (
+	"maps"
 	"slices"
 	"sync"
 
@@ -95,4 +96,15 @@ func Clusters(units map[string]Unit) map[string]desired.Cluster {
 		}
 	}
 	return clusters
+}
+
+// Paths are the units that describe each cluster, sorted.
+func Paths(units map[string]Unit) map[string][]string {
+	paths := map[string][]string{}
+	for _, path := range slices.Sorted(maps.Keys(units)) {
+		for _, c := range units[path].Clusters {
+			paths[c.Name] = append(paths[c.Name], path)
+		}
+	}
+	return paths
 }

@@ -186,12 +186,7 @@ func (a allowed) accepts(key ssh.PublicKey, when, now time.Time) (identity, erro
 
 // certified are the principals of a certificate that the line vouches for.
 func (a allowed) certified(cert *ssh.Certificate, when, now time.Time) ([]string, error) {
-	var names []string
-	for _, name := range cert.ValidPrincipals {
-		if anyMatches(a.principals, name) {
-			names = append(names, name)
-		}
-	}
+	names := slices.DeleteFunc(slices.Clone(cert.ValidPrincipals), func(name string) bool { return !anyMatches(a.principals, name) })
 	if len(names) == 0 || cert.CertType != ssh.UserCert {
 		return nil, fmt.Errorf("is signed with a certificate for %s, for whom its authority does not vouch here", strings.Join(cert.ValidPrincipals, ", "))
 	}

@@ -59,7 +59,7 @@ func (cfg Config) credential() (credential, error) {
 	case cfg.App != App{} && cfg.TokenFile != "":
 		return nil, errors.New("give a token file or a GitHub App, not both")
 	case cfg.App != App{}:
-		return nil, nil // newGitHub makes it, since an app's token comes from the host itself
+		return nil, nil // github.go makes it, since an app's token comes from the host itself
 	case cfg.TokenFile == "":
 		return nil, errors.New("it needs a file with an access token")
 	}

@@ -28,7 +28,9 @@ func (giteaMake) about() about {
 func (giteaMake) api(web *url.URL) *url.URL { return web.JoinPath("api/v1/") }
 
 func (giteaMake) open(at address, _ Config, as credential) (forge, error) {
-	return newGitea(at, as), nil
+	h := &giteaHost{url: at.web.String(), http: at.client(as)}
+	h.owner, h.name, _ = strings.Cut(at.path, "/")
+	return h, nil
 }
 
 // proof is in https://docs.gitea.com/usage/webhooks.
@@ -48,12 +50,6 @@ type giteaHost struct {
 
 // giteaPage is the longest that Gitea gives out by default (MAX_RESPONSE_ITEMS).
 const giteaPage = 50
-
-func newGitea(at address, as credential) *giteaHost {
-	h := &giteaHost{url: at.web.String(), http: at.client(as)}
-	h.owner, h.name, _ = strings.Cut(at.path, "/")
-	return h
-}
 
 // client makes one for each call, since Gitea's holds the context. Nothing can fail as long as it does not ask for the
 // version.

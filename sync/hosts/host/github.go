@@ -34,7 +34,16 @@ func (gitHubMake) api(web *url.URL) *url.URL {
 }
 
 func (gitHubMake) open(at address, cfg Config, as credential) (forge, error) {
-	return newGitHub(at, cfg, as)
+	h := &gitHub{}
+	h.owner, h.name, _ = strings.Cut(at.path, "/")
+	api := at.api().String()
+	if as == nil {
+		h.app = at.installation(cfg.App)
+		as = h.app
+	}
+	var err error
+	h.client, err = github.NewClient(github.WithURLs(&api, nil), github.WithHTTPClient(at.client(as)), github.WithDisableRateLimitCheck())
+	return h, err
 }
 
 // proof is in https://docs.github.com/en/webhooks/using-webhooks/validating-webhook-deliveries.
@@ -57,19 +66,6 @@ type gitHub struct {
 
 // gitHubPage is shorter than GitHub allows, since texts of 65,536 characters may be on it.
 const gitHubPage = 30
-
-func newGitHub(at address, cfg Config, as credential) (*gitHub, error) {
-	h := &gitHub{}
-	h.owner, h.name, _ = strings.Cut(at.path, "/")
-	api := at.api().String()
-	if as == nil {
-		h.app = at.installation(cfg.App)
-		as = h.app
-	}
-	var err error
-	h.client, err = github.NewClient(github.WithURLs(&api, nil), github.WithHTTPClient(at.client(as)), github.WithDisableRateLimitCheck())
-	return h, err
-}
 
 func nextAtGitHub(resp *github.Response) int {
 	if resp == nil {

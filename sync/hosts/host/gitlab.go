@@ -30,7 +30,12 @@ func (gitLabMake) about() about {
 
 func (gitLabMake) api(web *url.URL) *url.URL { return web.JoinPath("api/v4/") }
 
-func (gitLabMake) open(at address, _ Config, as credential) (forge, error) { return newGitLab(at, as) }
+func (gitLabMake) open(at address, _ Config, as credential) (forge, error) {
+	client, err := gitlab.NewAuthSourceClient(gitlab.Unauthenticated{}, // our own client signs, see exchange
+		gitlab.WithBaseURL(at.api().String()), gitlab.WithHTTPClient(at.client(as)), gitlab.WithoutRetries(),
+		gitlab.WithURLWarningLogger(slog.New(slog.DiscardHandler)))
+	return &gitLab{at.path, client}, err
+}
 
 // proof is that of a signing token, or else the secret itself, which says nothing of the body:
 // https://docs.gitlab.com/user/project/integrations/webhooks/#delivery-headers.
@@ -79,13 +84,6 @@ func (gitLabMake) heard(_ http.Header, body []byte) (Heard, error) {
 type gitLab struct {
 	path   string
 	client *gitlab.Client
-}
-
-func newGitLab(at address, as credential) (*gitLab, error) {
-	client, err := gitlab.NewAuthSourceClient(gitlab.Unauthenticated{}, // our own client signs, see exchange
-		gitlab.WithBaseURL(at.api().String()), gitlab.WithHTTPClient(at.client(as)), gitlab.WithoutRetries(),
-		gitlab.WithURLWarningLogger(slog.New(slog.DiscardHandler)))
-	return &gitLab{at.path, client}, err
 }
 
 // gitLabOptions are of short pages, since texts of a million characters may be on them.

@@ -92,16 +92,7 @@ func mine(ctx context.Context, host commenter, number int) ([]Comment, error) {
 		return nil, &Error{Class: ErrUnavailable, Detail: "it does not say who we are"}
 	}
 	all, err := host.Comments(ctx, number, time.Time{})
-	if err != nil {
-		return nil, err
-	}
-	var ours []Comment
-	for _, c := range all {
-		if strings.EqualFold(c.Author, me) {
-			ours = append(ours, c)
-		}
-	}
-	return ours, nil
+	return slices.DeleteFunc(all, func(c Comment) bool { return !strings.EqualFold(c.Author, me) }), err
 }
 
 // sameText leaves out what hosts do to the ends of lines and texts.

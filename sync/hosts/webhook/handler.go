@@ -41,7 +41,7 @@ type Config struct {
 // Handler is the address that the host is told.
 type Handler struct {
 	cfg  Config
-	seen memory
+	seen map[[sha256.Size]byte]bool
 
 	mu sync.Mutex
 	// reading ends the latest readings of deliveries that have not proved themselves yet.
@@ -50,7 +50,7 @@ type Handler struct {
 
 // New makes a handler.
 func New(cfg Config) *Handler {
-	return &Handler{cfg: cfg, seen: memory{known: map[[sha256.Size]byte]bool{}}}
+	return &Handler{cfg: cfg, seen: map[[sha256.Size]byte]bool{}}
 }
 
 // refusal is an answer that is not a success.
@@ -107,7 +107,7 @@ func (h *Handler) take(w http.ResponseWriter, r *http.Request) (none host.Heard,
 	if !proof.Holds(body, secret, time.Now()) {
 		return none, errUnsigned
 	}
-	if !h.seen.add(string(body)) {
+	if !h.first(body) {
 		return none, &refusal{http.StatusConflict, "this delivery was taken before"}
 	}
 	return h.read(r.Header, body)
@@ -182,25 +182,17 @@ var (
 // remembered bounds the memory of deliveries: some days of a busy repository.
 const remembered = 10_000
 
-// memory knows the bodies of the latest deliveries: not every host signs the id, and hosts put times into the bodies of
-// events, so that two that happened differ; where they do, the next poll finds out. Only what has proved
-// itself is put into it, so that an attacker cannot push something out. A restart forgets, and makes us poll once more.
-type memory struct {
-	mu    sync.Mutex
-	known map[[sha256.Size]byte]bool
-}
-
-// add says whether it is new, and remembers it.
-func (m *memory) add(body string) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	sum := sha256.Sum256([]byte(body))
-	if m.known[sum] {
+// first says whether it is new, and remembers it.
+func (h *Handler) first(body []byte) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	sum := sha256.Sum256(body)
+	if h.seen[sum] {
 		return false
 	}
-	if len(m.known) >= remembered {
-		clear(m.known)
+	if len(h.seen) >= remembered {
+		clear(h.seen)
 	}
-	m.known[sum] = true
+	h.seen[sum] = true
 	return true
 }

@@ -161,8 +161,7 @@ func clock(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // span is a text as it is, in a span of code: on one line, without what cannot be printed.
 func span(text string) string {
-	text = printable.Shorten(text, maxSpan)
-	if text == "" {
+	if text = clip(text); text == "" {
 		return "–"
 	}
 	return "`" + code(text) + "`"

@@ -57,7 +57,7 @@ func (t touched) errors() []desired.Problem {
 // with the same files. All three are units by path.
 func compare(fork, head, branch map[string]manifests.Unit) touched {
 	t := touched{branch: manifests.Clusters(branch)}
-	now := names(head)
+	now := manifests.Paths(head)
 	for _, path := range slices.Sorted(maps.Keys(head)) {
 		u := head[path]
 		if u.Hash == fork[path].Hash || u.Hash == branch[path].Hash {
@@ -113,17 +113,6 @@ func (t *touched) order() {
 	t.changes = slices.CompactFunc(t.changes, func(a, b change) bool { return a.name == b.name })
 	slices.Sort(t.broken)
 	t.broken = slices.Compact(t.broken)
-}
-
-// names are the units that hold each cluster.
-func names(units map[string]manifests.Unit) map[string][]string {
-	paths := map[string][]string{}
-	for _, path := range slices.Sorted(maps.Keys(units)) {
-		for _, c := range units[path].Clusters {
-			paths[c.Name] = append(paths[c.Name], path)
-		}
-	}
-	return paths
 }
 
 // filesOf are where clusters stand, by name.

@@ -127,12 +127,7 @@ func (h *Health) Ready() error {
 // that cannot be read does not keep the others from being worked on.
 func (h *Health) reading() bool {
 	grace := 3*h.poll + time.Minute
-	for _, read := range h.reads {
-		if h.now().Sub(read) <= grace {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Collect(maps.Values(h.reads)), func(read time.Time) bool { return h.now().Sub(read) <= grace })
 }
 
 // blind reports that the last check of every cluster failed; that some fail is their own trouble.
@@ -153,10 +148,8 @@ func writable(folder string) bool {
 // probe answers 200 or 503, with a line that says why.
 func probe(ask func() error) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		if err := ask(); err != nil {
-			w.WriteHeader(http.StatusServiceUnavailable)
-			fmt.Fprintln(w, err)
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
 		fmt.Fprintln(w, "ok")

@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -31,12 +32,9 @@ func (c Config) known(name string) bool {
 	if c.Public != nil && name == hostname(c.Public.Host) {
 		return true
 	}
-	for _, own := range c.Names {
-		if name == hostname(own) || strings.HasPrefix(own, ".") && strings.HasSuffix(name, own) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.Names, func(own string) bool {
+		return name == hostname(own) || strings.HasPrefix(own, ".") && strings.HasSuffix(name, own)
+	})
 }
 
 // hostname is the name or address in a Host header, without its port and in one spelling.

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -64,10 +63,7 @@ func (s shelf) remove(r Run) error {
 	if err != nil {
 		return err
 	}
-	if err := os.Remove(file); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return durable.Remove(file)
 }
 
 // files are those of a cluster, or of a pattern of clusters, the oldest first whichever they are of: names begin with
