@@ -57,7 +57,7 @@ func TestWhoseAResourceIs(t *testing.T) {
 func TestOnlyRoutesThatAUserWroteAreSeen(t *testing.T) {
 	o := blank(t)
 	o.refs["nat-1"] = topology.Ref{Kind: topology.KindNATGateway, Name: "a." + testCluster}
-	got, err := o.routes([]ec2types.Route{
+	got := o.routes("rtb-1", []ec2types.Route{
 		{DestinationCidrBlock: aws.String("172.20.0.0/16"), GatewayId: aws.String("local"), Origin: ec2types.RouteOriginCreateRouteTable},
 		{DestinationIpv6CidrBlock: aws.String("::/0"), EgressOnlyInternetGatewayId: aws.String("eigw-1"), Origin: ec2types.RouteOriginCreateRoute},
 		{DestinationCidrBlock: aws.String("10.1.0.0/16"), GatewayId: aws.String("vgw-1"), Origin: ec2types.RouteOriginEnableVgwRoutePropagation},
@@ -66,8 +66,8 @@ func TestOnlyRoutesThatAUserWroteAreSeen(t *testing.T) {
 		{DestinationCidrBlock: aws.String("10.3.0.0/16"), NatGatewayId: aws.String("nat-gone"), State: ec2types.RouteStateBlackhole, Origin: ec2types.RouteOriginCreateRoute},
 		{DestinationCidrBlock: aws.String("0.0.0.0/0"), NatGatewayId: aws.String("nat-1"), Origin: ec2types.RouteOriginCreateRoute},
 	})
-	if err != nil {
-		t.Fatal(err)
+	if o.problems != nil {
+		t.Fatal(o.problems)
 	}
 	want := []topology.Route{
 		{Destination: netip.MustParsePrefix("0.0.0.0/0"), Target: o.refs["nat-1"]},

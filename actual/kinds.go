@@ -17,7 +17,7 @@ type row struct {
 	// calls has one function per round. All kinds' calls of a round
 	// run side by side; a later round may use every answer of the earlier ones.
 	calls []func(context.Context, *observation) error
-	// convert turns the answers into resources; nil where they become none, or come from the state store.
+	// convert turns the answers into resources.
 	convert func(*observation)
 	// canBeShared tells whether a manifest can give resources of the kind by id.
 	canBeShared bool
@@ -50,8 +50,8 @@ var rows = map[topology.Kind]row{
 	topology.KindClassicELB:        {"classic load balancers", calls{nil, nil, observeClassicELBs}, convertClassicELBs, false},
 	topology.KindDNSRecord:         {"DNS records", calls{nil, observeDNSRecords}, convertDNSRecords, false},
 	topology.KindZoneAssociation:   {"zone associations", calls{nil, observeZoneAssociations}, convertZoneAssociations, false},
-	topology.KindStoreSecret:       {"secrets of the state store", calls{nil}, nil, false},
-	topology.KindStoreFile:         {"files of the state store", calls{nil}, nil, false},
+	topology.KindStoreSecret:       {"secrets of the state store", calls{nil}, foundElsewhere, false},
+	topology.KindStoreFile:         {"files of the state store", calls{nil}, foundElsewhere, false},
 	topology.KindLaunchTemplate:    {"launch templates", calls{observeLaunchTemplates, observeTemplateVersions}, convertLaunchTemplates, false},
 	topology.KindAutoScalingGroup:  {"Auto Scaling groups", calls{observeAutoScalingGroups, observeWarmPools}, convertAutoScalingGroups, false},
 	topology.KindLifecycleHook:     {"lifecycle hooks", calls{nil, observeLifecycleHooks}, convertLifecycleHooks, false},
@@ -66,7 +66,7 @@ var rows = map[topology.Kind]row{
 var (
 	imageRow     = row{"images", calls{observeImages, nil, observeStrayImages}, convertImages, false}
 	zoneRow      = row{"hosted zones", calls{observeHostedZone}, convertHostedZone, false}
-	apiRow       = row{"the address of the API", calls{nil, nil, observeAPIAddresses}, nil, false}
+	apiRow       = row{"the address of the API", calls{nil, nil, observeAPIAddresses}, foundElsewhere, false}
 	instanceRow  = row{"instances", calls{observeInstances}, convertInstances, false}
 	remainsRow   = row{"what remains", calls{nil, observeRemains}, convertRemains, false}
 	strayRoleRow = row{"IAM roles of service accounts", calls{nil, observeRoleNames, observeStrayRoles}, convertStrayRoles, false}
@@ -80,3 +80,6 @@ func inOrder() []row {
 	}
 	return append(order, strayRoleRow, apiRow, instanceRow, remainsRow)
 }
+
+// foundElsewhere is the conversion of what becomes no resource, and of what [Store] finds later.
+func foundElsewhere(*observation) {}

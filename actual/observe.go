@@ -141,9 +141,7 @@ func (o *observation) round(ctx context.Context, round int) error {
 // state turns the answers into values, parents before children.
 func (o *observation) state() (State, error) {
 	for _, row := range inOrder() {
-		if row.convert != nil {
-			row.convert(o)
-		}
+		row.convert(o)
 	}
 	if len(o.problems) > 0 {
 		return State{}, errors.Join(o.problems...)

@@ -109,14 +109,11 @@ func lagging(err error) bool {
 // takeUp tells whose the group of that name is. Ours may be one that AWS is still
 // deleting.
 func (g autoScalingGroups) takeUp(ctx context.Context, t task[topology.AutoScalingGroup], conflict error) (string, error) {
-	found, err := g.find(ctx, t.want.Name)
+	found, err := g.live(ctx, t.want)
 	if err != nil {
 		return "", err
 	}
-	if len(found) == 0 {
-		return "", condition.Wait(notShown("the group"))
-	}
-	if slices.ContainsFunc(found[0].Tags, func(t asgtypes.TagDescription) bool { return owns(g.cluster, t.Key, t.Value) }) {
+	if slices.ContainsFunc(found.Tags, func(t asgtypes.TagDescription) bool { return owns(g.cluster, t.Key, t.Value) }) {
 		return "", condition.Wait(condition.Of(condition.LeftToNext, "why", "the group is there already, or still going away"))
 	}
 	return "", strange(t.want.Ref(), conflict)
@@ -162,7 +159,7 @@ func (g autoScalingGroups) setShape(ctx context.Context, t task[topology.AutoSca
 		in.VPCZoneIdentifier = aws.String(strings.Join(t.idsOf(want.Subnets), ","))
 	}
 	if t.change.Has("mixed") {
-		pinned, err := g.pinned(ctx, want.Name)
+		pinned, err := g.pinned(ctx, want)
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -48,16 +49,12 @@ func override(o topology.InstanceOverride) asgtypes.LaunchTemplateOverrides {
 
 // pinned is the template version that the group uses now: another policy is no reason
 // to launch from another version, which needs the gate.
-func (g autoScalingGroups) pinned(ctx context.Context, name string) (*asgtypes.LaunchTemplateSpecification, error) {
-	found, err := g.find(ctx, name)
-	if err != nil {
-		return nil, err
+func (g autoScalingGroups) pinned(ctx context.Context, group topology.AutoScalingGroup) (*asgtypes.LaunchTemplateSpecification, error) {
+	live, err := g.live(ctx, group)
+	spec := awsapi.TemplateOf(live)
+	if spec == nil {
+		return nil, cmp.Or(err, fmt.Errorf("group %s launches from no template", group.Name))
 	}
-	for _, group := range found {
-		if spec := awsapi.TemplateOf(group); spec != nil {
-			// AWS answers with id and name, and takes only one of them.
-			return &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: spec.LaunchTemplateId, Version: spec.Version}, nil
-		}
-	}
-	return nil, fmt.Errorf("group %s launches from no template", name)
+	// AWS answers with id and name, and takes only one of them.
+	return &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: spec.LaunchTemplateId, Version: spec.Version}, nil
 }

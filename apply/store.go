@@ -70,31 +70,13 @@ func (o object) beside(names ...string) object {
 	return object{o.bucket, path.Dir(o.key)}.below(names...)
 }
 
-func (s *stateStore) in(ctx context.Context, bucket string) (func(*s3.Options), error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.homes[bucket] == "" {
-		home, err := awsapi.BucketRegion(ctx, s.api, bucket)
-		if err != nil {
-			return nil, err
-		}
-		s.homes[bucket] = home
-	}
-	home := s.homes[bucket]
-	return func(o *s3.Options) { o.Region = home }, nil
-}
-
 // put writes an object, or makes it: then AWS refuses where it is there.
 func (s *stateStore) put(ctx context.Context, at object, content string, only bool) error {
-	region, err := s.in(ctx, at.bucket)
-	if err != nil {
-		return err
-	}
 	in := &s3.PutObjectInput{Bucket: aws.String(at.bucket), Key: aws.String(at.key), Body: strings.NewReader(content)}
 	if only {
 		in.IfNoneMatch = aws.String("*")
 	}
-	_, err = s.api.PutObject(ctx, in, region)
+	_, err := inRegion(ctx, s, at.bucket, s.api.PutObject, in)
 	if err != nil && awsapi.Busy(err) {
 		return &condition.WaitError{Reason: busyWith("the same file for another client"), Refused: true}
 	}
@@ -104,11 +86,7 @@ func (s *stateStore) put(ctx context.Context, at object, content string, only bo
 // publish writes a document of an issuer. As with kops, a new one gets a public ACL unless the bucket's policy is public.
 // An existing one gets its public ACL again, because S3 resets the ACL with every write.
 func (s *stateStore) publish(ctx context.Context, at object, content string, exists bool) error {
-	region, err := s.in(ctx, at.bucket)
-	if err != nil {
-		return err
-	}
-	needed, err := s.needsACL(ctx, at, exists, region)
+	needed, err := s.needsACL(ctx, at, exists)
 	if err != nil {
 		return err
 	}
@@ -116,18 +94,18 @@ func (s *stateStore) publish(ctx context.Context, at object, content string, exi
 		return s.put(ctx, at, content, false)
 	}
 	in := &s3.PutObjectInput{Bucket: &at.bucket, Key: &at.key, Body: strings.NewReader(content), ACL: s3types.ObjectCannedACLPublicRead}
-	if _, err = s.api.PutObject(ctx, in, region); err != nil {
+	if _, err = inRegion(ctx, s, at.bucket, s.api.PutObject, in); err != nil {
 		return fmt.Errorf("write with a public ACL (bucket %s must allow that, or have a public policy): %w", at.bucket, err)
 	}
 	return nil
 }
 
-func (s *stateStore) needsACL(ctx context.Context, at object, exists bool, region func(*s3.Options)) (bool, error) {
+func (s *stateStore) needsACL(ctx context.Context, at object, exists bool) (bool, error) {
 	if exists {
-		acl, err := s.api.GetObjectAcl(ctx, &s3.GetObjectAclInput{Bucket: &at.bucket, Key: &at.key}, region)
+		acl, err := inRegion(ctx, s, at.bucket, s.api.GetObjectAcl, &s3.GetObjectAclInput{Bucket: &at.bucket, Key: &at.key})
 		return err == nil && slices.ContainsFunc(acl.Grants, readableByAll), err
 	}
-	out, err := s.api.GetBucketPolicyStatus(ctx, &s3.GetBucketPolicyStatusInput{Bucket: &at.bucket}, region)
+	out, err := inRegion(ctx, s, at.bucket, s.api.GetBucketPolicyStatus, &s3.GetBucketPolicyStatusInput{Bucket: &at.bucket})
 	if awsapi.Code(err) == "NoSuchBucketPolicy" {
 		return true, nil
 	}
@@ -145,11 +123,7 @@ func (s *stateStore) get(ctx context.Context, at object) (string, error) {
 
 // tagged is the text of an object, and the entity tag by which lists tell it.
 func (s *stateStore) tagged(ctx context.Context, at object) (text, tag string, err error) {
-	region, err := s.in(ctx, at.bucket)
-	if err != nil {
-		return "", "", err
-	}
-	out, err := s.api.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String(at.bucket), Key: aws.String(at.key)}, region)
+	out, err := inRegion(ctx, s, at.bucket, s.api.GetObject, &s3.GetObjectInput{Bucket: aws.String(at.bucket), Key: aws.String(at.key)})
 	if err != nil {
 		return "", "", err
 	}
@@ -160,11 +134,7 @@ func (s *stateStore) tagged(ctx context.Context, at object) (text, tag string, e
 
 // names lists what is in a folder, and in those below. A page is far more than these folders contain.
 func (s *stateStore) names(ctx context.Context, folder object) ([]string, error) {
-	region, err := s.in(ctx, folder.bucket)
-	if err != nil {
-		return nil, err
-	}
-	out, err := s.api.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: aws.String(folder.bucket), Prefix: aws.String(folder.key + "/")}, region)
+	out, err := inRegion(ctx, s, folder.bucket, s.api.ListObjectsV2, &s3.ListObjectsV2Input{Bucket: aws.String(folder.bucket), Prefix: aws.String(folder.key + "/")})
 	if err != nil {
 		return nil, err
 	}
@@ -177,10 +147,25 @@ func (s *stateStore) names(ctx context.Context, folder object) ([]string, error)
 
 // remove succeeds for what is not there.
 func (s *stateStore) remove(ctx context.Context, at object) error {
-	region, err := s.in(ctx, at.bucket)
-	if err != nil {
-		return err
-	}
-	_, err = s.api.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String(at.bucket), Key: aws.String(at.key)}, region)
+	_, err := inRegion(ctx, s, at.bucket, s.api.DeleteObject, &s3.DeleteObjectInput{Bucket: aws.String(at.bucket), Key: aws.String(at.key)})
 	return err
+}
+
+// inRegion makes a call in the region of a bucket, which need not be that of the cluster.
+func inRegion[In, Out any](ctx context.Context, s *stateStore, bucket string, call func(context.Context, *In, ...func(*s3.Options)) (*Out, error), in *In) (*Out, error) {
+	home, err := s.home(ctx, bucket)
+	if err != nil {
+		return nil, err
+	}
+	return call(ctx, in, func(o *s3.Options) { o.Region = home })
+}
+
+// home is the region of a bucket; it is asked for once.
+func (s *stateStore) home(ctx context.Context, bucket string) (home string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.homes[bucket] == "" {
+		s.homes[bucket], err = awsapi.BucketRegion(ctx, s.api, bucket)
+	}
+	return s.homes[bucket], err
 }

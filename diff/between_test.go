@@ -212,7 +212,7 @@ func TestSharedSubnetIsNeverChangedOrDeleted(t *testing.T) {
 
 func TestEveryKindHasARow(t *testing.T) {
 	for _, kind := range topology.Kinds() {
-		if rows[kind].compare == nil {
+		if _, has := rows[kind]; !has {
 			t.Errorf("%s has no row in diff/kinds.go; its table belongs in a file named after the kind", kind)
 		}
 	}

@@ -143,7 +143,7 @@ func (f Facts) recovering(n controlplane.Node) condition.Condition {
 	case f.At.Before(n.Launched.Add(limit)):
 		return recovers.Lasting(n.Launched, n.Launched.Add(limit))
 	}
-	return condition.Of(condition.ControlPlaneStuck, "zone", n.Zone, "missing", missing, "instance", n.Instance, "minutes", int(limit.Minutes())).Begun(n.Launched)
+	return condition.Of(condition.ControlPlaneStuck, "zone", n.Zone, "missing", missing, "instance", n.Instance, "limit", limit).Begun(n.Launched)
 }
 
 func (f Facts) there(ref topology.Ref) bool {

@@ -79,7 +79,7 @@ func (f *Facts) notBack(launched time.Duration, sentences ...string) {
 }
 
 func because(text string) condition.Condition {
-	return condition.Of(condition.Throttled, "why", text)
+	return condition.Of(condition.RequestFailed, "why", text).By(condition.AWS)
 }
 
 // told is a condition as people read it.
@@ -134,7 +134,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 		}},
 		"a control-plane node does not come back": {func(f *Facts) { f.notBack(20*time.Minute, "member b of etcd main is unhealthy") }, []told{
 			{What: "control plane in us-east-1b: member b of etcd main is unhealthy", Since: moment.Add(-20 * time.Minute), Who: condition.Operator,
-				Action: "read the boot log of instance i-b, which has had its 15 minutes: aws ec2 get-console-output --latest --instance-id i-b"},
+				Action: "read the boot log of instance i-b, which has had its 15 min: aws ec2 get-console-output --latest --instance-id i-b"},
 		}},
 		"a control-plane node has no instance": {func(f *Facts) {
 			f.Control.Value.Status.Nodes[1] = controlplane.Node{Group: ref("master-b"), Zone: "us-east-1b", NotReady: []condition.Condition{condition.Of(condition.InstancesMiscounted, "group", ref("master-b"), "count", 0)}}

@@ -13,11 +13,6 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type bucketReader interface {
-	awsapi.BucketLocator
-	GetBucketPolicy(context.Context, *s3.GetBucketPolicyInput, ...func(*s3.Options)) (*s3.GetBucketPolicyOutput, error)
-}
-
 // checkAccessLogs checks the buckets into which load balancers are to write who called. AWS refuses a bad one only when
 // the load balancer is there, and everything that it stands on.
 func checkAccessLogs(ctx context.Context, c Clients, in Input, f *Findings) error {
@@ -51,7 +46,7 @@ func checkAccessLogs(ctx context.Context, c Clients, in Input, f *Findings) erro
 
 // judgeLogPolicy warns of a bucket whose policy allows no writes. It is no problem yet: AWS may write the
 // policy itself when the log is switched on.
-func judgeLogPolicy(ctx context.Context, api bucketReader, bucket string, f *Findings) error {
+func judgeLogPolicy(ctx context.Context, api *s3.Client, bucket string, f *Findings) error {
 	out, err := api.GetBucketPolicy(ctx, &s3.GetBucketPolicyInput{Bucket: &bucket})
 	var writers []string
 	switch {

@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/servicequotas"
 
 	"github.com/quorate/quorate/internal/awsapi"
@@ -13,7 +14,7 @@ type Clients struct {
 	Launches launcher // the same
 	Quotas   *servicequotas.Client
 	KMS      keyReader
-	S3       bucketReader
+	S3       *s3.Client
 	// Certificates are those of ACM.
 	Certificates certificateReader
 	IAM          policyReader

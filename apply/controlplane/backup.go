@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 const (
@@ -66,7 +67,7 @@ func (all Backups) Of(etcd string, now time.Time, maxAge time.Duration) rollout.
 		case b.State == BackupPending && state.Pending == "":
 			state.Pending = fmt.Sprintf("%s of %s is done", cmp.Or(b.Progress, "0%"), b.ID)
 		case b.State == BackupFailed && age < backupRetry:
-			state.Lack = fmt.Sprintf("AWS failed with %s (%s); it is tried again after %s", b.ID, b.Message, backupRetry)
+			state.Lack = fmt.Sprintf("AWS failed with %s (%s); it is tried again after %s", b.ID, b.Message, printable.Duration(backupRetry))
 		}
 	}
 	return state

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/prices"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
@@ -175,7 +176,7 @@ func (a *application) reconciles(ctx context.Context, reconcile reconcile.Reconc
 			moved, last = time.Now(), why
 		}
 		if time.Since(moved) > a.stuck {
-			return result, fmt.Errorf("nothing has moved for %s: %s", a.stuck, why)
+			return result, fmt.Errorf("nothing has moved for %s: %s", printable.Duration(a.stuck), why)
 		}
 		if report.State() == apply.Waiting {
 			wait(ctx, a.pause)

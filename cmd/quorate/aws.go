@@ -48,7 +48,7 @@ type reach struct {
 	mu   sync.Mutex
 	open map[string]*access
 	// kept is what was read from state stores.
-	kept map[string]kept
+	kept sync.Map
 	// kops is nil until the first search for it.
 	kops *rendering.Renderer
 }
@@ -160,9 +160,7 @@ func (r *reach) applier(ctx context.Context, cluster desired.Cluster, commit str
 	if err != nil {
 		return nil, err
 	}
-	if furnisher != nil {
-		config.Keys = furnisher.Keys(cluster)
-	}
+	config.Keys = furnisher.Keys(cluster)
 	c.held.Store(held)
 	return apply.New(config), nil
 }

@@ -11,12 +11,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
@@ -24,8 +22,8 @@ import (
 // programs are downloaded from, and where a state store is that is not in S3 itself.
 var kopsReads = []string{"KOPS_BASE_URL", "KOPS_FEATURE_FLAGS", "S3_ENDPOINT", "S3_REGION", "S3_ACCESS_KEY_ID", "S3_SECRET_ACCESS_KEY"}
 
-// renderer is the kops beside this program, which keeps its answers from run to run; nil if there is none.
-func (r *reach) renderer(ctx context.Context) (*rendering.Renderer, error) {
+// renderer is the kops beside this program, which keeps its answers from run to run.
+func (r *reach) renderer() (*rendering.Renderer, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.kops != nil {
@@ -41,11 +39,6 @@ func (r *reach) renderer(ctx context.Context) (*rendering.Renderer, error) {
 		return nil, err
 	}
 	found.Region = region
-	if _, err := found.Builds(ctx); errors.Is(err, rendering.ErrNoProgram) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
 	r.kops = found
 	return found, nil
 }
@@ -64,8 +57,8 @@ func kopsBeside(cache string, fetch rendering.Fetch) (*rendering.Renderer, error
 
 // furnisher asks kops what it makes of a cluster, and the state store what is there; nil without a kops to ask.
 func (r *reach) furnisher(ctx context.Context, cluster desired.Cluster) (*bootfiles.Furnisher, error) {
-	kops, err := r.renderer(ctx)
-	if kops == nil || err != nil {
+	kops, err := r.renderer()
+	if err != nil {
 		return nil, err
 	}
 	a, err := r.to(ctx, cluster)
@@ -97,29 +90,6 @@ func (r *reach) account(ctx context.Context, cluster desired.Cluster) (bootfiles
 		caller, err := arn.Parse(aws.ToString(out.Arn))
 		return bootfiles.Account{ID: caller.AccountID, Partition: caller.Partition}, err
 	})
-}
-
-// errNoKops keeps a new Kubernetes version from being reported as applied by a process that cannot tell.
-var errNoKops = errors.New("only quorate-kops knows what instances boot from, and it is not in the folder of quorate; install both there (make build makes both)")
-
-// sayer is the kops that plans ask; none can go without.
-func (r *reach) sayer(ctx context.Context, cluster desired.Cluster) (reconcile.Kops, error) {
-	furnisher, err := r.furnisher(ctx, cluster)
-	if furnisher == nil {
-		return noKops{}, err
-	}
-	return furnisher, err
-}
-
-// noKops is in the place of a missing program.
-type noKops struct{}
-
-func (noKops) Sketch(_ context.Context, c desired.Cluster) (desired.Cluster, error) {
-	return c, errNoKops
-}
-
-func (noKops) Complete(_ context.Context, c desired.Cluster, s actual.State) (desired.Cluster, actual.State, error) {
-	return c, s, errNoKops
 }
 
 // built are the clusters of manifests, and every problem with them: ours, and what kops has against them. If all is set

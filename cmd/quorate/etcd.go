@@ -77,21 +77,12 @@ const rereadAfter = 5 * time.Minute
 
 // remember gives what is known under the name, or reads it.
 func remember[T any](r *reach, name string, read func() (T, error)) (T, error) {
-	r.mu.Lock()
-	known, ok := r.kept[name]
-	r.mu.Unlock()
-	if ok && time.Now().Before(known.until) {
-		return known.value.(T), nil
+	if known, ok := r.kept.Load(name); ok && time.Now().Before(known.(kept).until) {
+		return known.(kept).value.(T), nil
 	}
 	fresh, err := read()
-	if err != nil {
-		return fresh, err
+	if err == nil {
+		r.kept.Store(name, kept{fresh, time.Now().Add(rereadAfter)})
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.kept == nil {
-		r.kept = map[string]kept{}
-	}
-	r.kept[name] = kept{fresh, time.Now().Add(rereadAfter)}
-	return fresh, nil
+	return fresh, err
 }

@@ -154,9 +154,7 @@ func (s *switchboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w.Header().Set("Content-Type", "application/json")
-	if err := writeJSON(w, s.now); err != nil {
-		return // who asked has gone
-	}
+	_ = writeJSON(w, s.now) // it fails if who asked has gone
 }
 
 // offers are the types that zones do not have.

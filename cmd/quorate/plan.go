@@ -85,7 +85,7 @@ func (r *reach) planner(ctx context.Context, cluster desired.Cluster) (reconcile
 		}
 		return watcher.Observe(ctx, c.Topology, ids)
 	}
-	if p.Kops, err = r.sayer(ctx, cluster); err != nil {
+	if p.Kops, err = r.furnisher(ctx, cluster); err != nil {
 		return p, err
 	}
 	nodes, err := r.kubernetes(ctx, cluster)

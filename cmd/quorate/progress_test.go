@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	throttled     = condition.Of(condition.Throttled, "why", "AWS is throttling our calls")
+	throttled     = condition.Of(condition.Throttled, "why", "Throttling")
 	vpcMade       = apply.Outcome{Ref: topology.Ref{Kind: topology.KindVPC, Name: "a.example.com"}, Effect: diff.Create, State: apply.Done}
 	subnetWaiting = apply.Outcome{Ref: topology.Ref{Kind: topology.KindSubnet, Name: "us-east-1a.a.example.com"}, Effect: diff.Create, State: apply.Waiting, Reason: throttled}
 	subnetMade    = apply.Outcome{Ref: subnetWaiting.Ref, Effect: diff.Create, State: apply.Done}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -40,20 +41,13 @@ No AWS access is needed. Exits 1 if there is any error; warnings alone exit 0.`,
 }
 
 func printProblems(c *cobra.Command, output string, clusters []desired.Cluster, problems []desired.Problem) error {
-	failed := false
-	for _, p := range problems {
-		failed = failed || p.Severity == desired.Error
-	}
 	w := c.OutOrStdout()
 	if output == "json" {
 		names := []string{}
 		for _, cluster := range clusters {
 			names = append(names, cluster.Name)
 		}
-		if problems == nil {
-			problems = []desired.Problem{}
-		}
-		if err := writeJSON(w, map[string]any{"clusters": names, "problems": problems}); err != nil {
+		if err := writeJSON(w, map[string]any{"clusters": names, "problems": append([]desired.Problem{}, problems...)}); err != nil {
 			return err
 		}
 	} else {
@@ -64,7 +58,7 @@ func printProblems(c *cobra.Command, output string, clusters []desired.Cluster, 
 			fmt.Fprintf(w, "%s: ok, %d resources in %s besides the files of its state store\n", cluster.Name, cluster.Topology.Len(), cluster.Region)
 		}
 	}
-	if failed {
+	if slices.ContainsFunc(problems, func(p desired.Problem) bool { return p.Severity == desired.Error }) {
 		return exitError(codeError)
 	}
 	return nil

@@ -216,8 +216,8 @@ func (w *watched) hear(e host.Heard) {
 // judge asks kops what else is wrong with manifests that have an error already.
 func (w *watched) judge(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
 	ctx := context.Background() // kops has a limit of its own
-	kops, err := w.service.reach.renderer(ctx)
-	if kops == nil || err != nil {
+	kops, err := w.service.reach.renderer()
+	if err != nil {
 		return c, nil
 	}
 	return bootfiles.Judge(ctx, kops, false, nil)(c, refused)

@@ -58,7 +58,7 @@ func New(folder, cache string, fetch Fetch) *Renderer {
 }
 
 // ErrNoProgram says that no program of this service renders.
-var ErrNoProgram = errors.New("there is no " + program + " beside this program")
+var ErrNoProgram = errors.New("only " + program + " knows what instances boot from, and it is not in the folder of quorate; install both there (make build makes both)")
 
 // Builds lists the programs, the newest version first.
 func (r *Renderer) Builds(ctx context.Context) ([]Build, error) {
@@ -119,8 +119,11 @@ func (r *Renderer) identify(ctx context.Context, path string) (b Build, err erro
 // itself refuses to go back. Without a version it is the newest.
 func (r *Renderer) build(ctx context.Context, version string) (Build, error) {
 	builds, err := r.Builds(ctx)
-	if err != nil || version == "" {
-		return first(builds), err
+	if err != nil {
+		return Build{}, err
+	}
+	if version == "" {
+		return builds[0], nil
 	}
 	for _, b := range slices.Backward(builds) {
 		if compareVersions(b.Version, version) >= 0 {
@@ -128,13 +131,6 @@ func (r *Renderer) build(ctx context.Context, version string) (Build, error) {
 		}
 	}
 	return Build{}, fmt.Errorf("the cluster was last written by kops %s, and the newest that this service has is %s: update Quorate first", version, builds[0].Version)
-}
-
-func first(builds []Build) Build {
-	if len(builds) == 0 {
-		return Build{}
-	}
-	return builds[0]
 }
 
 // Render asks the build for a version of kops what it would make; an empty version means the newest. The same

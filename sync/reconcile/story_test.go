@@ -23,7 +23,6 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/giteatest"
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -101,9 +100,8 @@ func (s *story) serve() {
 	s.reviews, err = review.New(review.Config{
 		Host: at, Repository: open("proposals"), Branch: "main", Poster: spool, Orders: orders, Poll: time.Hour, Log: quiet,
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
-		StateStore: func(string) string { return "" }, Rules: func(string) []desired.Problem { return nil },
-		RulesChange: func(string, string, map[string]string) []rules.Change { return nil },
-		Ordered:     func(string) {}, Record: func(context.Context, review.Order) error { return nil }, Show: func(review.Page) (string, string) { return "", "" },
+		Rules:   func(string) []desired.Problem { return nil },
+		Ordered: func(string) {}, Record: func(context.Context, review.Order) error { return nil }, Show: func(review.Page) (string, string) { return "", "" },
 		Pending: func() []commitstatus.Status { return nil }, Explain: func(context.Context, desired.Cluster) (string, error) { return "", nil },
 		Plan: func(ctx context.Context, c desired.Cluster, _ bool) (reconcile.Planned, error) {
 			return s.life.knowing(s, s.sim, c).Plan(ctx, c)

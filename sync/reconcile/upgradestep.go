@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
+
+	"golang.org/x/mod/semver"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -130,15 +131,7 @@ func (c climb) version(minor int) string {
 		is, _ := topology.Minor(v)
 		return is != minor
 	})
-	return slices.MaxFunc(there, func(a, b string) int { return cmp.Compare(patch(a), patch(b)) })
-}
-
-// patch reads the 2 of v1.34.2; 0 if there is none.
-func patch(version string) int {
-	parts := strings.SplitN(version, ".", 3)
-	digits, _, _ := strings.Cut(parts[len(parts)-1], "-")
-	n, _ := strconv.Atoi(digits)
-	return n
+	return slices.MaxFunc(there, func(a, b string) int { return semver.Compare(withV(a), withV(b)) })
 }
 
 // upgradeStep counts from where the oldest instances are; workers are often left behind on the way. It is nil for a

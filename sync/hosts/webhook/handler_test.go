@@ -188,8 +188,8 @@ func TestAFloodOfForgeriesWakesNothingAndIsForgotten(t *testing.T) {
 				t.Fatalf("%d: %d bytes were read", i, body.read)
 			}
 		}
-		if len(h.heard) > 0 || len(h.seen.known) > 0 {
-			t.Errorf("heard %v, remembers %d", h.heard, len(h.seen.known))
+		if len(h.heard) > 0 || len(h.seen) > 0 {
+			t.Errorf("heard %v, remembers %d", h.heard, len(h.seen))
 		}
 	})
 }
@@ -292,16 +292,16 @@ func TestWhatHappenedIsUnderstood(t *testing.T) {
 }
 
 func TestTheMemoryOfDeliveriesHasAnEnd(t *testing.T) {
-	m := &newHook(host.GitHub, secret).seen
+	h := newHook(host.GitHub, secret)
 	for i := range 3 * remembered {
-		if !m.add(fmt.Sprint(i)) {
+		if !h.first(fmt.Append(nil, i)) {
 			t.Fatalf("%d was known", i)
 		}
 	}
-	if len(m.known) > remembered {
-		t.Errorf("%d are remembered", len(m.known))
+	if len(h.seen) > remembered {
+		t.Errorf("%d are remembered", len(h.seen))
 	}
-	if m.add(fmt.Sprint(3*remembered - 1)) {
+	if h.first(fmt.Append(nil, 3*remembered-1)) {
 		t.Error("the latest was forgotten")
 	}
 }

@@ -90,9 +90,6 @@ func (o *Orders) follow(pr host.PullRequest) error {
 		return nil
 	}
 	return o.change(func(all *ordered) {
-		if all.Open == nil {
-			all.Open = map[int]host.PullRequest{}
-		}
 		all.Open[pr.Number] = pr
 	})
 }

@@ -135,7 +135,7 @@ func twins(name string, paths []string) []desired.Problem {
 
 // units reads what a commit has. Without the folder of clusters it has none.
 func (s *Service) units(commit string) (map[string]manifests.Unit, error) {
-	units, err := s.manifests.At(commit, s.cfg.StateStore(commit))
+	units, err := s.manifests.At(commit, s.stateStore(commit))
 	if errors.Is(err, gitrepo.ErrPathMissing) {
 		return nil, nil
 	}

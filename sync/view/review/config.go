@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -34,14 +33,10 @@ type Config struct {
 	// manifest names; the cluster's state store may be read only if the branch names it as well.
 	Plan   func(ctx context.Context, c desired.Cluster, store bool) (reconcile.Planned, error)
 	Poster commitstatus.Poster
-	// StateStore is what quorate.yaml says at a commit of where clusters are kept.
-	StateStore func(commit string) string
 	// Judge says what else is wrong with manifests that have an error.
 	Judge desired.Judge
 	// Rules finds the problems of quorate.yaml at a commit.
 	Rules func(commit string) []desired.Problem
-	// RulesChange tells what the rules of another commit mean to clusters, whose manifests are named by cluster.
-	RulesChange func(before, after string, manifests map[string]string) []rules.Change
 	// Orders stores the commands that users give in comments.
 	Orders *Orders
 	// Ordered hears that a cluster has new orders.

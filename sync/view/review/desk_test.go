@@ -354,9 +354,8 @@ func (d *desk) service(t *testing.T, more ...func(*Config)) *Service {
 	cfg := Config{
 		Host: d, Repository: d, Branch: "main", Plan: d.look, Poster: d, Log: slog.New(slog.DiscardHandler),
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
-		StateStore: func(string) string { return "" }, Rules: func(string) []desired.Problem { return nil },
-		RulesChange: func(string, string, map[string]string) []rules.Change { return nil },
-		Ordered:     func(string) {}, Record: func(context.Context, Order) error { return nil }, Show: func(Page) (string, string) { return "", "" },
+		Rules:   func(string) []desired.Problem { return nil },
+		Ordered: func(string) {}, Record: func(context.Context, Order) error { return nil }, Show: func(Page) (string, string) { return "", "" },
 		Pending: func() []commitstatus.Status { return nil }, Explain: func(context.Context, desired.Cluster) (string, error) { return "", nil },
 	}
 	var err error

@@ -64,7 +64,7 @@ const maxApprovals = 5000
 // OpenOrders reads the file, which need not be there yet. A file that cannot be read is an error: a pause
 // must not be forgotten.
 func OpenOrders(file string) (*Orders, error) {
-	o := &Orders{file: file, all: ordered{Pauses: map[string]Pause{}, Rolls: map[string]map[string]time.Time{}}}
+	o := &Orders{file: file, all: ordered{Pauses: map[string]Pause{}, Rolls: map[string]map[string]time.Time{}, Open: map[int]host.PullRequest{}}}
 	if err := durable.ReadJSON(file, &o.all); err != nil {
 		return nil, fmt.Errorf("orders of users: %w", err)
 	}

@@ -1,6 +1,7 @@
 package review
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -265,27 +267,20 @@ func (s *Service) between(pr host.PullRequest) (touched, error) {
 		}
 	}
 	t := compare(units[0], units[1], units[2])
-	t.trust(s.cfg.StateStore(pr.BaseCommit))
-	t.rules, err = s.rulesDiffer(fork, pr.Head)
-	if t.rules {
+	t.trust(s.stateStore(pr.BaseCommit))
+	var texts [2][]byte
+	for i, commit := range []string{fork, pr.Head} {
+		if texts[i], err = s.cfg.Repository.File(commit, rules.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return t, err
+		}
+	}
+	if t.rules = !bytes.Equal(texts[0], texts[1]); t.rules {
 		t.problems = append(t.problems, s.cfg.Rules(pr.Head)...)
 	}
 	if t.rules && len(t.errors()) == 0 {
-		t.ruled = s.cfg.RulesChange(fork, pr.Head, filesOf(units[1]))
+		t.ruled = rulesChange(texts, filesOf(units[1]))
 	}
-	return t, err
-}
-
-func (s *Service) rulesDiffer(fork, head string) (bool, error) {
-	var texts [2]string
-	for i, commit := range []string{fork, head} {
-		data, err := s.cfg.Repository.File(commit, rules.File)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return false, err
-		}
-		texts[i] = string(data)
-	}
-	return texts[0] != texts[1], nil
+	return t, nil
 }
 
 // find plans what may be planned.
@@ -338,4 +333,23 @@ func (s *Service) tell(ctx context.Context, p *pull, f finding) error {
 	}
 	p.told = body
 	return nil
+}
+
+// stateStore is what quorate.yaml says at a commit of where clusters are kept.
+func (s *Service) stateStore(commit string) string {
+	data, _ := s.cfg.Repository.File(commit, rules.File) // without one, each manifest names its store
+	read, _ := rules.Read(data)
+	return read.StateStore
+}
+
+// rulesChange tells what the step from one quorate.yaml to another means to clusters, whose manifests are named by cluster.
+func rulesChange(texts [2][]byte, manifests map[string]string) []rules.Change {
+	var read [2]rules.Rules
+	for i, text := range texts {
+		var problems []desired.Problem
+		if read[i], problems = rules.Read(text); text != nil && len(problems) > 0 {
+			return []rules.Change{{Says: []string{"the rules before this cannot be read, and hold everything back; with these it goes on"}}}
+		}
+	}
+	return rules.Changes(read[0], read[1], manifests)
 }

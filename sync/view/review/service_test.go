@@ -159,16 +159,13 @@ func TestOnlyStateStoresThatTheBranchNamesAreRead(t *testing.T) {
 		in := func(store, name string) string {
 			return strings.Replace(cluster(name), "s3://state.example.com", store, 1)
 		}
-		d.push("a", map[string]string{"one": in("s3://ours", "one.example.com")})
+		const book = "apiVersion: quorate.dev/v1\nkind: Rules\nstateStore: "
+		d.push("a", map[string]string{"one": in("s3://ours", "one.example.com"), rules.File: book + "s3://named"})
 		d.propose(7, "b", map[string]string{
 			"one": in("s3://theirs", "one.example.com"), "two": in("s3://ours", "two.example.com"),
-			"three": in("s3://named", "three.example.com"), "four": in("s3://proposed", "four.example.com"),
+			"three": in("s3://named", "three.example.com"), "four": in("s3://proposed", "four.example.com"), rules.File: book + "s3://proposed",
 		})
-		d.serve(t, func(c *Config) {
-			c.StateStore = func(commit string) string {
-				return map[string]string{hash("a"): "s3://named", hash("b"): "s3://proposed"}[commit]
-			}
-		})
+		d.serve(t)
 		after(time.Second)
 		want := map[string]bool{
 			"s3://theirs/one.example.com": false, "s3://ours/two.example.com": true,
@@ -361,11 +358,6 @@ func TestAChangeOfTheRulesSaysWhichClustersItMeans(t *testing.T) {
 			c.Rules = func(commit string) []desired.Problem {
 				_, problems := read(commit)
 				return problems
-			}
-			c.RulesChange = func(before, after string, manifests map[string]string) []rules.Change {
-				was, _ := read(before)
-				is, _ := read(after)
-				return rules.Changes(was, is, manifests)
 			}
 		})
 		after(time.Second)

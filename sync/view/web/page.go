@@ -25,7 +25,7 @@ const policy = "default-src 'none'; style-src 'self'; script-src 'self'; connect
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"stamp":   func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
 	"moment":  func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
-	"minutes": func(seconds int) int { return (seconds + 30) / 60 },
+	"about":   render.About,
 	"took":    func(s audit.Step) string { return lasting(time.Duration(s.Milliseconds) * time.Millisecond) },
 	"outcome": outcome,
 	"margins": margins,
