@@ -79,7 +79,7 @@ func (f *Facts) notBack(launched time.Duration, sentences ...string) {
 }
 
 func because(text string) condition.Condition {
-	return condition.Of(condition.RequestFailed, "why", text).By(condition.AWS)
+	return condition.Condition{Code: "Invented", Who: condition.AWS, Before: text}
 }
 
 // told is a condition as people read it.

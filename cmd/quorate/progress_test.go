@@ -38,7 +38,7 @@ func TestALogHasALineForEachStepDoneAndEachNewReasonToWait(t *testing.T) {
 	p.waits(condition.Condition{})
 	p.end()
 	want := `  create vpc/a.example.com
-  … subnet/us-east-1a.a.example.com: AWS is throttling our calls
+  … subnet/us-east-1a.a.example.com: AWS is throttling our calls: Throttling
   create subnet/us-east-1a.a.example.com
 `
 	if diff := cmp.Diff(want, out.String()); diff != "" {
@@ -85,7 +85,7 @@ func TestATerminalHasABarBelowTheLines(t *testing.T) {
 	out.await(t, "reconcile 1: 1 of 2 done")
 	out.await(t, "] subnet/us-east-1a.a.example.com: AWS")
 	p.waits(throttled.Prefix("subnet/us-east-1a.a.example.com: "))
-	out.await(t, "  … subnet/us-east-1a.a.example.com: AWS is throttling our calls\n")
+	out.await(t, "  … subnet/us-east-1a.a.example.com: AWS is throttling our calls: Throttling\n")
 	p.reconcile(1)
 	p.outcome(subnetMade)
 	out.await(t, "reconcile 2: 1 of 1 done")
