@@ -10,13 +10,12 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
-const (
-	// backupRetry is how long nothing is tried again after AWS could not take a snapshot.
-	backupRetry = 5 * time.Minute
-)
+// backupRetry is how long nothing is tried again after AWS could not take a snapshot.
+const backupRetry = 5 * time.Minute
 
 // Snapshots of etcd volumes are taken before an instance of the control plane goes.
 type Snapshots interface {
@@ -64,7 +63,7 @@ func (all Backups) Of(etcd string, now time.Time, maxAge time.Duration) rollout.
 		case b.State == BackupPending && state.Pending == "":
 			state.Pending = fmt.Sprintf("%s of %s is done", cmp.Or(b.Progress, "0%"), b.ID)
 		case b.State == BackupFailed && age < backupRetry:
-			state.Lack = fmt.Sprintf("AWS failed with %s (%s); it is tried again after %s", b.ID, b.Message, backupRetry)
+			state.Lack = fmt.Sprintf("AWS failed with %s (%s); it is tried again after %s", b.ID, b.Message, printable.Duration(backupRetry))
 		}
 	}
 	return state

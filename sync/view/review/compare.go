@@ -57,7 +57,7 @@ func (t touched) errors() []desired.Problem {
 // with the same files. All three are units by path.
 func compare(fork, head, branch map[string]manifests.Unit) touched {
 	t := touched{branch: manifests.Clusters(branch)}
-	now := names(head)
+	now := manifests.Paths(head)
 	for _, path := range slices.Sorted(maps.Keys(head)) {
 		u := head[path]
 		if u.Hash == fork[path].Hash || u.Hash == branch[path].Hash {
@@ -115,17 +115,6 @@ func (t *touched) order() {
 	t.broken = slices.Compact(t.broken)
 }
 
-// names are the units that hold each cluster.
-func names(units map[string]manifests.Unit) map[string][]string {
-	paths := map[string][]string{}
-	for _, path := range slices.Sorted(maps.Keys(units)) {
-		for _, c := range units[path].Clusters {
-			paths[c.Name] = append(paths[c.Name], path)
-		}
-	}
-	return paths
-}
-
 // filesOf are where clusters stand, by name.
 func filesOf(units map[string]manifests.Unit) map[string]string {
 	files := map[string]string{}
@@ -146,7 +135,7 @@ func twins(name string, paths []string) []desired.Problem {
 
 // units reads what a commit has. Without the folder of clusters it has none.
 func (s *Service) units(commit string) (map[string]manifests.Unit, error) {
-	units, err := s.manifests.At(commit, s.cfg.StateStore(commit))
+	units, err := s.manifests.At(commit, s.stateStore(commit))
 	if errors.Is(err, gitrepo.ErrPathMissing) {
 		return nil, nil
 	}

@@ -1,9 +1,10 @@
 package web
 
 import (
-	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -31,18 +32,12 @@ func (c Config) known(name string) bool {
 	if c.Public != nil && name == hostname(c.Public.Host) {
 		return true
 	}
-	for _, own := range c.Names {
-		if name == hostname(own) || strings.HasPrefix(own, ".") && strings.HasSuffix(name, own) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.Names, func(own string) bool {
+		return name == hostname(own) || strings.HasPrefix(own, ".") && strings.HasSuffix(name, own)
+	})
 }
 
 // hostname is the name or address in a Host header, without its port and in one spelling.
 func hostname(host string) string {
-	if name, _, err := net.SplitHostPort(host); err == nil {
-		host = name
-	}
-	return strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
+	return strings.ToLower(strings.TrimSuffix((&url.URL{Host: host}).Hostname(), "."))
 }
