@@ -6,6 +6,7 @@ if ! command -v mmdebstrap >/dev/null; then
 	exit 1
 fi
 rm -rf "$1" "$1.part"
+mkdir -p "$1.part"
 mmdebstrap --variant=apt --components=main --aptopt='Acquire::Languages "none"' \
 	--include=systemd,systemd-sysv,dbus,udev,passwd,adduser,iproute2,iptables,nftables,conntrack,ethtool,socat,kmod \
 	--include=containerd,runc,containernetworking-plugins,ca-certificates,curl,wget,procps,mount,util-linux,e2fsprogs,logrotate,libapparmor1,libseccomp2 \
