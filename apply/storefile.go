@@ -20,16 +20,7 @@ func (e env) storeFiles(store *stateStore) row {
 			return err
 		}
 		for _, f := range files {
-			at, err := fileAt(t.ids, f.Path)
-			if err != nil {
-				return err
-			}
-			if exists := t.have.Path != ""; t.want.Public || exists && published(f.Path) {
-				err = store.publish(ctx, at, f.Content, exists)
-			} else {
-				err = store.put(ctx, at, f.Content, false)
-			}
-			if err != nil {
+			if err := putFile(ctx, store, t, f); err != nil {
 				return err
 			}
 		}
@@ -53,6 +44,17 @@ func (e env) storeFiles(store *stateStore) row {
 			return store.remove(ctx, at)
 		},
 	})
+}
+
+func putFile(ctx context.Context, store *stateStore, t task[topology.StoreFile], f topology.BootFile) error {
+	at, err := fileAt(t.ids, f.Path)
+	if err != nil {
+		return err
+	}
+	if exists := t.have.Path != ""; t.want.Public || exists && published(f.Path) {
+		return store.publish(ctx, at, f.Content, exists)
+	}
+	return store.put(ctx, at, f.Content, false)
 }
 
 // keyed are the files of a task as they are written: with Cilium's keys in the place of their stand-in.

@@ -257,13 +257,14 @@ func deviceRule(m manifest, r *report) {
 	}
 }
 
+// mixedRule has limits of Auto Scaling groups, which Karpenter does not use.
 func mixedRule(m manifest, r *report) {
-	for _, g := range m.groups {
+	for _, g := range slices.DeleteFunc(slices.Clone(m.groups), kopsspec.InstanceGroup.Karpenter) {
 		if price, err := strconv.ParseFloat(cmp.Or(g.Spec.MaxPrice, "1"), 64); err != nil || price <= 0 {
 			r.errorf(g.Source, "spec.maxPrice", "%q is no price; write US dollars an hour, such as \"0.10\"", g.Spec.MaxPrice)
 		}
 		p := g.Spec.MixedInstancesPolicy
-		if p == nil || g.Karpenter() { // what follows are limits of Auto Scaling groups
+		if p == nil {
 			continue
 		}
 		if len(p.Instances) > 0 && p.InstanceRequirements != nil {

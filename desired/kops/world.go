@@ -109,10 +109,7 @@ func worldOf(ctx context.Context, request rendering.Request) (*world, error) {
 	if err := w.storeLogins(ctx); err != nil {
 		return nil, err
 	}
-	if err := w.storeEncryption(); err != nil {
-		return nil, err
-	}
-	if err := w.storeIPsec(); err != nil {
+	if err := cmp.Or(w.storeEncryption(), w.storeIPsec()); err != nil {
 		return nil, err
 	}
 	return w, w.restoreKeys(ctx)
