@@ -92,6 +92,7 @@ func convertInstances(o *observation) error {
 		instance := topology.Instance{
 			ID:           aws.ToString(i.InstanceId),
 			Role:         topology.RoleOf(tags),
+			NodePool:     tags[topology.TagNodePool],
 			InstanceType: string(i.InstanceType),
 			Template:     o.launchTemplates.digests[version],
 			Lifecycle:    string(member.LifecycleState),

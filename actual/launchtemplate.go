@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -32,6 +33,11 @@ type templateVersion struct {
 func observeLaunchTemplates(ctx context.Context, o *observation) (err error) {
 	pages := ec2.NewDescribeLaunchTemplatesPaginator(o.clients.EC2, &ec2.DescribeLaunchTemplatesInput{Filters: o.ours(), MaxResults: page200})
 	o.launchTemplates.found, err = awsapi.All(ctx, pages, func(p *ec2.DescribeLaunchTemplatesOutput) []ec2types.LaunchTemplate { return p.LaunchTemplates })
+	if !o.scope.Ends { // Karpenter makes and removes templates of its own, with the cluster's tags
+		o.launchTemplates.found = slices.DeleteFunc(o.launchTemplates.found, func(t ec2types.LaunchTemplate) bool {
+			return strings.HasPrefix(aws.ToString(t.LaunchTemplateName), "karpenter.k8s.aws/")
+		})
+	}
 	return err
 }
 

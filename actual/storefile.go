@@ -27,7 +27,7 @@ type Stores interface {
 
 // Store adds to a state what the kops state store has of the cluster, whose folder is at base. It costs two lists, one
 // check for each wanted file that is among the backups or elsewhere, and one read for each file that differs from the
-// wanted one. Secrets are never opened.
+// wanted one. Secrets are never opened, and the copy of one in Cilium's addon is dropped as it is read.
 func Store(ctx context.Context, stores Stores, base string, want topology.Topology, state State) (State, error) {
 	l := storeObserver{stores: stores, want: want, state: state, found: map[string]kopsstore.Object{}, texts: map[string]string{}}
 	var err error
@@ -135,7 +135,24 @@ func (l *storeObserver) read(ctx context.Context) error {
 	for i, text := range texts {
 		l.texts[differ[i]] = text
 	}
+	l.hideIPsecKeys()
 	return err
+}
+
+// hideIPsecKeys takes the keys out of Cilium's addon before anything else sees it. That they were replaced in their secret
+// is told by the times of the two files.
+func (l *storeObserver) hideIPsecKeys() {
+	for path, addon := range l.texts {
+		if !strings.HasPrefix(path, topology.CiliumFolder) {
+			continue
+		}
+		keys := topology.NoIPsecKeys
+		if l.found[topology.CiliumPassword].Changed.After(l.found[path].Changed) {
+			keys = "stringData:\n  keys: older-than-the-secret\n"
+		}
+		l.texts[path] = topology.WithIPsecKeys(addon, addon, keys)
+		l.texts[topology.Channel] = topology.WithIPsecKeys(l.texts[topology.Channel], addon, keys)
+	}
 }
 
 // added is the state with everything that was found.

@@ -55,8 +55,10 @@ func instancesRemain(instances []topology.Instance) condition.Condition {
 }
 
 // launchedByUs reports whether a group of the cluster has the instance, or one of its
-// launch templates made it.
-func launchedByUs(m topology.Instance) bool { return !m.Group.IsZero() || m.Template != "" }
+// launch templates or its Karpenter made it. Karpenter ends with the control plane, and would leave its instances running.
+func launchedByUs(m topology.Instance) bool {
+	return !m.Group.IsZero() || m.Template != "" || m.NodePool != ""
+}
 
 // endStrays ends the instances that have left their group: they would outlive it. It does
 // so when the groups are gone, for until then they are the groups' to end.

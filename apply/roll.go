@@ -52,6 +52,19 @@ func (r *run) roll(ctx context.Context, s order.Step, out *Outcome) error {
 	return r.rollWorkers(ctx, group, out)
 }
 
+// afterControlPlane holds Karpenter's files back as it would a roll of workers. The order is not enough: a plan has no
+// step for the last control-plane node once its old instance is gone, and its successor may yet fail and step back.
+func (r *run) afterControlPlane(ctx context.Context, c diff.Change) error {
+	if !c.MovesKarpenter() {
+		return nil
+	}
+	status, err := r.control.Status(ctx)
+	if err != nil {
+		return err
+	}
+	return status.WorkersWait(r.now())
+}
+
 // join puts the groups that are to roll behind their load balancers before any of them does: the gate counts
 // no instance as back that is not healthy there, and the groups wait for each other.
 func (r *run) join(ctx context.Context) error {

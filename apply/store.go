@@ -57,6 +57,10 @@ func fileAt(ids topology.Bindings, name string) (object, error) {
 	if strings.Contains(name, "://") {
 		return objectAt(name)
 	}
+	top, rest, _ := strings.Cut(name, "/")
+	if url, elsewhere := ids[topology.Ref{Kind: topology.KindStateStore, Name: top}]; elsewhere {
+		return objectAt(url + "/" + rest)
+	}
 	folder, err := folderOf(ids)
 	return folder.below(name), err
 }
@@ -136,6 +140,15 @@ func (s *stateStore) needsACL(ctx context.Context, at object, exists bool, regio
 
 func readableByAll(g s3types.Grant) bool {
 	return g.Permission == s3types.PermissionRead && g.Grantee != nil && aws.ToString(g.Grantee.URI) == "http://acs.amazonaws.com/groups/global/AllUsers"
+}
+
+// read is the text at a path of the topology.
+func (s *stateStore) read(ctx context.Context, ids topology.Bindings, name string) (string, error) {
+	at, err := fileAt(ids, name)
+	if err != nil {
+		return "", err
+	}
+	return s.get(ctx, at)
 }
 
 func (s *stateStore) get(ctx context.Context, at object) (string, error) {

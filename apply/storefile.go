@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -14,14 +15,16 @@ func (e env) storeFiles(store *stateStore) row {
 		if t.want.Pending != "" {
 			return unknownYet(t.want.Pending)
 		}
-		at, err := fileAt(t.ids, t.want.Path)
+		files, err := keyed(ctx, store, t)
 		if err != nil {
 			return err
 		}
-		if exists := t.have.Path != ""; t.want.Public || exists && published(t.want.Path) {
-			return store.publish(ctx, at, t.want.Content, exists)
+		for _, f := range files {
+			if err := putFile(ctx, store, t, f); err != nil {
+				return err
+			}
 		}
-		return store.put(ctx, at, t.want.Content, false)
+		return nil
 	}
 	return handled(handler[topology.StoreFile]{
 		make: func(ctx context.Context, t task[topology.StoreFile]) (string, error) {
@@ -41,6 +44,36 @@ func (e env) storeFiles(store *stateStore) row {
 			return store.remove(ctx, at)
 		},
 	})
+}
+
+func putFile(ctx context.Context, store *stateStore, t task[topology.StoreFile], f topology.BootFile) error {
+	at, err := fileAt(t.ids, f.Path)
+	if err != nil {
+		return err
+	}
+	if exists := t.have.Path != ""; t.want.Public || exists && published(f.Path) {
+		return store.publish(ctx, at, f.Content, exists)
+	}
+	return store.put(ctx, at, f.Content, false)
+}
+
+// keyed are the files of a task as they are written: with Cilium's keys in the place of their stand-in.
+func keyed(ctx context.Context, store *stateStore, t task[topology.StoreFile]) ([]topology.BootFile, error) {
+	files := t.want.Files()
+	if t.want.IPsecAddon == "" {
+		return files, nil
+	}
+	keys, err := store.read(ctx, t.ids, topology.CiliumPassword)
+	if err == nil {
+		keys, err = kopskeys.IPsec(keys)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", topology.CiliumPassword, err)
+	}
+	for i, f := range files {
+		files[i].Content = topology.WithIPsecKeys(f.Content, t.want.IPsecAddon, keys)
+	}
+	return files, nil
 }
 
 // published are the documents by which AWS checks the tokens of service accounts.

@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -37,6 +38,18 @@ func TestAStoreFileIsMadeChangedAndRemoved(t *testing.T) {
 			t.Errorf("left behind: %q", text)
 		}
 	})
+}
+
+func TestAChannelThatIsWrittenWithKarpentersAddonHasTheHashOfCiliumsKeys(t *testing.T) {
+	w := simulatedWorld(t, testRegion).withStore(t)
+	hash := func(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
+	w.create(t, aStoreFile(topology.CiliumPassword, `{"Data": "a2V5czogcmVhbA=="}`)) // keys: real
+	addon := aStoreFile("addons/karpenter.sh/a.yaml", "a: 1")
+	addon.IPsecAddon, addon.With = topology.NoIPsecKeys, []topology.BootFile{{Path: topology.Channel, Content: hash(topology.NoIPsecKeys)}}
+	w.create(t, addon)
+	if got, want := w.stored(t, testCluster+"/"+topology.Channel), hash("stringData:\n  keys: real\n"); got != want {
+		t.Errorf("the channel has %q, want %q", got, want)
+	}
 }
 
 func TestAFileMayBeInABucketOfAnotherRegion(t *testing.T) {

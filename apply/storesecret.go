@@ -43,21 +43,21 @@ type storeSecrets struct {
 // as made when its public half was published.
 func (s storeSecrets) make(ctx context.Context, t task[topology.StoreSecret]) (string, error) {
 	want := t.want
-	folder, err := folderOf(t.ids)
+	at, err := fileAt(t.ids, want.Path)
 	if err != nil {
 		return "", err
 	}
 	if want.Path != topology.EncryptionConfig { // which an operator creates
-		content, err := s.content(ctx, want, folder)
+		content, err := s.content(ctx, want, t.ids)
 		if err != nil {
 			return "", err
 		}
-		if err := s.store.put(ctx, folder.below(want.Path), content, true); err != nil && !awsapi.AlreadyExists(err) {
+		if err := s.store.put(ctx, at, content, true); err != nil && !awsapi.AlreadyExists(err) {
 			return "", err
 		}
 	}
 	if want.Public() != "" {
-		if err := s.publish(ctx, want, folder); err != nil {
+		if err := s.publish(ctx, want, at, t.ids); err != nil {
 			return "", fmt.Errorf("publish the public half of %s: %w", want.Path, err)
 		}
 	}
@@ -65,12 +65,12 @@ func (s storeSecrets) make(ctx context.Context, t task[topology.StoreSecret]) (s
 }
 
 // content is new, unless the store has the keyset, perhaps under an older name: kops, too, goes on with that.
-func (s storeSecrets) content(ctx context.Context, want topology.StoreSecret, folder object) (string, error) {
+func (s storeSecrets) content(ctx context.Context, want topology.StoreSecret, ids topology.Bindings) (string, error) {
 	for _, place := range want.Places() {
 		if want.Keyset() == "" { // the least policy opens no other secret
 			break
 		}
-		if content, err := s.store.get(ctx, folder.below(place)); err == nil || !awsapi.NotFound(err) {
+		if content, err := s.store.read(ctx, ids, place); err == nil || !awsapi.NotFound(err) {
 			return content, err
 		}
 	}
@@ -78,8 +78,12 @@ func (s storeSecrets) content(ctx context.Context, want topology.StoreSecret, fo
 }
 
 // publish writes the public half of what counts, whether or not Quorate made it.
-func (s storeSecrets) publish(ctx context.Context, want topology.StoreSecret, folder object) error {
-	content, tag, err := s.store.tagged(ctx, folder.below(want.Path))
+func (s storeSecrets) publish(ctx context.Context, want topology.StoreSecret, at object, ids topology.Bindings) error {
+	folder, err := folderOf(ids)
+	if err != nil {
+		return err
+	}
+	content, tag, err := s.store.tagged(ctx, at)
 	if err != nil {
 		return err
 	}

@@ -67,12 +67,12 @@ func (f Facts) working(group topology.Ref) (n int, rest string) {
 	return n, " (" + strings.Join(others, ", ") + ")"
 }
 
-// strays are instances that no group manages.
+// strays are instances that neither a group nor Karpenter manages.
 func (f Facts) strays() []Finding {
 	var found []Finding
 	for _, m := range f.State.Instances {
 		switch {
-		case m.Gone() || !m.Group.IsZero():
+		case m.Gone() || !m.Group.IsZero() || m.NodePool != "":
 		case !m.Detached.IsZero():
 			found = append(found, warning(m.ID, "it was detached from "+m.Detached.Name+" to be replaced, and still runs", "the roll ends it when its successor is ready; quorate explain says what that waits for"))
 		default:

@@ -253,6 +253,14 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 	}
 }
 
+func TestAnInstanceOfKarpenterIsNoStray(t *testing.T) {
+	f := healthy(t)
+	f.State.Instances = append(f.State.Instances, topology.Instance{ID: "i-9", State: "running", Role: topology.Worker, NodePool: "pool"})
+	if found := f.strays(); len(found) > 0 {
+		t.Error(found)
+	}
+}
+
 func because(text string) condition.Condition {
 	return condition.Of(condition.RequestFailed, "why", text)
 }

@@ -1,6 +1,7 @@
 package checkup
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,7 +35,7 @@ func (f Facts) nodes(k Kubernetes) []Finding {
 			continue
 		}
 		node, joined := k.Nodes[m.ID]
-		group := m.Group.Name
+		group := cmp.Or(m.Group.Name, m.NodePool)
 		switch {
 		case !joined:
 			found = append(found, failure(m.ID, fmt.Sprintf("the instance of %s has not joined as a node, %s after its launch", group, printable.Age(f.At.Sub(m.Launched))), "read its boot log: aws ec2 get-console-output --latest --instance-id "+m.ID))

@@ -25,13 +25,16 @@ var given = []edit{
 // TestWhatKopsAcceptsIsAccepted is about manifests that are no mistakes, though they look like some.
 func TestWhatKopsAcceptsIsAccepted(t *testing.T) {
 	for name, edits := range map[string][]edit{
-		"subnets with capitals":                {{"{name: utility-a,", "{name: Utility-subnetA,"}, {"[utility-a,", "[Utility-subnetA,"}},
-		"subnets with underscores":             {{"{name: utility-a,", "{name: dev_k8s_pub_a,"}, {"[utility-a,", "[dev_k8s_pub_a,"}},
-		"subnets with spaces and dots":         {{"{name: utility-a,", "{name: public 1.a,"}, {"[utility-a,", "[public 1.a,"}},
-		"groups with versions in their names":  {{"  name: nodes\n", "  name: nodes-1.34.2-a\n"}},
-		"groups with underscores and capitals": {{"  name: nodes\n", "  name: infra_Prod_k8s-node\n"}},
-		"subnets whose range AWS says":         given,
-		"images by parameter":                  {{"image: ami-0123456789abcdef0", "image: ssm:/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id"}},
+		"subnets with capitals":                          {{"{name: utility-a,", "{name: Utility-subnetA,"}, {"[utility-a,", "[Utility-subnetA,"}},
+		"subnets with underscores":                       {{"{name: utility-a,", "{name: dev_k8s_pub_a,"}, {"[utility-a,", "[dev_k8s_pub_a,"}},
+		"subnets with spaces and dots":                   {{"{name: utility-a,", "{name: public 1.a,"}, {"[utility-a,", "[public 1.a,"}},
+		"groups with versions in their names":            {{"  name: nodes\n", "  name: nodes-1.34.2-a\n"}},
+		"groups with underscores and capitals":           {{"  name: nodes\n", "  name: infra_Prod_k8s-node\n"}},
+		"subnets whose range AWS says":                   given,
+		"a control-plane group in two subnets of a zone": {{"subnets: [a]", "subnets: [a, utility-a]"}},
+		"hard disks for data":                            {{"  minSize: 3\n", "  minSize: 3\n  volumes: [{device: /dev/xvdd, size: 500, type: st1}]\n"}},
+		"a group of API servers":                         {{"role: Node", "role: APIServer"}},
+		"images by parameter":                            {{"image: ami-0123456789abcdef0", "image: ssm:/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id"}},
 	} {
 		t.Run(name, func(t *testing.T) { buildOne(t, edits...) })
 	}

@@ -72,6 +72,32 @@ func (c Cluster) DiscoveryStore() string {
 	return c.manifest.Spec.ServiceAccountIssuerDiscovery.DiscoveryStore
 }
 
+// Elsewhere are the URLs of the keyStore and the secretStore where they are not at their usual places, by the names of
+// these: pki and secrets.
+func (c Cluster) Elsewhere() map[string]string {
+	elsewhere := map[string]string{}
+	for name, url := range map[string]string{"pki": c.manifest.Spec.KeyStore, "secrets": c.manifest.Spec.SecretStore} {
+		if url = strings.TrimRight(url, "/"); url != "" && url != strings.TrimRight(c.ConfigBase, "/")+"/"+name {
+			elsewhere[name] = url
+		}
+	}
+	return elsewhere
+}
+
+// Images are the names of the images that instances boot from, sorted.
+func (c Cluster) Images() (names []string) {
+	for _, t := range topology.Of[topology.LaunchTemplate](c.Topology) {
+		names = append(names, t.Image)
+	}
+	for _, g := range c.manifest.groups {
+		if g.Karpenter() {
+			names = append(names, g.Spec.Image)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // A Judge checks clusters by rules that are not in this package, as kops does. It returns the cluster with what it
 // adds, or problems. refused says that the cluster has an error already.
 type Judge func(c Cluster, refused bool) (Cluster, []Problem)
@@ -139,7 +165,7 @@ type Balancer struct {
 
 // Balancer is the one that the manifest asks for.
 func (c Cluster) Balancer() Balancer {
-	lb := c.manifest.Spec.API.LoadBalancer
+	lb := c.manifest.apiBalancer()
 	if lb == nil {
 		return Balancer{}
 	}

@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -126,7 +127,7 @@ func (m manifest) subnet(name string) kopsspec.Subnet {
 	return kopsspec.Subnet{}
 }
 
-// subnetOf is the first one of a group: a rule keeps control-plane groups to one.
+// subnetOf is the first one of a group: a rule keeps control-plane groups to one zone.
 func (m manifest) subnetOf(g kopsspec.InstanceGroup) kopsspec.Subnet {
 	if len(g.Spec.Subnets) == 0 {
 		return kopsspec.Subnet{}
@@ -145,6 +146,24 @@ func (m manifest) group(name string) kopsspec.InstanceGroup {
 // controlPlane are the groups of control-plane nodes.
 func (m manifest) controlPlane() []kopsspec.InstanceGroup {
 	return slices.DeleteFunc(slices.Clone(m.groups), func(g kopsspec.InstanceGroup) bool { return g.Role() != kopsspec.ControlPlane })
+}
+
+// apiBalancer is the load balancer of the API with kops's defaults; nil for none. Where the manifest says nothing of the
+// API, there is one if an API server is in a private subnet.
+func (m manifest) apiBalancer() *kopsspec.APILoadBalancer {
+	servers := slices.DeleteFunc(slices.Clone(m.groups), func(g kopsspec.InstanceGroup) bool { return g.Role() != kopsspec.APIServer })
+	if len(servers) == 0 {
+		servers = m.controlPlane()
+	}
+	private := slices.ContainsFunc(servers, func(g kopsspec.InstanceGroup) bool {
+		return slices.ContainsFunc(g.Spec.Subnets, func(name string) bool { return m.subnet(name).Type == "Private" })
+	})
+	if m.Spec.API.LoadBalancer == nil && (m.Spec.API.DNS != nil || !private) {
+		return nil
+	}
+	lb := *cmp.Or(m.Spec.API.LoadBalancer, &kopsspec.APILoadBalancer{})
+	lb.Class = cmp.Or(lb.Class, classClassic)
+	return &lb
 }
 
 // publishesDNS tells whether the cluster keeps records in a hosted zone.

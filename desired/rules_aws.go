@@ -191,6 +191,9 @@ var ebs = map[string]struct{ minGiB, maxGiB, leastIOPS, maxIOPS, iopsPerGiB, max
 	"standard": {minGiB: 1, maxGiB: 1024},
 }
 
+// The sizes of st1 and sc1 volumes in GiB.
+const minHardDisk, maxHardDisk = 125, 16384
+
 // iopsPerThroughput is how many IOPS a gp3 volume needs for each MiB/s.
 const iopsPerThroughput = 4
 
@@ -222,6 +225,12 @@ func diskRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		checkDisk(r, g.Source, "spec.rootVolumeType", g.Spec.RootVolumeType, g.Spec.RootVolumeSize, usualRoot, g.Spec.RootVolumeIOPS, g.Spec.RootVolumeThroughput)
 		for i, v := range g.Spec.Volumes {
+			if v.Type == "st1" || v.Type == "sc1" { // hard disks serve for data only
+				if v.Size < minHardDisk || v.Size > maxHardDisk {
+					r.errorf(g.Source, item("spec.volumes", i)+".type", "%d GiB is no size of a %s volume; use %d to %d", v.Size, v.Type, minHardDisk, maxHardDisk)
+				}
+				continue
+			}
 			checkDisk(r, g.Source, item("spec.volumes", i)+".type", v.Type, v.Size, 0, v.IOPS, v.Throughput)
 		}
 	}
@@ -248,8 +257,9 @@ func deviceRule(m manifest, r *report) {
 	}
 }
 
+// mixedRule has limits of Auto Scaling groups, which Karpenter does not use.
 func mixedRule(m manifest, r *report) {
-	for _, g := range m.groups {
+	for _, g := range slices.DeleteFunc(slices.Clone(m.groups), kopsspec.InstanceGroup.Karpenter) {
 		if price, err := strconv.ParseFloat(cmp.Or(g.Spec.MaxPrice, "1"), 64); err != nil || price <= 0 {
 			r.errorf(g.Source, "spec.maxPrice", "%q is no price; write US dollars an hour, such as \"0.10\"", g.Spec.MaxPrice)
 		}

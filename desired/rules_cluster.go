@@ -19,9 +19,8 @@ var clusterRules = []rule{
 	{"the Kubernetes version is supported", versionRule},
 	{"the state store is a bucket", stateStoreRule},
 	{"there is a network plugin", pluginRule},
-	{"the class of the API's load balancer is written", loadBalancerRule},
+	{"the API's load balancer is no Classic one", loadBalancerRule},
 	{"records have names and a zone of their own", recordRule},
-	{"roles of service accounts have a provider", providerRule},
 	{"there is one readable SSH key", sshKeyRule},
 }
 
@@ -55,9 +54,6 @@ func cloudRule(m manifest, r *report) {
 	if c := m.Spec.CloudProvider; c != aws {
 		r.errorf(m.Source, "spec.cloudProvider", "the cloud is %q, and only aws is supported; write cloudProvider: aws", c)
 	}
-	if m.Spec.Karpenter.Enabled {
-		r.errorf(m.Source, "spec.karpenter.enabled", "this field is not supported yet: set it to false and use groups with manager CloudGroup")
-	}
 }
 
 // The minor versions of Kubernetes 1 that kops 1.36 and 1.37 run: each supports its own minor version and the five
@@ -73,7 +69,7 @@ func versionRule(m manifest, r *report) {
 	minor, _ := topology.Minor(m.Spec.KubernetesVersion)
 	switch {
 	case !version.MatchString(m.Spec.KubernetesVersion):
-		r.errorf(m.Source, path, "%q is not a Kubernetes version; write one such as v1.34.2", m.Spec.KubernetesVersion)
+		r.errorf(m.Source, path, "%q is not a Kubernetes version, so the order of an upgrade cannot be told; write one such as v1.34.2", m.Spec.KubernetesVersion)
 	case minor > newestKubernetes:
 		r.errorf(m.Source, path, "Kubernetes 1.%d is younger than this version knows; use 1.%d to 1.%d", minor, oldestKubernetes, newestKubernetes)
 	case minor < oldestKubernetes:
@@ -90,14 +86,12 @@ func stateStoreRule(m manifest, r *report) {
 	if !isStore(base) {
 		r.errorf(m.Source, "spec.configBase", "%q is not a state store; write s3://BUCKET/%s", m.Spec.ConfigBase, m.Name())
 	}
-	if store := m.Spec.ServiceAccountIssuerDiscovery.DiscoveryStore; store != "" && !isStore(store) {
-		r.errorf(m.Source, "spec.serviceAccountIssuerDiscovery.discoveryStore", "%q is not a bucket; write s3://BUCKET/%s", store, m.Name())
-	}
-	for _, s := range []struct{ path, store, want string }{
-		{"spec.keyStore", m.Spec.KeyStore, base + "/pki"}, {"spec.secretStore", m.Spec.SecretStore, base + "/secrets"},
+	for path, store := range map[string]string{
+		"spec.serviceAccountIssuerDiscovery.discoveryStore": m.Spec.ServiceAccountIssuerDiscovery.DiscoveryStore,
+		"spec.keyStore": m.Spec.KeyStore, "spec.secretStore": m.Spec.SecretStore,
 	} {
-		if s.store != "" && strings.TrimSuffix(s.store, "/") != s.want {
-			r.errorf(m.Source, s.path, "a store outside of configBase is not supported yet; remove the field or write %s", s.want)
+		if store != "" && !isStore(store) {
+			r.errorf(m.Source, path, "%q is not a bucket; write s3://BUCKET/%s", store, m.Name())
 		}
 	}
 }
@@ -110,29 +104,25 @@ func isStore(store string) bool {
 
 func pluginRule(m manifest, r *report) {
 	if len(m.Plugins()) == 0 {
-		r.errorf(m.Source, "spec.networking", "no network plugin is chosen; write one, such as cilium: {}")
+		r.warnf(m.Source, "spec.networking", "no network plugin is chosen, so no node becomes ready until you install one; write one, such as cilium: {}")
 	}
 	for i, s := range m.Spec.Subnets {
 		if m.plugin() == "kubenet" && s.Type == "Private" {
-			r.errorf(m.Source, subnetPath(i, "type"), "kubenet does not work in private subnets; choose another network plugin, such as cilium")
+			r.errorf(m.Source, subnetPath(i, "type"), "kubenet does not work in private subnets, because it routes pods by one route table and they need several; choose another network plugin, such as cilium")
 		}
 	}
 }
 
 const classClassic = "Classic"
 
-// loadBalancerRule matters because kops makes a Classic one where nothing is written.
 func loadBalancerRule(m manifest, r *report) {
 	const path = "spec.api.loadBalancer.class"
-	api := m.Spec.API
-	implied := api.DNS == nil && slices.ContainsFunc(m.controlPlane(), func(g kopsspec.InstanceGroup) bool { return m.subnetOf(g).Type == "Private" })
-	switch {
-	case api.LoadBalancer == nil && implied, api.LoadBalancer != nil && api.LoadBalancer.Class == "":
-		r.errorf(m.Source, path, "older versions of kops took a missing class for Classic; write api.loadBalancer.class: Network, or Classic to keep the load balancer that one of them made")
-	case api.LoadBalancer != nil && api.LoadBalancer.Class == classClassic && m.gossips():
+	switch lb := m.apiBalancer(); {
+	case lb == nil || lb.Class != classClassic:
+	case m.gossips():
 		r.warnf(m.Source, path, "kops has given up Classic load balancers, and Quorate cannot replace that of a gossip cluster, because clients use its address; move to class: Network with kops, and import the cluster again")
-	case api.LoadBalancer != nil && api.LoadBalancer.Class == classClassic:
-		r.warnf(m.Source, path, "kops has given up Classic load balancers; write class: Network to have the one that is there replaced, without a moment when the API does not answer")
+	default:
+		r.warnf(m.Source, path, "kops has given up Classic load balancers, which it also makes where no class is written; write class: Network to have the one that is there replaced, without a moment when the API does not answer")
 	}
 }
 
@@ -155,20 +145,6 @@ func recordRule(m manifest, r *report) {
 			r.errorf(m.Source, given.path, "the cluster has another record %s; choose another name", name)
 		}
 		names = append(names, name)
-	}
-}
-
-func providerRule(m manifest, r *report) {
-	if m.Spec.ServiceAccountIssuerDiscovery.EnableAWSOIDCProvider {
-		return
-	}
-	for path, asked := range map[string]bool{
-		"spec.iam.useServiceAccountExternalPermissions": m.Spec.IAM.UseServiceAccountExternalPermissions,
-		"spec.iam.serviceAccountExternalPermissions":    len(m.Spec.IAM.ServiceAccountExternalPermissions) > 0,
-	} {
-		if asked {
-			r.errorf(m.Source, path, "a role of a service account needs the cluster's OIDC provider; set serviceAccountIssuerDiscovery.enableAWSOIDCProvider")
-		}
 	}
 }
 

@@ -12,8 +12,7 @@ import (
 
 var groupRules = []rule{
 	{"groups have names of their own", groupNameRule},
-	{"groups are Auto Scaling groups", managerRule},
-	{"a control-plane group is one instance in one subnet", controlPlaneRule},
+	{"a control-plane group is one instance in one zone", controlPlaneRule},
 	{"AWS does not end control-plane nodes", endRule},
 	{"a group has an image", imageRule},
 	{"labels and taints are those of Kubernetes", labelRule},
@@ -35,18 +34,10 @@ func groupNameRule(m manifest, r *report) {
 			r.errorf(g.Source, "metadata.name", "%q cannot name a launch template and its nodes; use letters and digits, and -, _ or . between them", g.Name())
 		case twice:
 			r.errorf(g.Source, "metadata.name", "group %s is already described at %s:%d; rename one of them", g.Name(), at.File, at.Line)
-		case len(template) > maxTemplateName:
+		case len(template) > maxTemplateName && !g.Karpenter():
 			r.errorf(g.Source, "metadata.name", "the launch template of group %s would be named %s, which is %d characters, and EC2 takes %d; shorten the name of the group", g.Name(), template, len(template), maxTemplateName)
 		}
 		first[g.Name()] = cmp.Or(at, g.Source.At("metadata.name"))
-	}
-}
-
-func managerRule(m manifest, r *report) {
-	for _, g := range m.groups {
-		if cmp.Or(g.Spec.Manager, "CloudGroup") != "CloudGroup" {
-			r.errorf(g.Source, "spec.manager", "this field is not supported yet: use CloudGroup")
-		}
 	}
 }
 
@@ -57,8 +48,12 @@ func controlPlaneRule(m manifest, r *report) {
 			r.errorf(g.Source, "spec.maxSize", "control-plane group %s has size %d to %d and must be exactly one instance, because an etcd volume attaches to one; write minSize: 1 and maxSize: 1, and add groups for more control-plane nodes",
 				g.Name(), low, high)
 		}
-		if n := len(g.Spec.Subnets); n != 1 {
-			r.errorf(g.Source, "spec.subnets", "control-plane group %s has %d subnets and must have exactly one, because an etcd volume cannot leave its zone; list one", g.Name(), n)
+		zones := map[string]bool{}
+		for _, name := range g.Spec.Subnets {
+			zones[m.subnet(name).Zone] = true
+		}
+		if len(zones) != 1 {
+			r.errorf(g.Source, "spec.subnets", "control-plane group %s has subnets in %d zones and must be in exactly one, because an etcd volume cannot leave its zone; list one", g.Name(), len(zones))
 		}
 	}
 }
@@ -78,7 +73,9 @@ func endRule(m manifest, r *report) {
 // imageRule says that the manifest names no image, and what follows from it.
 func imageRule(m manifest, r *report) {
 	for _, g := range m.groups {
-		if g.Spec.Image == "" {
+		if g.Spec.Image == "" && g.Karpenter() {
+			r.errorf(g.Source, "spec.image", "group %s names no image, so Karpenter would replace its nodes without a commit whenever kops's default changes; write the image down", g.Name())
+		} else if g.Spec.Image == "" {
 			r.warnf(g.Source, "spec.image", "group %s names no image, so its first instances get kops's default, which the plan names, and later ones the same; write it down to change it", g.Name())
 		}
 	}
@@ -96,14 +93,14 @@ func labelRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		for key, value := range g.Spec.NodeLabels {
 			if !labelKey.MatchString(key) || !labelValue.MatchString(value) {
-				r.errorf(g.Source, entry("spec.nodeLabels", key), "%q: %q is no label; key and value are %s, and a DNS name and a slash may stand before the key", key, value, syntax)
+				r.errorf(g.Source, entry("spec.nodeLabels", key), "%q: %q is no label, and the kubelet would not start; key and value are %s, and a DNS name and a slash may stand before the key", key, value, syntax)
 			}
 		}
 		for i, taint := range g.Spec.Taints {
 			text, effect, _ := strings.Cut(taint, ":")
 			key, value, _ := strings.Cut(text, "=")
 			if !labelKey.MatchString(key) || !labelValue.MatchString(value) || !slices.Contains([]string{"NoSchedule", "PreferNoSchedule", "NoExecute"}, effect) {
-				r.errorf(g.Source, item("spec.taints", i), "%q is not a taint; write KEY=VALUE:NoSchedule, PreferNoSchedule or NoExecute, with a key and a value of %s", taint, syntax)
+				r.errorf(g.Source, item("spec.taints", i), "%q is not a taint, and the node could not register; write KEY=VALUE:NoSchedule, PreferNoSchedule or NoExecute, with a key and a value of %s", taint, syntax)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ var networkRules = []rule{
 	{"zones are zones of one region", zoneRule},
 	{"ranges are ranges of AWS and apart from each other", rangeRule},
 	{"services have no more addresses than the API server counts", serviceRangeRule},
-	{"given subnets are in a given VPC, and others are tagged", givenRule},
+	{"given subnets are in a given VPC", givenRule},
 	{"an address serves one NAT gateway", publicIPRule},
 	{"a load balancer is once in a zone", loadBalancerZoneRule},
 	{"access lists say nothing twice", accessRule},
@@ -95,11 +95,8 @@ func serviceRangeRule(m manifest, r *report) {
 }
 
 func givenRule(m manifest, r *report) {
-	made := slices.IndexFunc(m.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.ID == "" })
-	switch {
-	case made >= 0 && m.Spec.DisableSubnetTags:
-		r.errorf(m.Source, "spec.DisableSubnetTags", "subnet %s is made for the cluster and is found again by its tags; remove the field, or give all subnets by id", m.Spec.Subnets[made].Name)
-	case made < 0 && m.Spec.NetworkID == "" && len(m.Spec.Subnets) > 0:
+	made := slices.ContainsFunc(m.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.ID == "" })
+	if !made && m.Spec.NetworkID == "" && len(m.Spec.Subnets) > 0 {
 		r.errorf(m.Source, subnetPath(0, "id"), "subnet %s exists already, so its VPC does too; write networkID", m.Spec.Subnets[0].Name)
 	}
 }

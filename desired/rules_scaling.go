@@ -12,10 +12,13 @@ var scalingRules = []rule{
 }
 
 func scalingRoleRule(m manifest, r *report) {
-	for _, g := range m.controlPlane() {
+	for _, g := range m.groups {
 		for _, name := range []string{cpuTarget, scalingSchedule} {
-			if _, written := g.Metadata.Annotations[annotationPrefix+name]; written {
+			switch _, written := g.Metadata.Annotations[annotationPrefix+name]; {
+			case written && g.Role() == kopsspec.ControlPlane:
 				r.errorf(g.Source, annotationPath(name), "control-plane instances hold etcd members, whose number must not follow load or the hour; remove the annotation")
+			case written && g.Karpenter():
+				r.errorf(g.Source, annotationPath(name), "Karpenter scales this group, which has no Auto Scaling group; remove the annotation")
 			}
 		}
 	}

@@ -68,7 +68,6 @@ var cases = map[string][]ruleCase{
 	"the cloud is AWS": {
 		one("cloudProvider: aws", "cloudProvider: gce", `spec.cloudProvider: the cloud is "gce", and only aws is supported`),
 		one("  cloudProvider: aws\n", "", `spec.cloudProvider: the cloud is "", and only aws is supported`),
-		in("karpenter: {enabled: true}", `spec.karpenter.enabled: this field is not supported yet`),
 	},
 	"the Kubernetes version is supported": {
 		one("kubernetesVersion: v1.34.2", "kubernetesVersion: latest", `spec.kubernetesVersion: "latest" is not a Kubernetes version`),
@@ -79,15 +78,16 @@ var cases = map[string][]ruleCase{
 		one("s3://state", "gs://state", `spec.configBase: "gs://state.example.com/k.example.com" is not a state store; write s3://BUCKET/k.example.com`),
 		one("  configBase: s3://state.example.com/k.example.com\n", "", `spec.configBase: nothing says in which state store the cluster is kept`),
 		in("serviceAccountIssuerDiscovery: {discoveryStore: gs://issuer/k}", `spec.serviceAccountIssuerDiscovery.discoveryStore: "gs://issuer/k" is not a bucket`),
-		in("keyStore: s3://elsewhere/pki", `spec.keyStore: a store outside of configBase is not supported yet`),
+		in("keyStore: /etc/pki", `spec.keyStore: "/etc/pki" is not a bucket`),
+		in("secretStore: gs://secrets/k", `spec.secretStore: "gs://secrets/k" is not a bucket`),
 	},
 	"there is a network plugin": {
-		one("  networking:\n    calico: {}\n", "", `spec.networking: no network plugin is chosen`),
+		one("  networking:\n    calico: {}\n", "", `warning: spec.networking: no network plugin is chosen`),
 		one("calico: {}", "kubenet: {}", `spec.subnets[0].type: kubenet does not work in private subnets`),
 	},
-	"the class of the API's load balancer is written": {
-		one("      class: Network\n", "", `spec.api.loadBalancer.class: older versions of kops took a missing class for Classic`),
-		one("  api:\n    loadBalancer:\n      class: Network\n      type: Public\n", "", `spec.api.loadBalancer.class: older versions of kops took a missing class for Classic`),
+	"the API's load balancer is no Classic one": {
+		one("      class: Network\n", "", `warning: spec.api.loadBalancer.class: kops has given up Classic load balancers`),
+		one("  api:\n    loadBalancer:\n      class: Network\n      type: Public\n", "", `warning: spec.api.loadBalancer.class: kops has given up Classic load balancers`),
 		one("      class: Network\n", "      class: Classic\n", `spec.api.loadBalancer.class: kops has given up Classic load balancers`),
 		{[]edit{{"*k.example.com", "k.k8s.local"}, {"class: Network", "class: Classic"}}, `warning: spec.api.loadBalancer.class: kops has given up Classic load balancers, and Quorate cannot replace`},
 	},
@@ -95,10 +95,6 @@ var cases = map[string][]ruleCase{
 		in("dnsZone: example", `spec.dnsZone: "example" is neither the name of a hosted zone`),
 		in("masterPublicName: api.internal.k.example.com", `spec.masterPublicName: the cluster has another record api.internal.k.example.com`),
 		in("topology: {bastion: {bastionPublicName: api.k.example.com}}", `spec.topology.bastion.bastionPublicName: the cluster has another record api.k.example.com`),
-	},
-	"roles of service accounts have a provider": {
-		in("iam: {useServiceAccountExternalPermissions: true}", `spec.iam.useServiceAccountExternalPermissions: a role of a service account needs the cluster's OIDC provider`),
-		in("iam: {serviceAccountExternalPermissions: [{name: a, namespace: b}]}", `spec.iam.serviceAccountExternalPermissions: a role of a service account needs the cluster's OIDC provider`),
 	},
 	"there is one readable SSH key": {
 		one("publicKey: ssh-ed25519 ", "publicKey: ", `spec.publicKey: this is not a public key`),
@@ -128,9 +124,8 @@ var cases = map[string][]ruleCase{
 		in("serviceClusterIPRange: 100.64.0.0/10", `spec.serviceClusterIPRange: 100.64.0.0/10 is more than the API server keeps count of; use /12 or smaller`),
 		in("serviceClusterIPRange: fd00:5e4f:ce::/64", `spec.serviceClusterIPRange: fd00:5e4f:ce::/64 is more than the API server keeps count of; use /108 or smaller`),
 	},
-	"given subnets are in a given VPC, and others are tagged": {
+	"given subnets are in a given VPC": {
 		{[]edit{{subnetLines, "  subnets: [{name: a, zone: eu-west-1a, type: Private, id: subnet-1}]\n"}}, `spec.subnets[0].id: subnet a exists already, so its VPC does too`},
-		in("DisableSubnetTags: true", `spec.DisableSubnetTags: subnet a is made for the cluster and is found again by its tags`),
 	},
 	"an address serves one NAT gateway": {
 		{[]edit{{"{name: a,", "{name: a, publicIP: 203.0.113.1,"}, {"{name: b,", "{name: b, publicIP: 203.0.113.1,"}},
@@ -171,16 +166,13 @@ var cases = map[string][]ruleCase{
 		{[]edit{{"*k.example.com", strings.Repeat("k", 60) + "." + strings.Repeat("k", 40)}, {"  name: nodes\n", "  name: nodes-of-a-team-with-a-long-name\n"}},
 			`metadata.name: the launch template of group nodes-of-a-team-with-a-long-name would be named nodes-of-a-team-with-a-long-name.kkk`},
 	},
-	"groups are Auto Scaling groups": {
-		inNodes("manager: Karpenter", `spec.manager: this field is not supported yet: use CloudGroup`),
-	},
-	"a control-plane group is one instance in one subnet": {
+	"a control-plane group is one instance in one zone": {
 		one(masterA+"  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 1\n  maxSize: 1\n", masterA+"  minSize: 1\n  maxSize: 3\n",
 			`spec.maxSize: control-plane group master-a has size 1 to 3 and must be exactly one instance`),
 		one(masterA+"  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 1\n  maxSize: 1\n", masterA+"  minSize: 0\n  maxSize: 0\n",
 			`spec.maxSize: control-plane group master-a has size 0 to 0 and must be exactly one instance`),
-		one("subnets: [a]", "subnets: [a, b]", `spec.subnets: control-plane group master-a has 2 subnets and must have exactly one`),
-		one("  subnets: [a]\n", "", `spec.subnets: control-plane group master-a has 0 subnets`),
+		one("subnets: [a]", "subnets: [a, b]", `spec.subnets: control-plane group master-a has subnets in 2 zones and must be in exactly one`),
+		one("  subnets: [a]\n", "", `spec.subnets: control-plane group master-a has subnets in 0 zones`),
 	},
 	"AWS does not end control-plane nodes": {
 		one(masterA, masterA+"  maxInstanceLifetime: 48h\n", `spec.maxInstanceLifetime: AWS would end control-plane nodes by their age`),
@@ -188,6 +180,7 @@ var cases = map[string][]ruleCase{
 		one(masterA, masterA+"  mixedInstancesPolicy: {onDemandAboveBase: 0}\n", `spec.maxPrice: AWS may take the control-plane node of group master-a back`),
 	},
 	"a group has an image": {
+		one("  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 3\n", "  manager: Karpenter\n", `spec.image: group nodes names no image, so Karpenter would replace its nodes`),
 		one(masterA+"  image: ami-0123456789abcdef0\n", masterA, `spec.image: group master-a names no image, so its first instances get kops's default`),
 	},
 	"labels and taints are those of Kubernetes": {
@@ -201,6 +194,7 @@ var cases = map[string][]ruleCase{
 		inNodes("suspendProcesses: [AZRebalance, Launch]", `spec.suspendProcesses[1]: while Launch is suspended no instance of group nodes can be replaced`),
 	},
 	"only groups without etcd members scale": {
+		{append(onGroup("nodes", `quorate.dev/scaling-cpu-target: "60"`, "").edits, inNodes("manager: Karpenter", "").edits...), `metadata.annotations["quorate.dev/scaling-cpu-target"]: Karpenter scales this group`},
 		onGroup("master-a", `quorate.dev/scaling-cpu-target: "60"`, `metadata.annotations["quorate.dev/scaling-cpu-target"]: control-plane instances hold etcd members`),
 		onGroup("master-a", `quorate.dev/scaling-schedule: "0 6 * * * min=1 max=1"`, `metadata.annotations["quorate.dev/scaling-schedule"]: control-plane instances hold etcd members`),
 	},
@@ -243,6 +237,7 @@ var cases = map[string][]ruleCase{
 		one(memberA, memberA+"      volumeType: io1\n      volumeIops: 2000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: a io1 volume of 20 GiB has no 2000 IOPS; it has at most 50 for each GiB`),
 		one(memberA, memberA+"      volumeSize: 1000\n      volumeIops: 16000\n      volumeThroughput: 3000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: 3000 MiB/s need 12000 IOPS, and no gp3 volume has more than 2000 MiB/s`),
 		one(memberA, memberA+"      volumeThroughput: 1000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: 1000 MiB/s need 4000 IOPS`),
+		inNodes("volumes: [{device: /dev/xvdd, size: 100, type: st1}]", `spec.volumes[0].type: 100 GiB is no size of a st1 volume; use 125 to 16384`),
 		inNodes("rootVolumeSize: -1", `spec.rootVolumeType: -1 GiB is no size of a gp3 volume`),
 		inNodes("volumes: [{device: /dev/xvdd, size: 1, type: x}]", `spec.volumes[0].type: "x" is no type of volume`),
 	},

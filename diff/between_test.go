@@ -210,6 +210,16 @@ func TestSharedSubnetIsNeverChangedOrDeleted(t *testing.T) {
 	}
 }
 
+func TestAProviderStaysWhileRolesTrustIt(t *testing.T) {
+	provider := topology.OIDCProvider{Issuer: "https://issuer.example.com/a", Ownership: topology.Owned}
+	for issuer, want := range map[string]Effect{"a": Forbid, "another": Delete} {
+		role := topology.IAMRole{Name: "web", TrustPolicy: `"arn:aws:iam::1:oidc-provider/issuer.example.com/` + issuer + `"`, Ownership: topology.Owned}
+		if got := byDefault.Between(made(t, role), made(t, role, provider), nil).Change(provider.Ref()).Effect; got != want {
+			t.Errorf("a role trusts %s: %s, want %s", issuer, got, want)
+		}
+	}
+}
+
 func TestEveryKindHasARow(t *testing.T) {
 	for _, kind := range topology.Kinds() {
 		if rows[kind].compare == nil {
@@ -233,6 +243,8 @@ var uncompared = map[string]string{
 	"DNSRecord.Zone":                     "records are observed in the wanted zone only",
 	"StoreFile.Path":                     "it is the identity",
 	"StoreFile.Public":                   "it only decides the ACL of a new file",
+	"StoreFile.Karpenter":                "it only decides when the file is written",
+	"StoreFile.IPsecAddon":               "it is the content of a file that is compared",
 	"StoreSecret.Path":                   "it is the identity",
 	"DNSRecord.Type":                     "it is in the identity",
 	"DNSRecord.Values":                   "they are the dns-controller's, which runs inside the cluster",

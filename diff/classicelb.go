@@ -2,6 +2,7 @@ package diff
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
@@ -50,7 +51,8 @@ func classicChange(want, have topology.AutoScalingGroup) []FieldChange {
 }
 
 // oneWay refuses to take a load balancer away where its successor could not be reached by the same name, or
-// would be of the older generation; and a control-plane group, whose member would go on counting, and never answer again.
+// would be of the older generation; and a control-plane group, whose member would go on counting, and never answer again;
+// and an OIDC provider that roles still trust.
 func oneWay(have topology.Resource, want topology.Topology) condition.Condition {
 	switch have := have.(type) {
 	case topology.AutoScalingGroup:
@@ -65,6 +67,11 @@ func oneWay(have topology.Resource, want topology.Topology) condition.Condition 
 	case topology.LoadBalancer:
 		if _, wanted := want.Get(topology.ClassicELB{Name: have.Name}.Ref()); wanted {
 			return condition.Of(condition.ClassicAgain)
+		}
+	case topology.OIDCProvider:
+		trusts := func(r topology.IAMRole) bool { return strings.Contains(r.TrustPolicy, ":"+have.Ref().String()+`"`) }
+		if slices.ContainsFunc(topology.Of[topology.IAMRole](want), trusts) {
+			return condition.Of(condition.ProviderTrusted)
 		}
 	}
 	return condition.Condition{}

@@ -198,7 +198,8 @@ func told(at []string, value any) string {
 		}
 		return told(at, strings.Join(texts, ", "))
 	case string:
-		if hidden.MatchString(value) || slices.ContainsFunc(at, hidden.MatchString) {
+		address := slices.Contains([]string{keyStore, secretStore}, strings.Join(at, ".")) // of secrets, and none itself
+		if !address && (hidden.MatchString(value) || slices.ContainsFunc(at, hidden.MatchString)) {
 			return "(not shown)"
 		}
 		return value
@@ -302,14 +303,17 @@ func bootChanges(want, have topology.AutoScalingGroup) []FieldChange {
 	if want.BootFilesPending != "" {
 		return []FieldChange{{Path: "bootFiles", Have: "as they are", Want: "not known yet: " + want.BootFilesPending, Effect: InPlace}}
 	}
-	var all []FieldChange
-	for _, file := range want.BootFiles {
-		i := slices.IndexFunc(have.BootFiles, func(f topology.BootFile) bool { return f.Path == file.Path })
+	return brief(fileChanges(want.BootFiles, have.BootFiles))
+}
+
+func fileChanges(want, have []topology.BootFile) (all []FieldChange) {
+	for _, file := range want {
+		i := slices.IndexFunc(have, func(f topology.BootFile) bool { return f.Path == file.Path })
 		if i < 0 {
 			all = append(all, FieldChange{Path: path.Base(file.Path), Want: "made", Effect: InPlace})
 			continue
 		}
-		all = append(all, documentChanges(file.Path, file.Content, have.BootFiles[i].Content)...)
+		all = append(all, documentChanges(file.Path, file.Content, have[i].Content)...)
 	}
-	return brief(all)
+	return all
 }

@@ -159,6 +159,8 @@ spec:
       tunnel: vxlan
   nonMasqueradeCIDR: 100.64.0.0/10
   podCIDR: 100.96.0.0/12
+  keyStore: s3://keys/pki
+  secretStore: s3://keys/secrets
   serviceClusterIPRange: 100.64.0.0/13
 `
 
@@ -171,6 +173,9 @@ func TestWhatARunningClusterCannotChangeIsNotBegun(t *testing.T) {
 		"services get fewer addresses":       {"100.64.0.0/13", "100.64.0.0/16", "write serviceClusterIPRange: 100.64.0.0/13"},
 		"services get more before the first": {"100.64.0.0/13", "100.0.0.0/8", "write serviceClusterIPRange: 100.64.0.0/13"},
 		"services get more":                  {"100.64.0.0/13", "100.64.0.0/12", ""},
+		"keys move":                          {"keys/pki", "other/pki", "write s3://keys/pki again"},
+		"secrets move":                       {"keys/secrets", "other/secrets", "write s3://keys/secrets again"},
+		"keys stay":                          {"keys/pki", "keys/pki/", ""},
 		"pods move":                          {"100.96.0.0/12", "10.0.0.0/8", "write podCIDR: 100.96.0.0/12, or a range that contains it"},
 		"pods get fewer addresses":           {"100.96.0.0/12", "100.96.0.0/16", "write podCIDR: 100.96.0.0/12, or a range that contains it"},
 		"pods get more":                      {"100.96.0.0/12", "100.96.0.0/11", ""},

@@ -105,6 +105,9 @@ func (c Change) Destroys() bool { return c.risk(false) == RiskDestructive }
 
 // risk of one change; running says that there is a control plane already.
 func (c Change) risk(running bool) Risk {
+	if c.MovesKarpenter() {
+		return RiskRolling
+	}
 	switch c.Effect {
 	case None, Forbid:
 		return RiskNothing // a forbidden change is not made

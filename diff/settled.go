@@ -18,8 +18,12 @@ var settled = map[string]func(want, have string) condition.Condition{
 	"spec.serviceClusterIPRange": movedServices,
 	"spec.podCIDR":               movedPods,
 	"spec.clusterDNSDomain":      otherDomain,
+	keyStore:                     movedSecrets,
+	secretStore:                  movedSecrets,
 	ciliumIPAM:                   otherIPAM,
 }
+
+const keyStore, secretStore = "spec.keyStore", "spec.secretStore"
 
 // ciliumIPAM decides where pods get their addresses from, as the network plugin does.
 const ciliumIPAM = "spec.networking.cilium.ipam"
@@ -79,6 +83,14 @@ func exchanged(changes []FieldChange, f FieldChange) bool {
 	return slices.ContainsFunc(changes, func(further FieldChange) bool {
 		return further.Setting == "spec.kubeAPIServer.additionalServiceAccountIssuers" && strings.Contains(further.Have, f.Want) && strings.Contains(further.Want, f.Have)
 	})
+}
+
+// movedSecrets: where kops finds no keys or secrets, it makes new ones.
+func movedSecrets(want, have string) condition.Condition {
+	if strings.TrimRight(want, "/") == strings.TrimRight(have, "/") {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.SecretsMoved, "old", have)
 }
 
 // otherDomain: CoreDNS answers for one domain, and pods keep the one that they began with.

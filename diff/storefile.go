@@ -17,7 +17,7 @@ var storeFileFields = []field{
 		if want.Path == clusterFile {
 			changes = refuseSettled(changes)
 		}
-		return fewerMembers(brief(changes))
+		return fewerMembers(brief(append(changes, fileChanges(want.With, have.With)...)))
 	}),
 }
 
@@ -31,4 +31,10 @@ func fewerMembers(changes []FieldChange) []FieldChange {
 		}
 	}
 	return changes
+}
+
+// MovesKarpenter reports whether the change writes what Karpenter makes nodes from, so that it replaces those that it has.
+func (c Change) MovesKarpenter() bool {
+	file, _ := c.Want.(topology.StoreFile)
+	return file.Karpenter && (c.Effect == Create || c.Effect == InPlace)
 }

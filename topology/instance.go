@@ -15,7 +15,9 @@ type Instance struct {
 	Group Ref `json:"group"`
 	// Detached is the group that the instance left so that the group makes another one beside it; the
 	// zero reference for all others.
-	Detached Ref    `json:"detached,omitzero"`
+	Detached Ref `json:"detached,omitzero"`
+	// NodePool is that of Karpenter for which it was launched; empty for all others.
+	NodePool string `json:"nodePool,omitempty"`
 	Role     Role   `json:"role"`
 	Zone     string `json:"zone"`
 	// InstanceType is what it is, whatever its group asks for by now.

@@ -119,6 +119,9 @@ const (
 	TagDetachedFrom = "kops.k8s.io/detached-from-asg"
 )
 
+// TagNodePool is on the instances that Karpenter launches, beside the cluster's own tags.
+const TagNodePool = "karpenter.sh/nodepool"
+
 // TagBackAfter is the key of the tag on an instance that says how long after its launch it was first seen to do
 // its part of the work: a [time.Duration] such as 4m12s. Plans learn from it how long a replacement takes.
 const TagBackAfter = "quorate.dev/back-after"

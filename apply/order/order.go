@@ -6,7 +6,7 @@
 //   - Instances come after everything around them. What is attached to an Auto Scaling group comes after the group, and
 //     before any instance is replaced.
 //   - Control-plane zones stand one behind the other. So a reviewer sees on the pull request what the gate asks again
-//     at run time. Workers follow.
+//     at run time. Workers follow, and with them the files from which Karpenter makes its nodes.
 //   - Removals come last, in the opposite order.
 //
 // All else may happen in parallel. The end of a cluster has an order of its own (ending.go): first the instances, then
@@ -87,7 +87,7 @@ func sorted(changes []diff.Change) parts {
 			part = &in.checks
 		case c.Effect == diff.Delete:
 			part = &in.removals
-		case c.Effect == diff.Roll:
+		case c.Effect == diff.Roll || c.MovesKarpenter():
 			part = &in.rolls
 		case c.Ref.Kind == topology.KindAutoScalingGroup:
 			part = &in.groups

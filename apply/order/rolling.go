@@ -69,7 +69,7 @@ func rolling(rolls []diff.Change, earlier []Step, now Status) []Step {
 	byRole := map[topology.Role][]diff.Change{}
 	for _, c := range rolls {
 		role := roleOf(c)
-		if role == "" { // the role of its instances is unknown
+		if role == "" { // the role of its instances is unknown, or they are Karpenter's
 			role = topology.Worker
 		}
 		byRole[role] = append(byRole[role], c)

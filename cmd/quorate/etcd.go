@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kopskeys"
+	"github.com/quorate/quorate/internal/kopsstore"
 )
 
 // forwardPatience bounds each question that goes through an API server and a kubelet, from wherever kubectl works.
@@ -59,7 +60,8 @@ func (r *reach) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.Conf
 
 // signer reads an authority with its private key, which only a person allows.
 func (r *reach) signer(ctx context.Context, cluster desired.Cluster, purpose kopskeys.Purpose) (kopskeys.Authority, error) {
-	store, err := r.buckets(cluster).Open(ctx, cluster.ConfigBase)
+	stores := kopsstore.Mounts{Stores: r.buckets(cluster), Base: cluster.ConfigBase, Elsewhere: cluster.Elsewhere()}
+	store, err := stores.Open(ctx, cluster.ConfigBase)
 	if err != nil {
 		return kopskeys.Authority{}, err
 	}

@@ -124,7 +124,7 @@ func (r policyRequest) scope(c *cobra.Command) (permissions.Scope, error) {
 		err = noCluster(r.paths...)
 	}
 	for _, c := range clusters {
-		cluster := permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, DiscoveryStore: c.DiscoveryStore(), Topology: c.Topology}
+		cluster := permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, Elsewhere: c.Elsewhere(), DiscoveryStore: c.DiscoveryStore(), Images: c.Images(), Topology: c.Topology}
 		for _, v := range topology.EtcdVolumes(c.Topology) {
 			cluster.BackupStores = append(cluster.BackupStores, c.BackupStore(v.EtcdCluster))
 		}

@@ -122,6 +122,9 @@ func (r *reach) plansProposals(known prices.Table) func(context.Context, desired
 type unread struct{ reconcile.Kops }
 
 func (unread) Complete(_ context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error) {
+	if len(c.Elsewhere()) > 0 {
+		return c, state, fmt.Errorf("no merged manifest names all of the configBase, keyStore and secretStore of %s, so none is read; plan it with quorate plan", c.Name)
+	}
 	return c, state, fmt.Errorf("no merged manifest names the state store of %s, so it is not read; merge its address into %s first: stateStore: %s",
 		c.Name, rules.File, strings.TrimSuffix(c.ConfigBase, "/"+c.Name))
 }

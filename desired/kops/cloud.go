@@ -30,11 +30,12 @@ import (
 type cloud struct {
 	*awsup.MockAWSCloud
 	request rendering.Request
+	cluster string
 }
 
 func newCloud(request rendering.Request, cluster string) cloud {
 	mock, _ := awsup.BuildMockAWSCloud(request.Account.Region, "").WithTags(map[string]string{awsup.TagClusterName: cluster}).(*awsup.MockAWSCloud)
-	c := cloud{mock, request}
+	c := cloud{mock, request, cluster}
 	c.MockELBV2 = balancers{lb: request.LoadBalancer, cluster: cluster}
 	c.MockRoute53, c.MockIAM, c.MockEC2 = zones{known: request.HostedZones}, profiles{roles: request.Profiles}, gateways{}
 	return c

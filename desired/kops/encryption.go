@@ -30,9 +30,21 @@ func (w *world) storeEncryption() error {
 			"there is no secret to encrypt with; make it: kops create secret encryptionconfig --name "+w.cluster.Name+" -f FILE (a new cluster has to be in the state store first: kops create -f MANIFEST)")
 	}
 	w.encryption = digest
+	return w.storeSecret(topology.EncryptionConfig, stand)
+}
+
+// storeIPsec puts a stand-in where kops expects Cilium's keys, if the real store has them.
+func (w *world) storeIPsec() error {
+	if _, there := w.stored[topology.CiliumPassword]; w.cluster.Spec.Networking.Cilium == nil || !there && !w.cloud.request.Sketch {
+		return nil
+	}
+	return w.storeSecret(topology.CiliumPassword, topology.IPsecStandIn)
+}
+
+func (w *world) storeSecret(file, text string) error {
 	secrets, err := w.clientset.SecretStore(w.cluster)
 	if err == nil {
-		_, err = secrets.ReplaceSecret(path.Base(topology.EncryptionConfig), &fi.Secret{Data: []byte(stand)})
+		_, err = secrets.ReplaceSecret(path.Base(file), &fi.Secret{Data: []byte(text)})
 	}
 	return err
 }

@@ -23,12 +23,14 @@ func (ts tasks) iamRole(t *awstasks.IAMRole) (topology.IAMRole, error) {
 	if err != nil {
 		return role, err
 	}
-	if found := provider.FindStringSubmatch(trust); found != nil {
+	// Without enableAWSOIDCProvider the provider is the operator's, and its ARN stays as it is.
+	if found := provider.FindStringSubmatch(trust); found != nil && len(all[*awstasks.IAMOIDCProvider](ts)) > 0 {
+		trust = provider.ReplaceAllString(trust, "$1")
 		if err := role.Provider.UnmarshalText([]byte(found[1])); err != nil {
 			return role, err
 		}
 	}
-	if role.TrustPolicy, err = topology.CanonicalPolicy(provider.ReplaceAllString(trust, "$1")); err != nil {
+	if role.TrustPolicy, err = topology.CanonicalPolicy(trust); err != nil {
 		return role, err
 	}
 	for _, p := range all[*awstasks.IAMRolePolicy](ts) {

@@ -173,10 +173,8 @@ func keys(ctx context.Context, request rendering.Request) (any, error) {
 			return nil, fmt.Errorf("make the keyset %s: %w", name, err)
 		}
 	}
-	folder := strings.TrimPrefix(w.cluster.Spec.ConfigStore.Base, "s3://")
-	all := w.store.below(folder)
 	for _, path := range request.Make {
-		made[path] = string(all[path])
+		made[path] = string(w.store.get(w.place(path)))
 	}
 	return made, nil
 }

@@ -41,8 +41,11 @@ func complaints(err error) []rendering.Problem {
 	if problems := problemsOf(err); problems != nil || err == nil {
 		return problems
 	}
-	if strings.Contains(err.Error(), "ciliumpassword") { // kops would ask for a secret that the real store may well have
-		return []rendering.Problem{{Path: "spec.networking.cilium.enableEncryption", Message: "IPsec needs the secret ciliumpassword, which Quorate does not open; set encryptionType: wireguard"}}
+	if strings.Contains(err.Error(), "could not find ciliumpassword") { // kops prints the remedy, and does not return it
+		return []rendering.Problem{{
+			Path:    "spec.networking.cilium.enableEncryption",
+			Message: "IPsec has no keys; make them: kops create secret ciliumpassword -f FILE (a new cluster has to be in the state store first: kops create -f MANIFEST)",
+		}}
 	}
 	return []rendering.Problem{{Message: err.Error()}}
 }

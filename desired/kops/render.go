@@ -10,6 +10,7 @@ import (
 	"time"
 
 	kopsbase "k8s.io/kops"
+	"k8s.io/kops/pkg/apis/kops"
 	"k8s.io/kops/pkg/featureflag"
 	"k8s.io/kops/upup/pkg/fi"
 	"k8s.io/kops/upup/pkg/fi/cloudup"
@@ -158,6 +159,9 @@ func (c *collection) pathOf(base, location string) string {
 // finish gives each group its own files, adds the manifests as kops keeps them, and says what is not final.
 func (c *collection) finish() error {
 	for _, ig := range c.groups {
+		if ig.Spec.Manager == kops.InstanceManagerKarpenter {
+			continue // it has no launch template, and its files move with Karpenter's addon
+		}
 		g := rendering.Group{Template: c.templateOf(ig), Files: map[string]string{}}
 		g.UserData = c.userData[g.Template]
 		for path, text := range c.result.Files {

@@ -30,6 +30,13 @@ func (m *memory) put(path string, data []byte) {
 	m.objects[path] = data
 }
 
+// get is nil for an object that is not there.
+func (m *memory) get(path string) []byte {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.objects[path]
+}
+
 // below are the objects of a folder, by their path below it.
 func (m *memory) below(folder string) map[string][]byte {
 	m.mu.Lock()
@@ -98,10 +105,8 @@ func (m *memory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		m.put(path, data)
 	default:
-		m.mu.Lock()
-		data, found := m.objects[path]
-		m.mu.Unlock()
-		if !found {
+		data := m.get(path)
+		if data == nil {
 			refuse(w, http.StatusNotFound, "NoSuchKey")
 			return
 		}

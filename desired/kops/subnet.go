@@ -8,13 +8,16 @@ import (
 )
 
 // subnet has the attributes that kops sets after it has made one. A given subnet is as it is, but for its tags.
-func (tasks) subnet(t *awstasks.Subnet) (topology.Subnet, error) {
+func (ts tasks) subnet(t *awstasks.Subnet) (topology.Subnet, error) {
 	s := topology.Subnet{
 		Name: subnetRef(t).Name, VPC: vpcRef(t.VPC), Zone: fi.ValueOf(t.AvailabilityZone), CIDR: prefix(t.CIDR), IPv6CIDR: fi.ValueOf(t.IPv6CIDR),
 		Tags: t.Tags, Ownership: owner(t.Shared),
 	}
 	if s.Ownership == topology.Shared {
 		return s, nil
+	}
+	if len(s.Tags) == 0 { // DisableSubnetTags; without these, neither kops nor Quorate would find the subnet again
+		s.Tags = topology.BaseTags(ts.cloud.cluster, s.Name)
 	}
 	s.AssignIPv6, s.HostnameType = s.IPv6CIDR != "", "ip-name"
 	if fi.ValueOf(t.ResourceBasedNaming) {

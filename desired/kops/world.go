@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
@@ -28,6 +29,7 @@ import (
 	"k8s.io/kops/util/pkg/vfs"
 
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/topology"
 )
 
 // world is all that kops works with: the manifests, AWS and the state store as the request tells them.
@@ -77,20 +79,22 @@ func worldOf(ctx context.Context, request rendering.Request) (*world, error) {
 		return nil, err
 	}
 	useFlags(request.Environment)
+	if slices.ContainsFunc(w.groups, func(g *kops.InstanceGroup) bool { return g.Spec.Role == kops.InstanceGroupRoleAPIServer }) {
+		featureflag.ParseFlags("+APIServerNodes") // kops cannot have made such a cluster without it
+	}
 	if request.Sketch {
 		featureflag.ParseFlags("+SkipEtcdVersionCheck") // it is no promise that this kops could run the cluster
 	}
 	w.outside = newOutside(request)
 	w.outside.replace()
 	forgetChecksums(w.cluster)
-	folder, is := strings.CutPrefix(w.cluster.Spec.ConfigStore.Base, "s3://")
-	if !is && request.Sketch {
+	if request.Sketch {
 		fs.ResetMemfsContext(true) // kops's own examples have their store there
-	} else if !is {
+	} else if !strings.HasPrefix(w.cluster.Spec.ConfigStore.Base, "s3://") {
 		return nil, fmt.Errorf("the state store is %s, and only s3:// can be read by the instances of a cluster on AWS", w.cluster.Spec.ConfigStore.Base)
 	}
 	for path, text := range request.Store {
-		w.store.put(folder+"/"+path, []byte(text))
+		w.store.put(w.place(path), []byte(text))
 	}
 	base, err := fs.BuildVfsPath(request.StateStore)
 	if err != nil {
@@ -105,10 +109,17 @@ func worldOf(ctx context.Context, request rendering.Request) (*world, error) {
 	if err := w.storeLogins(ctx); err != nil {
 		return nil, err
 	}
-	if err := w.storeEncryption(); err != nil {
+	if err := cmp.Or(w.storeEncryption(), w.storeIPsec()); err != nil {
 		return nil, err
 	}
 	return w, w.restoreKeys(ctx)
+}
+
+// place is the bucket and key of a path below the cluster's folder.
+func (w *world) place(path string) string {
+	stores := w.cluster.Spec.ConfigStore
+	elsewhere := map[string]string{"pki": strings.TrimRight(stores.Keypairs, "/"), "secrets": strings.TrimRight(stores.Secrets, "/")}
+	return strings.TrimPrefix(topology.StoreURL(stores.Base, elsewhere, path), "s3://")
 }
 
 // assign fills in what kops's commands decide once, and write down with the manifest: ranges, and what no proxy is asked for.

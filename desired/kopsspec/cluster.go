@@ -43,12 +43,10 @@ type ClusterSpec struct {
 	CloudLabels                   map[string]string   `json:"cloudLabels"`
 	CloudProvider                 string              `json:"cloudProvider"`
 	ConfigBase                    string              `json:"configBase"`
-	DisableSubnetTags             bool                `json:"DisableSubnetTags"`
 	DNSZone                       string              `json:"dnsZone"`
 	EtcdClusters                  []EtcdCluster       `json:"etcdClusters"`
 	ExternalPolicies              map[string][]string `json:"externalPolicies"`
 	IAM                           IAM                 `json:"iam"`
-	Karpenter                     Switch              `json:"karpenter"`
 	KeyStore                      string              `json:"keyStore"`
 	KubernetesAPIAccess           []string            `json:"kubernetesApiAccess"`
 	KubernetesVersion             string              `json:"kubernetesVersion"`
@@ -60,8 +58,7 @@ type ClusterSpec struct {
 	RollingUpdate                 RollingUpdate       `json:"rollingUpdate"`
 	SecretStore                   string              `json:"secretStore"`
 	ServiceAccountIssuerDiscovery struct {
-		DiscoveryStore        string `json:"discoveryStore"` // a publicly readable bucket
-		EnableAWSOIDCProvider bool   `json:"enableAWSOIDCProvider"`
+		DiscoveryStore string `json:"discoveryStore"` // a publicly readable bucket
 	} `json:"serviceAccountIssuerDiscovery"`
 	ServiceClusterIPRange string   `json:"serviceClusterIPRange"`
 	SSHAccess             []string `json:"sshAccess"`
@@ -75,11 +72,6 @@ type ClusterSpec struct {
 		} `json:"bastion"`
 	} `json:"topology"`
 	WarmPool WarmPool `json:"warmPool"`
-}
-
-// Switch is something of which only whether it runs matters.
-type Switch struct {
-	Enabled bool `json:"enabled"`
 }
 
 // APILoadBalancer is the load balancer in front of the API servers.
@@ -123,7 +115,6 @@ type IAM struct {
 			PolicyARNs   []string `json:"policyARNs"`
 		} `json:"aws"`
 	} `json:"serviceAccountExternalPermissions"`
-	UseServiceAccountExternalPermissions bool `json:"useServiceAccountExternalPermissions"`
 }
 
 // Subnet is one entry of spec.subnets.

@@ -22,6 +22,9 @@ func (g InstanceGroup) Cluster() string { return g.Metadata.Labels[ClusterLabel]
 // Role is the group's role; empty if what was written is no role.
 func (g InstanceGroup) Role() Role { return roleSpellings[g.Spec.Role] }
 
+// Karpenter reports that Karpenter launches the group's instances: it has neither launch template nor Auto Scaling group.
+func (g InstanceGroup) Karpenter() bool { return g.Spec.Manager == "Karpenter" }
+
 // InstanceGroupSpec is the part of spec that is read here, as it is written. Sizes of volumes are in GiB.
 type InstanceGroupSpec struct {
 	CloudLabels           map[string]string `json:"cloudLabels"`

@@ -10,7 +10,8 @@ import (
 type Result struct {
 	// KopsVersion is the version that made it, as in 1.36.2.
 	KopsVersion string `json:"kopsVersion"`
-	// Groups are what the instances of each group boot from, by the group's name in the manifests.
+	// Groups are what the instances of each group boot from, by the group's name in the manifests. Those of
+	// Karpenter are not among them: their files are in Files.
 	Groups map[string]Group `json:"groups,omitempty"`
 	// Files are those of the state store that are not a group's own. The key is the path below the cluster's
 	// folder, or a whole URL for what kops keeps elsewhere.

@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v4"
 	"k8s.io/client-go/util/cert"
 	"k8s.io/client-go/util/keyutil"
+	kopsyaml "sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/internal/kopsstore"
 )
@@ -63,14 +64,38 @@ func Public(document string) (string, error) {
 	return string(text), err
 }
 
-// Digest is what kops tells instances of a secret, by the secret's document.
-func Digest(document string) (string, error) {
+// secretOf is what is in a secret, by the secret's document.
+func secretOf(document string) ([]byte, error) {
 	var secret struct{ Data []byte }
 	if json.Unmarshal([]byte(document), &secret) != nil || len(secret.Data) == 0 {
-		return "", errors.New("it is no secret as kops writes it") // and nothing is said of its text
+		return nil, errors.New("it is no secret as kops writes it") // and nothing is said of its text
 	}
-	sum := sha256.Sum256(secret.Data)
+	return secret.Data, nil
+}
+
+// Digest is what kops tells instances of a secret, by the secret's document.
+func Digest(document string) (string, error) {
+	data, err := secretOf(document)
+	if err != nil {
+		return "", err
+	}
+	sum := sha256.Sum256(data)
 	return base64.URLEncoding.EncodeToString(sum[:]), nil
+}
+
+// IPsec is what kops copies into Cilium's addon, by the document of the secret ciliumpassword. kops's own YAML library
+// writes it, for the addon's hash depends on where long lines break.
+func IPsec(document string) (string, error) {
+	data, err := secretOf(document)
+	if err != nil {
+		return "", err
+	}
+	var keys map[string]map[string]any
+	if kopsyaml.Unmarshal(append([]byte("stringData:\n  "), data...), &keys) != nil || len(keys) != 1 {
+		return "", errors.New("it is not of the form keys: KEY; replace it: kops create secret ciliumpassword --force -f FILE")
+	}
+	text, err := kopsyaml.Marshal(keys)
+	return string(text), err
 }
 
 // PublicPath is where Quorate keeps what [Public] or [Digest] gives of a document that S3 knows by that entity tag. It is

@@ -110,10 +110,15 @@ func digestOf(data []byte) string {
 // ReadPrivateKeyset opens a keyset with its private keys, in the folder of a cluster. It is the only way to:
 // who calls it was told by a person that it may.
 func ReadPrivateKeyset(ctx context.Context, s Store, cluster, name string) ([]byte, error) {
+	return opened(s).Read(ctx, path.Join(cluster, "pki/private", name, "keyset.yaml"))
+}
+
+// opened is the store that refuses nothing.
+func opened(s Store) Store {
 	if c, ok := s.(closed); ok {
-		s = c.Store
+		return c.Store
 	}
-	return s.Read(ctx, path.Join(cluster, "pki/private", name, "keyset.yaml"))
+	return s
 }
 
 // Load makes clients for a region.
@@ -155,9 +160,7 @@ func (b *Buckets) Open(ctx context.Context, url string) (Store, error) {
 }
 
 // Place is the store and the key of a path of the topology. Backups of etcd can be outside of home, the folder of the cluster.
-func Place(ctx context.Context, stores interface {
-	Open(ctx context.Context, url string) (Store, error)
-}, home Store, path string) (Store, string, error) {
+func Place(ctx context.Context, stores Opener, home Store, path string) (Store, string, error) {
 	scheme, rest, elsewhere := strings.Cut(path, "://")
 	if !elsewhere {
 		return home, path, nil

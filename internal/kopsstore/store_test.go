@@ -179,6 +179,26 @@ func (memory) Stat(context.Context, string) (kopsstore.Object, error) {
 	return kopsstore.Object{}, errors.ErrUnsupported
 }
 
+func TestKeysElsewhereAreAtTheirUsualPathsAndAsClosed(t *testing.T) {
+	bucket, _ := inBucket(t)
+	base := bucket + "b.example.com"
+	stores := kopsstore.Mounts{Stores: kopsstore.NewBuckets("eu-west-1", readOnly), Base: base, Elsewhere: map[string]string{"pki": bucket + "a.example.com/pki"}}
+	store, err := stores.Open(t.Context(), base)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const keyset = "pki/private/kubernetes-ca/keyset.yaml"
+	if found, err := store.Objects(t.Context(), "pki/private/", ""); err != nil || len(found) != 1 || found[0].Key != keyset {
+		t.Errorf("listed %v, %v", found, err)
+	}
+	if _, err := store.Read(t.Context(), keyset); !errors.Is(err, kopsstore.ErrSecret) {
+		t.Errorf("the keyset was not refused: %v", err)
+	}
+	if key, err := kopsstore.ReadPrivateKeyset(t.Context(), store, "", "kubernetes-ca"); string(key) != "a private key" {
+		t.Errorf("who may open it got %q, %v", key, err)
+	}
+}
+
 func TestSecretsAreOpenedByOneFunctionAndNoOther(t *testing.T) {
 	bucket, region := inBucket(t)
 	for _, url := range []string{inFolder(t), bucket} {

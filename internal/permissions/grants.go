@@ -2,6 +2,7 @@ package permissions
 
 import (
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/topology"
@@ -74,7 +75,7 @@ func inStore(own, beside []string) func(Scope) []string {
 		folder, kept := c.store()
 		var names []string
 		for _, name := range own {
-			names = append(names, folder+"/"+name)
+			names = append(names, strings.TrimPrefix(topology.StoreURL(folder, c.Elsewhere, name), "s3://"))
 		}
 		for _, name := range beside {
 			names = append(names, kept+"/"+name)
@@ -91,7 +92,8 @@ func regionally(s Scope) Conditions {
 	return nil
 }
 
-// observing is all that plans need. None of it can change anything, and none of it opens a key, a secret or a backup.
+// observing is all that plans need. None of it can change anything, and none of it opens a key, a secret or a backup,
+// but for the copy of Cilium's IPsec keys that kops puts into an addon.
 var observing = []grant{
 	{id: "Observe", when: regionally, actions: `
 		autoscaling:DescribeAutoScalingGroups autoscaling:DescribeLifecycleHooks autoscaling:DescribePolicies
@@ -118,7 +120,7 @@ var observing = []grant{
 	{id: "ReadLogs", actions: "s3:GetBucketLocation s3:GetBucketPolicy", on: within("s3", Cluster.logs)},
 	{id: "FindState", actions: "s3:GetBucketLocation s3:ListBucket", on: within("s3", func(c Cluster) []string {
 		folder, _ := c.store()
-		return buckets(append(c.elsewhere("cluster-*"), folder))
+		return buckets(slices.Concat(c.elsewhere("cluster-*"), c.secretStores(), []string{folder}))
 	})},
 	{id: "ReadState", actions: "s3:GetObject", on: inStore([]string{
 		"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*", "config", "igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
@@ -254,10 +256,10 @@ var changing = []grant{
 		return Conditions{"ForAllValues:StringLike": {"route53:ChangeResourceRecordSetsNormalizedRecordNames": names}}
 	}},
 	{id: "ChangeWhoSeesNames", actions: "route53:AssociateVPCWithHostedZone route53:DisassociateVPCFromHostedZone", on: within("route53", fixed("hostedzone/*"))},
-	{id: "WriteState", actions: "s3:PutObject", on: join(inStore([]string{"*"}, []string{"*"}), within("s3", func(c Cluster) []string { return c.elsewhere("cluster-spec") }))},
+	{id: "WriteState", actions: "s3:PutObject", on: join(inStore([]string{"*"}, []string{"*"}), within("s3", Cluster.secretStores), within("s3", func(c Cluster) []string { return c.elsewhere("cluster-spec") }))},
 	{id: "CheckIssuerBucket", actions: "s3:GetBucketPolicyStatus", on: within("s3", func(c Cluster) []string { return buckets(c.published()) })},
 	{id: "KeepIssuerPublic", actions: "s3:GetObjectAcl s3:PutObjectAcl", on: within("s3", Cluster.published)},
-	{id: "ReadKeys", actions: "s3:GetObject", on: inStore([]string{"pki/private/*", topology.EncryptionConfig}, []string{"*"})},
+	{id: "ReadKeys", actions: "s3:GetObject", on: inStore([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"})},
 	{id: "RemoveState", actions: "s3:DeleteObject", on: inStore([]string{"instancegroup/*"}, nil)},
 	// Services that watch the same repositories agree there which of them leads, and what it must know.
 	{id: "LeadServices", actions: "s3:DeleteObject s3:GetObject s3:PutObject", on: within("s3", func(c Cluster) []string {

@@ -49,6 +49,7 @@ func TestAPolicyIsNarrowedByWhatIsKnown(t *testing.T) {
 	}
 	one := Cluster{Name: "ha.example.com", Region: "eu-west-1", Folder: "s3://state/clusters/ha.example.com", Topology: manifests}
 	far := Cluster{Name: "a", Folder: "s3://state/a", BackupStores: []string{"s3://backups/main"}, DiscoveryStore: "s3://public/a"}
+	apart := Scope{Clusters: []Cluster{{Name: "a", Folder: "s3://state/a", Elsewhere: map[string]string{"pki": "s3://keys/a"}, Images: []string{"ssm:/ours/a"}, Topology: manifests}}}
 	for _, c := range []struct {
 		name  string
 		scope Scope
@@ -70,6 +71,11 @@ func TestAPolicyIsNarrowedByWhatIsKnown(t *testing.T) {
 		{"roles by the cluster's name", Scope{Clusters: []Cluster{one}}, "GiveInstancesTheirRoles", "role/*.ha.example.com ", "dns"},
 		{"a name outside of the cluster's", Scope{Clusters: []Cluster{one}}, "ChangeNames", "[*.ha.example.com k8s.example.org]", ""},
 		{"the state store", Scope{Clusters: []Cluster{one}}, "WriteState", "arn:aws:s3:::state/clusters/.quorate/ha.example.com/* arn:aws:s3:::state/clusters/ha.example.com/*", "secrets"},
+		{"keys elsewhere are listed", apart, "FindState", "arn:aws:s3:::keys", "keys/"},
+		{"and stay closed to plans", apart, "ReadState", "arn:aws:s3:::keys/a/ssh/public/*", "private"},
+		{"applying opens them", apart, "ReadKeys", "arn:aws:s3:::keys/a/private/*", "state/a/pki"},
+		{"and makes them", apart, "WriteState", "arn:aws:s3:::keys/a/*", ""},
+		{"an image by parameter", apart, "FindImages", "parameter/ours/a", "parameter/*"},
 		{"backups elsewhere stay closed", Scope{Clusters: []Cluster{far}}, "ReadElsewhere", "arn:aws:s3:::backups/main/control/etcd-cluster-*", "main/*"},
 		{"only their count is written", Scope{Clusters: []Cluster{far}}, "WriteState", "arn:aws:s3:::backups/main/control/etcd-cluster-spec", "cluster-*"},
 		{"an issuer's documents", Scope{Clusters: []Cluster{far}}, "ReadElsewhere", "arn:aws:s3:::public/a/openid/*", "a/*"},

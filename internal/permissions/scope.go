@@ -22,10 +22,14 @@ type Cluster struct {
 	Region string
 	// Folder is the cluster's in its state store, as in s3://BUCKET/CLUSTER.
 	Folder string
+	// Elsewhere are the URLs of its folders pki and secrets, where they are not in that one.
+	Elsewhere map[string]string
 	// BackupStores are those of its etcd clusters, as URLs.
 	BackupStores []string
 	// DiscoveryStore is the URL of its service account issuer's documents, if it has one.
 	DiscoveryStore string
+	// Images are the names of those that its instances boot from.
+	Images []string
 	// Topology tells what else the manifests name; empty where there are none yet.
 	Topology topology.Topology
 }
@@ -196,8 +200,8 @@ func (c Cluster) images() []string {
 		return []string{"parameter/*"}
 	}
 	found := []string{"parameter/aws/service/*"}
-	for _, t := range topology.Of[topology.LaunchTemplate](c.Topology) {
-		if name, is := strings.CutPrefix(t.Image, "ssm:"); is {
+	for _, image := range c.Images {
+		if name, is := strings.CutPrefix(image, "ssm:"); is {
 			found = append(found, having(found[0], "parameter/"+strings.TrimPrefix(name, "/"))[1:]...)
 		}
 	}
@@ -208,6 +212,14 @@ func (c Cluster) images() []string {
 func (c Cluster) store() (folder, beside string) {
 	folder = cmp.Or(strings.TrimPrefix(c.Folder, "s3://"), "*/"+cmp.Or(c.Name, "*"))
 	return folder, path.Join(path.Dir(folder), ".quorate", path.Base(folder))
+}
+
+// secretStores are the patterns of all that is in a keyStore or secretStore outside of the cluster's folder.
+func (c Cluster) secretStores() (names []string) {
+	for _, url := range c.Elsewhere {
+		names = append(names, strings.TrimPrefix(url, "s3://")+"/*")
+	}
+	return names
 }
 
 // elsewhere are the objects that kops keeps outside of the cluster's folder: the documents of an issuer of tokens, and those

@@ -123,7 +123,7 @@ func (s *story) restrict() error {
 	clusters, _ := desired.Build([]desired.File{{Name: manifestPath, Data: s.cfg.Manifest}})
 	scope := permissions.Scope{Account: "123456789012"}
 	for _, c := range clusters {
-		scope.Clusters = append(scope.Clusters, permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, Topology: c.Topology})
+		scope.Clusters = append(scope.Clusters, permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, Images: c.Images(), Topology: c.Topology})
 	}
 	policies, err := permissions.Apply(scope)
 	if err != nil {

@@ -2,6 +2,7 @@ package kopstest_test
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -33,6 +34,9 @@ const (
 	zone       = "--dns=private --dns-zone=example.com"
 )
 
+// elsewhere keeps keys and secrets outside of the cluster's folder.
+const elsewhere = "{keyStore: 's3://" + kopstest.Bucket + "/keys/made', secretStore: 's3://" + kopstest.Bucket + "/hidden/'}"
+
 // clusters are what people have kops create, by the flags of the command and what they write into the manifest
 // then.
 var clusters = []struct {
@@ -41,22 +45,28 @@ var clusters = []struct {
 	edits []edit
 	// object is one of another API, which kops applies to the cluster.
 	object string
+	// later are edits that kops cannot make a cluster with, but only take afterwards.
+	later []edit
 	// cluster replaces the usual name.
 	cluster string
 }{
 	{name: "public with Cilium", flags: threeZones + " " + public + " --networking=cilium " + noDNS},
-	{name: "private with Calico", flags: threeZones + " " + private + " --networking=calico " + zone},
-	{name: "one control-plane node", flags: oneZone + " " + public + " --networking=cilium " + zone, object: "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: motd, namespace: default}\ndata: {text: hello}\n"},
+	{name: "private with Calico", flags: threeZones + " " + private + " --networking=calico " + zone, edits: []edit{{"Cluster", elsewhere}}},
+	{name: "one control-plane node", flags: oneZone + " " + public + " --networking=cilium " + zone, object: "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: motd, namespace: default}\ndata: {text: hello}\n", edits: []edit{
+		{"Cluster", "{api: {dns: null, loadBalancer: {type: Public}}, iam: {useServiceAccountExternalPermissions: true}, serviceAccountIssuerDiscovery: {discoveryStore: 's3://" + discovery + "/" + name + "'}}"}, // no class, no provider
+	}},
 	{name: "mixed instances and spot", flags: threeZones + " " + public + " --networking=cilium " + noDNS, edits: []edit{
 		{"Node", "{maxPrice: '0.05', mixedInstancesPolicy: {instances: [t3.large, t3a.large], onDemandBase: 1, onDemandAboveBase: 0, spotAllocationStrategy: capacity-optimized}}"},
 	}},
-	{name: "service accounts with roles", flags: threeZones + " " + public + " --networking=cilium " + noDNS + " --discovery-store=s3://" + discovery + "/" + name, edits: []edit{
+	{name: "service accounts with roles, and Karpenter", flags: threeZones + " " + public + " --networking=cilium " + noDNS + " --discovery-store=s3://" + discovery + "/" + name, edits: []edit{
 		{"Cluster", "iam: {serviceAccountExternalPermissions: [{name: web, namespace: default, aws: {policyARNs: ['arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess']}}]}"},
-	}},
+		{"Cluster", "karpenter: {enabled: true}"},
+	}, object: "---\napiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\nmetadata: {name: pool, labels: {kops.k8s.io/cluster: " + name + "}}\n" +
+		"spec: {role: Node, manager: Karpenter, image: 'ssm:/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id', subnets: [us-east-1a, us-east-1b]}\n"},
 	{name: "graphics processors and gossip", cluster: "made.k8s.local", flags: oneZone + " " + public + " --networking=cilium --dns=private", edits: []edit{
 		{"Cluster", "containerd: {nvidiaGPU: {enabled: true}}"},
 		{"Node", "{machineType: g4dn.xlarge, containerd: {nvidiaGPU: {enabled: true}}}"},
-	}},
+	}, later: []edit{{"Cluster", "DisableSubnetTags: true"}}},
 }
 
 // created is the manifest that kops writes for flags. All is said that it would otherwise ask of the internet.
@@ -127,9 +137,15 @@ func TestKopsMakesClustersWithAnEmptyPlan(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := start(t)
 			w.Cluster = cmp.Or(c.cluster, name)
-			w.Make(t, w.Cluster, with(t, created(t, w, c.flags), c.edits)+c.object)
+			manifest := with(t, created(t, w, c.flags), c.edits)
+			w.Make(t, w.Cluster, manifest+c.object)
 			wantNoChanges(t, w)
 			wantEmpty(t, w, w.Cluster)
+			if c.later != nil {
+				w.Run(t, "replace", "-f", tempFile(t, []byte(with(t, manifest, c.later))))
+				w.Run(t, "update", "cluster", "--name="+w.Cluster, "--yes", "--create-kube-config=false")
+				wantEmpty(t, w, w.Cluster)
+			}
 			if i == 0 { // which takes as long as the rest
 				w.Run(t, "delete", "cluster", "--name="+name, "--yes")
 			}
@@ -137,7 +153,7 @@ func TestKopsMakesClustersWithAnEmptyPlan(t *testing.T) {
 	}
 }
 
-// A plan opens no secret, and yet instances are told the digest of the one by which API servers encrypt.
+// A plan opens no secret, and yet instances are told the digest of the one by which API servers encrypt, and Cilium gets its keys.
 func TestKopsAndQuorateAgreeOnAClusterThatEncrypts(t *testing.T) {
 	w := start(t)
 	dir := t.TempDir()
@@ -149,12 +165,27 @@ func TestKopsAndQuorateAgreeOnAClusterThatEncrypts(t *testing.T) {
 		return file
 	}
 	const encryption = "kind: EncryptionConfiguration\napiVersion: apiserver.config.k8s.io/v1\nresources: [{resources: [secrets], providers: [{identity: {}}]}]\n"
-	manifest := with(t, created(t, w, threeZones+" "+public+" --networking=cilium "+noDNS), []edit{{"Cluster", "encryptionConfig: true"}, {"Master", "compressUserData: true"}})
+	manifest := with(t, created(t, w, threeZones+" "+public+" --networking=cilium "+noDNS), []edit{
+		{"Cluster", "{encryptionConfig: true, networking: {cilium: {enableEncryption: true}}, DisableSubnetTags: true}"}, {"Cluster", elsewhere}, {"Master", "compressUserData: true"},
+	}) + "---\napiVersion: kops.k8s.io/v1alpha2\nkind: SSHCredential\nmetadata: {name: admin, labels: {kops.k8s.io/cluster: " + name + "}}\nspec: {publicKey: " + publicKey + "}\n"
+	const key = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef01234567" // long enough for kops to break the line
+	setKey := func(number string) {
+		w.Run(t, "create", "secret", "ciliumpassword", "-f", write("keys.yaml", "keys: "+number+" rfc4106(gcm(aes)) "+key+" 128\n"), "--name="+name, "--force")
+	}
 	w.Run(t, "create", "-f", write("cluster.yaml", manifest))
 	w.Run(t, "create", "secret", "encryptionconfig", "-f", write("secret.yaml", encryption), "--name="+name)
+	setKey("3")
 	reconcile := reconciles(t, w, manifest)
 	finish(t, reconcile)
 	wantNoChanges(t, w)
+
+	setKey("4")
+	if p := planned(t, w, name); p.Plan.Empty() || strings.Contains(fmt.Sprintf("%v", p), key) {
+		t.Errorf("want a plan for the new key that does not hold any, got %d changes", len(p.Plan.Changes))
+	}
+	finish(t, reconcile)
+	wantNoChanges(t, w)
+	setKey("5") // for kops to write
 
 	w.Run(t, "create", "secret", "encryptionconfig", "-f", write("other.yaml", encryption+"# of another day\n"), "--name="+name, "--force")
 	if reconcile() { // which publishes the digest
@@ -165,7 +196,7 @@ func TestKopsAndQuorateAgreeOnAClusterThatEncrypts(t *testing.T) {
 	}
 	w.Run(t, "update", "cluster", "--name="+name, "--yes", "--create-kube-config=false")
 	for _, c := range planned(t, w, name).Plan.Changes {
-		if c.Ref.Kind == topology.KindStoreFile || c.Ref.Kind == topology.KindStoreSecret || c.Ref.Kind == topology.KindLaunchTemplate {
+		if c.Ref.Kind == topology.KindStoreFile || c.Ref.Kind == topology.KindStoreSecret || c.Ref.Kind == topology.KindLaunchTemplate || c.Ref.Kind == topology.KindSubnet {
 			t.Errorf("kops told instances something else: %s %s %v", c.Effect, c.Ref, c.Fields)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -38,6 +39,13 @@ func (k plainKops) Render(ctx context.Context, version string, r rendering.Reque
 		made.Groups[group] = rendering.Group{
 			Template: template.Name, UserData: "#!/bin/bash\nNodeupConfigHash: " + base64.StdEncoding.EncodeToString(sum[:]) + "\n",
 			Files: map[string]string{"igconfig/" + group + "/nodeupconfig.yaml": config},
+		}
+	}
+	if strings.Contains(strings.Join(r.Manifests, ""), `"manager":"Karpenter"`) {
+		version := kubernetesVersion.FindStringSubmatch(r.Manifests[0])[1]
+		made.Files = map[string]string{
+			"addons/karpenter.sh/a.yaml": "userData: " + version + "\n", "igconfig/node/pool/nodeupconfig.yaml": "KubernetesVersion: " + version + "\n",
+			topology.Channel: "spec:\n  addons:\n  - id: a\n    manifest: karpenter.sh/a.yaml\n    manifestHash: " + version + "\n",
 		}
 	}
 	return made, nil

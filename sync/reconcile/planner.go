@@ -192,7 +192,7 @@ var byName = map[topology.Kind]bool{
 // gives by id, those that can only be found by name, its names in the hosted
 // zone, and the images that it names.
 func ScopeOf(c desired.Cluster) actual.Scope {
-	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Ends: c.Policy.Deletion, Spelled: map[topology.Ref]string{}}
+	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Ends: c.Policy.Deletion, Images: c.Images(), Spelled: map[topology.Ref]string{}}
 	for ref, r := range c.Topology.All() {
 		if topology.Owner(r) == topology.Shared {
 			scope.Shared = append(scope.Shared, ref)
@@ -207,12 +207,10 @@ func ScopeOf(c desired.Cluster) actual.Scope {
 			scope.WrittenIPv6 = append(scope.WrittenIPv6, ref)
 		}
 		if lt, ok := r.(topology.LaunchTemplate); ok {
-			scope.Images, scope.Spelled[ref] = append(scope.Images, lt.Image), lt.Image
+			scope.Spelled[ref] = lt.Image
 		}
 	}
 	scope.APIAddresses = len(scope.Records) == 0 && !scope.Ends // without a name, instances know the load balancer by its addresses
-	slices.Sort(scope.Images)
-	scope.Images = slices.Compact(scope.Images)
 	return scope
 }
 

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/actual"
@@ -46,6 +47,9 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 
 // done is the status of a plan of which every step was carried out.
 func (p Planned) done() (commitstatus.State, string) {
+	if p.Plan.Empty() && !p.Plan.UpgradeStep.Last() && slices.ContainsFunc(p.State.Instances, func(m topology.Instance) bool { return m.NodePool != "" }) {
+		return commitstatus.Pending, p.upgradeStepText() + "waiting until Karpenter has replaced the nodes that are too old for the next step"
+	}
 	if !p.Plan.Empty() || !p.Plan.UpgradeStep.Last() {
 		return commitstatus.Pending, p.upgradeStepText() + "applied " + p.Render().Summary() + "; checking again"
 	}

@@ -142,6 +142,29 @@ func TestWhatKubernetesMadeIsNamedAndLeftWhenItsClusterEnds(t *testing.T) {
 	}
 }
 
+func TestInstancesOfKarpenterStayUntilTheirClusterEnds(t *testing.T) {
+	g, clock := still(t, "us-east-1")
+	c := clusterOf(t, small+pool)
+	l := &life{region: g.region}
+	l.until(t, g, clock, c, made)
+	o := newOperator(t, g)
+	out, err := o.EC2.RunInstances(t.Context(), &ec2.RunInstancesInput{ // Karpenter has removed its template by now
+		ImageId: aws.String("ami-0123456789abcdef0"), InstanceType: "t3.medium", MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
+		SubnetId:          aws.String(items(g, "subnet")["us-east-1a."+its].ID),
+		TagSpecifications: tagging(ec2types.ResourceTypeInstance, topology.BaseTags(its, "pool."+its).With(topology.Tags{topology.TagNodePool: "pool", topology.TagRoleNode: "1"})),
+	})
+	o.must(err)
+	for range 3 { // longer than an instance of a group may take to join
+		clock.Advance(10 * time.Minute)
+		seen := l.until(t, g, clock, c, made).Planned.State.Instances
+		if !slices.ContainsFunc(seen, func(m topology.Instance) bool { return m.ID == *out.Instances[0].InstanceId && m.State == "running" }) {
+			t.Fatal("the instance was ended")
+		}
+	}
+	c.Policy.Deletion = true
+	l.until(t, g, clock, c, gone)
+}
+
 // launch makes an instance of a group's launch template, outside of the group.
 func (o operator) launch(template, subnet string) string {
 	o.Helper()

@@ -42,6 +42,26 @@ func runs(instances []topology.Instance) string {
 	return strings.Join(text, " ")
 }
 
+const pool = `
+---
+apiVersion: kops.k8s.io/v1alpha2
+kind: InstanceGroup
+metadata: {name: pool, labels: {kops.k8s.io/cluster: ha.example.com}}
+spec: {role: Node, manager: Karpenter, image: ami-0123456789abcdef0, subnets: [us-east-1a]}
+`
+
+// karpenters is an instance as Karpenter would launch it now. All of its files must be of one version.
+func karpenters(t *testing.T, have topology.Topology) []topology.Instance {
+	t.Helper()
+	addon, _ := topology.Find[topology.StoreFile](have, topology.StoreFile{Path: "addons/karpenter.sh/a.yaml"}.Ref())
+	channel, _ := topology.Find[topology.StoreFile](have, topology.StoreFile{Path: topology.Channel}.Ref())
+	version := topology.BootVersion(addon.With)
+	if version == "" || !strings.Contains(addon.Content, version) || !strings.Contains(channel.Content, version) {
+		t.Fatalf("nodes boot %q, and the addon and the channel say:\n%s%s", version, addon.Content, channel.Content)
+	}
+	return []topology.Instance{{Role: topology.Worker, State: "running", KubernetesVersion: version}}
+}
+
 // TestAClusterClimbsFourMinorVersionsFromOneCommit checks every reconcile: no API server ever runs a version
 // that is more than one minor version from another's, none skips one, and no kubelet is younger than they
 // or more than three behind.
@@ -49,8 +69,8 @@ func TestAClusterClimbsFourMinorVersionsFromOneCommit(t *testing.T) {
 	sim := newSim(t)
 	l := &life{region: sim.region}
 	l.askPlainKops(t, "us-east-1")
-	l.converge(t, sim, clusterOf(t, at("v1.32.0")), "base")
-	want := clusterOf(t, at("v1.36.1"))
+	l.converge(t, sim, clusterOf(t, at("v1.32.0")+pool), "base")
+	want := clusterOf(t, at("v1.36.1")+pool)
 	var upgradeSteps []string
 	minors := map[string]int{}
 	deadline := time.Now().Add(2 * crashLimit)
@@ -59,7 +79,7 @@ func TestAClusterClimbsFourMinorVersionsFromOneCommit(t *testing.T) {
 		if result.Err != nil || result.Report.State() == apply.Failed || time.Now().After(deadline) {
 			t.Fatalf("it does not converge: %v %s", result.Err, result.Report.Reason())
 		}
-		holdSkew(t, result.Planned.State.Instances, minors)
+		holdSkew(t, append(karpenters(t, result.Planned.State.Topology), result.Planned.State.Instances...), minors)
 		if upgradeStep := result.Planned.Plan.UpgradeStep; upgradeStep != nil {
 			if _, way, _ := strings.Cut(upgradeStep.String(), ": "); len(upgradeSteps) == 0 || upgradeSteps[len(upgradeSteps)-1] != way {
 				upgradeSteps = append(upgradeSteps, way)

@@ -103,9 +103,24 @@ func (c climb) of(group topology.Ref) []topology.Instance {
 
 // laggard reports whether some kubelet would be too old for API servers of that minor version.
 func (c climb) laggard(minor int) bool {
-	return slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](c.have), func(g topology.AutoScalingGroup) bool {
+	return c.karpenterLags(minor) || slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](c.have), func(g topology.AutoScalingGroup) bool {
 		return g.Role == topology.Worker && c.lags(g.Ref(), minor)
 	})
+}
+
+// karpenterLags reports the same of Karpenter's nodes, and of those that it would launch now. Only Kubernetes knows what
+// they run: without access to it, they are taken to run what the state store says.
+func (c climb) karpenterLags(minor int) bool {
+	old := func(version string) bool {
+		is, known := topology.Minor(version)
+		return known && minor-is > kubeletLag
+	}
+	for _, f := range topology.Of[topology.StoreFile](c.have) {
+		if old(topology.BootVersion(f.Files())) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(c.instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.Gone() && old(m.KubernetesVersion) })
 }
 
 // lags reports whether an instance of the group is too old for API servers of that minor version; one whose

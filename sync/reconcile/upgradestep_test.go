@@ -127,6 +127,26 @@ func TestTheManifestMayNameTheUpgradeSteps(t *testing.T) {
 	}
 }
 
+func TestTheControlPlaneWaitsForNodesOfKarpenterThatWouldBeTooOld(t *testing.T) {
+	for _, c := range []struct{ kubelet, stored, want string }{
+		{"v1.32.1", "1.35.4", "1.35.4"}, {"v1.33.1", "1.35.4", "v1.36.1"}, {"", "1.33.1", "v1.36.1"}, {"", "1.32.1", "1.35.4"},
+	} {
+		have, instances := running(t, "1.35.4 1.35.4 1.35.4", "1.35.4")
+		instances = append(instances, topology.Instance{ID: "i-pool", NodePool: "pool", State: "running", KubernetesVersion: c.kubelet})
+		resources := []topology.Resource{topology.StoreFile{Path: "igconfig/node/pool/nodeupconfig.yaml", Content: "KubernetesVersion: " + c.stored}}
+		for _, r := range have.All() {
+			resources = append(resources, r)
+		}
+		have, err := topology.New(resources...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if at, _, _ := nextUpgradeStep(versioned(t, "v1.36.1", ""), have, instances); at.KubernetesVersion != c.want {
+			t.Errorf("%+v: it goes to %s", c, at.KubernetesVersion)
+		}
+	}
+}
+
 func TestNewWorkersAreMadeWhenTheControlPlaneIsThere(t *testing.T) {
 	for masters, wait := range map[string]bool{"1.33.1 1.33.1 1.33.1": true, "1.34.2 1.34.2 1.33.1": true, "1.34.2 1.34.2 1.34.2": false} {
 		have, instances := running(t, masters, "")

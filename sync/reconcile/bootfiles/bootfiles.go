@@ -50,6 +50,7 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 	if c.ConfigBase == "" {
 		return c, state, fmt.Errorf("the state store of %s is not given: write spec.configBase, as in s3://bucket/%[1]s", c.Name)
 	}
+	f = f.of(c)
 	request, unpublished, err := f.request(ctx, c, state)
 	if err != nil {
 		return c, state, err
@@ -76,7 +77,20 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 	if err == nil {
 		state, err = actual.Store(ctx, f.Stores, c.ConfigBase, seen, state)
 	}
+	if err != nil {
+		return c, state, err
+	}
+	for folder, url := range c.Elsewhere() {
+		state.Bindings[topology.Ref{Kind: topology.KindStateStore, Name: folder}] = url
+	}
+	c.Topology, state.Topology, err = bundled(c.Topology, state.Topology, karpenterFiles(result))
 	return c, state, err
+}
+
+// of is the furnisher that finds a cluster's keys and secrets at their usual paths, wherever they are.
+func (f Furnisher) of(c desired.Cluster) Furnisher {
+	f.Stores = kopsstore.Mounts{Stores: f.Stores, Base: c.ConfigBase, Elsewhere: c.Elsewhere()}
+	return f
 }
 
 // notAgain refuses to begin a cluster where one of its name has ended: etcd-manager knows from the store that there was
@@ -146,7 +160,7 @@ func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.
 		Manifests: c.Documents(), StateStore: c.StateStore(), Environment: f.Environment,
 		Account:      rendering.Account{ID: account.ID, Partition: account.Partition, Region: c.Region, Zones: zonesOf(c.Topology)},
 		LoadBalancer: rendering.LoadBalancer(state.Facts.API),
-		Images:       imagesOf(c.Topology, state),
+		Images:       imagesOf(c, state),
 		Network:      networkOf(c.Topology, state),
 		HostedZones:  zonesFound(c, state),
 		Profiles:     rolesOf(state.Topology),
@@ -223,6 +237,9 @@ func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []k
 		name := topology.StoreSecret{Path: o.Key}.Public()
 		current := kopskeys.PublicPath(c.Name, name, o.Digest)
 		anyVersion := strings.TrimSuffix(kopskeys.PublicPath(c.Name, name, ""), ".yaml")
+		if o.Key == topology.CiliumPassword {
+			files[o.Key] = ""
+		}
 		if o.Key == topology.EncryptionConfig {
 			files[o.Key] = ""
 			if known := digest.FindStringSubmatch(files[config.Key]); known != nil {
@@ -251,7 +268,7 @@ type Keys struct {
 }
 
 // Keys are those of a cluster.
-func (f Furnisher) Keys(c desired.Cluster) Keys { return Keys{f, c} }
+func (f Furnisher) Keys(c desired.Cluster) Keys { return Keys{f.of(c), c} }
 
 // Make gives the content of new ones by their paths in the cluster's folder. It writes nothing.
 func (k Keys) Make(ctx context.Context, paths []string) (map[string]string, error) {
@@ -272,13 +289,13 @@ func zonesOf(t topology.Topology) []string {
 }
 
 // imagesOf are the images as AWS has them, by the manifest's names.
-func imagesOf(want topology.Topology, state actual.State) map[string]rendering.Image {
+func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image {
 	images := map[string]rendering.Image{}
-	for _, lt := range topology.Of[topology.LaunchTemplate](want) {
-		id, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindImage, Name: lt.Image})
-		root, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindRootDevice, Name: lt.Image})
+	for _, name := range c.Images() {
+		id, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindImage, Name: name})
+		root, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindRootDevice, Name: name})
 		if id != "" {
-			images[lt.Image] = rendering.Image{ID: id, Architecture: state.Facts.Architectures[lt.Image], RootDevice: root}
+			images[name] = rendering.Image{ID: id, Architecture: state.Facts.Architectures[name], RootDevice: root}
 		}
 	}
 	return images

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
@@ -49,14 +50,25 @@ func furnished(c desired.Cluster, made rendering.Result, zone string) (desired.C
 		}
 		resources = append(resources, r)
 	}
-	for _, path := range slices.Sorted(maps.Keys(made.Files)) {
-		resources = append(resources, topology.StoreFile{Path: path, Content: made.Files[path], Public: made.Public[path], Pending: made.Pending, Ownership: topology.Owned})
-	}
+	resources = append(resources, storeFiles(made)...)
 	for _, path := range made.Secrets {
 		resources = append(resources, topology.StoreSecret{Path: path, Ownership: topology.Owned})
 	}
 	c.Topology, err = topology.New(resources...)
 	return c, err
+}
+
+func storeFiles(made rendering.Result) (files []topology.Resource) {
+	keyed := map[string]string{}
+	for path, text := range made.Files {
+		if strings.HasPrefix(path, topology.CiliumFolder) && strings.Contains(text, topology.NoIPsecKeys) {
+			keyed[path], keyed[topology.Channel] = text, text
+		}
+	}
+	for path, text := range made.Files {
+		files = append(files, topology.StoreFile{Path: path, Content: text, Public: made.Public[path], Pending: made.Pending, IPsecAddon: keyed[path], Ownership: topology.Owned})
+	}
+	return files
 }
 
 // maxUserData is EC2's limit in bytes, before it is encoded. kops does not check it.

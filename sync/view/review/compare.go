@@ -97,9 +97,15 @@ func (t touched) trust(store string) {
 	stores := map[string]bool{strings.TrimSuffix(store, "/"): true}
 	for _, c := range t.branch {
 		stores[storeOf(c)] = true
+		for _, url := range c.Elsewhere() {
+			stores[url] = true
+		}
 	}
 	for i, c := range t.changes {
 		t.changes[i].store = stores[storeOf(c.want)]
+		for _, url := range c.want.Elsewhere() {
+			t.changes[i].store = t.changes[i].store && (stores[url] || strings.HasPrefix(url, storeOf(c.want)+"/"))
+		}
 	}
 }
 

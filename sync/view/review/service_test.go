@@ -159,10 +159,14 @@ func TestOnlyStateStoresThatTheBranchNamesAreRead(t *testing.T) {
 		in := func(store, name string) string {
 			return strings.Replace(cluster(name), "s3://state.example.com", store, 1)
 		}
+		keyed := func(keys, name string) string {
+			return strings.Replace(in("s3://ours", name), "  configBase:", "  keyStore: "+keys+"\n  configBase:", 1)
+		}
 		d.push("a", map[string]string{"one": in("s3://ours", "one.example.com")})
 		d.propose(7, "b", map[string]string{
 			"one": in("s3://theirs", "one.example.com"), "two": in("s3://ours", "two.example.com"),
 			"three": in("s3://named", "three.example.com"), "four": in("s3://proposed", "four.example.com"),
+			"five": keyed("s3://theirs/pki", "five.example.com"), "six": keyed("s3://ours/keys", "six.example.com"),
 		})
 		d.serve(t, func(c *Config) {
 			c.StateStore = func(commit string) string {
@@ -173,6 +177,7 @@ func TestOnlyStateStoresThatTheBranchNamesAreRead(t *testing.T) {
 		want := map[string]bool{
 			"s3://theirs/one.example.com": false, "s3://ours/two.example.com": true,
 			"s3://named/three.example.com": true, "s3://proposed/four.example.com": false,
+			"s3://ours/five.example.com": false, "s3://ours/six.example.com": true,
 		}
 		if !maps.Equal(d.stores, want) {
 			t.Errorf("got %v, want %v", d.stores, want)
