@@ -297,8 +297,8 @@ func leaseLost(t *testing.T, k8s *kubetest.ControlPlane) {
 	s := newScene(t, k8s, 1)
 	s.deploy("web", 2, 0)
 	lost := errors.New("the lease is lost")
-	guarded := s.cluster.Guarded(func(context.Context, string) error {
-		if s.node("a").Schedulable { // it lasts for the cordon
+	guarded := s.cluster.Guarded(func(_ context.Context, operation string) error {
+		if strings.HasPrefix(operation, "the change of node") { // it lasts for the cordon
 			return nil
 		}
 		return lost

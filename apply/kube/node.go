@@ -31,7 +31,7 @@ func New(api kubernetes.Interface, now func() time.Time) Cluster {
 }
 
 // Guarded asks guard before each request that changes a node or removes a pod. After an error the request is not sent. It is
-// given up at the moment that until names.
+// given up at the moment that until names. The guard must not call the API server: it also runs while a request is written.
 func (c Cluster) Guarded(guard func(ctx context.Context, operation string) error, until func() time.Time) Cluster {
 	c.guard, c.until = guard, until
 	return c
