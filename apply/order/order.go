@@ -41,7 +41,7 @@ type Step struct {
 // empty, they go by zone.
 func Steps(plan diff.Plan, now Status) []Step {
 	changes := slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return c.Effect == diff.Forbid })
-	slices.SortFunc(changes, func(a, b diff.Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
+	slices.SortFunc(changes, func(a, b diff.Change) int { return topology.CompareRefs(rank(a.Ref), rank(b.Ref)) })
 
 	if plan.EndsCluster() {
 		return ending(changes)
@@ -195,8 +195,22 @@ var unnamed = map[topology.Kind]topology.Kind{
 	topology.KindLaunchTemplate: topology.KindStoreFile,
 }
 
+// channel lists the addons, and needs them: the control plane applies an addon once, when it reads a new hash there.
+var channel = topology.StoreFile{Path: topology.Channel}.Ref()
+
+// rank sorts the channel behind the other files of its folder.
+func rank(ref topology.Ref) topology.Ref {
+	if ref == channel {
+		ref.Name = "addons/~"
+	}
+	return ref
+}
+
 // waitsFor reports whether a resource needs the other one, by a field or unnamed.
 func waitsFor(r topology.Resource, other topology.Ref) bool {
+	if r.Ref() == channel && other != channel && strings.HasPrefix(other.Name, "addons/") {
+		return true
+	}
 	return slices.Contains(topology.Needs(r), other) || unnamed[r.Ref().Kind] == other.Kind
 }
 

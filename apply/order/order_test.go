@@ -94,6 +94,20 @@ func TestEveryStepStandsBehindWhatItWaitsFor(t *testing.T) {
 	}
 }
 
+// A control plane that reads a new hash beside the old manifest applies that one, and never the new one.
+func TestTheChannelIsWrittenAfterItsAddonsAndBeforeAnyRoll(t *testing.T) {
+	channel, addon := topology.StoreFile{Path: topology.Channel}, topology.StoreFile{Path: "addons/coredns.addons.k8s.io/k8s-1.12.yaml"}
+	steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.InPlace, channel), change(diff.InPlace, addon), change(diff.Roll, master("a"))}}, nil)
+	got := map[topology.Ref][]topology.Ref{}
+	for _, s := range steps {
+		got[s.Change.Ref] = s.After
+	}
+	want := map[topology.Ref][]topology.Ref{addon.Ref(): nil, channel.Ref(): {addon.Ref()}, master("a").Ref(): {channel.Ref()}}
+	if d := cmp.Diff(want, got); d != "" {
+		t.Error(d)
+	}
+}
+
 func TestControlPlaneZonesAreChained(t *testing.T) {
 	var zones []string
 	steps := Steps(everything(), nil)

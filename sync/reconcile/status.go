@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -48,7 +49,7 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 // done is the status of a plan of which every step was carried out.
 func (p Planned) done() (commitstatus.State, string) {
 	if p.Plan.Empty() && !p.Plan.UpgradeStep.Last() && slices.ContainsFunc(p.State.Instances, func(m topology.Instance) bool { return m.NodePool != "" }) {
-		return commitstatus.Pending, p.upgradeStepText() + "waiting until Karpenter has replaced the nodes that are too old for the next step"
+		return commitstatus.Pending, commitstatus.Describe(condition.Of(condition.KarpenterLags).Prefix(p.upgradeStepText() + "waiting: "))
 	}
 	if !p.Plan.Empty() || !p.Plan.UpgradeStep.Last() {
 		return commitstatus.Pending, p.upgradeStepText() + "applied " + p.Render().Summary() + "; checking again"
