@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 )
@@ -34,10 +35,18 @@ func (s Status) hearMembers() {
 			continue
 		}
 		n.witnesses = slices.Insert(n.witnesses, 0, s.membersSay(*n))
-		if !repair.Condemned(n.witnesses) {
+		if !repair.Condemned(n.witnesses) && !s.pastWitnesses(*n) {
 			s.doubtSilence(*n)
 		}
 	}
+}
+
+// pastWitnesses reports that a node is on its way out and that no second witness is left: it was taken out of its load balancers,
+// and there is no access to Kubernetes. Doubt would last for ever, and decide nothing: the node goes whether its members are down
+// or only cut off, and the majority has answered without them.
+func (s Status) pastWitnesses(n Node) bool {
+	registered := func(b rollout.Balancer) bool { return b.State == rollout.Registered }
+	return !n.Leaving.IsZero() && s.joined == nil && !slices.ContainsFunc(n.Balancers, registered)
 }
 
 // witnesses begins with those that cost nothing, and ends when they settle it.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/kube"
@@ -119,5 +120,31 @@ func TestAMemberThatSpeaksIsNotDoubted(t *testing.T) {
 	s.hearMembers()
 	if got := s.Etcd[1].Members[1]; got.Health != quorum.Unhealthy || repair.Condemned(b.witnesses) {
 		t.Errorf("%s is %s, and its instance is to end: %v", got.Name, got.Health, repair.Condemned(b.witnesses))
+	}
+}
+
+// The roll took the instance out of its load balancer, which was the only second witness.
+func TestWithoutKubernetesARollEndsANodeThatDiesWhileItIsOutOfService(t *testing.T) {
+	s := newScene(t, "2")
+	s.halfway()
+	s.sites["a"].dead = true
+	_ = s.reconcile(s.version, s.wire, func(r *Run) { r.Nodes, r.Reader = nil, checked{s, passed} })
+	s.wantEnded("i-1a")
+}
+
+func TestANodeThatIsOutOfServiceStaysUnknownWhileAWitnessCanBeAsked(t *testing.T) {
+	silent := func(r *health.Report) { r.Members[0].Health, r.Silent["a"] = quorum.Unhealthy, true }
+	for name, other := range map[string]trouble{
+		"its node is ready":          {},
+		"Kubernetes does not answer": {fails: []string{"Nodes"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScene(t, "2")
+			s.halfway()
+			s.trouble = other
+			s.etcd = silent
+			_ = s.minutes(30)
+			s.wantEnded()
+		})
 	}
 }
