@@ -236,7 +236,7 @@ func (l *leading) term() (*lease.Lease, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.held == nil {
-		return nil, condition.Fail(condition.Of(condition.LeaderUnknown, "why", apply.Explain(cmp.Or(l.doubt, errNoStore))))
+		return nil, condition.Fail(apply.ReasonOf(cmp.Or(l.doubt, errNoStore)).Prefix("it is unknown which service leads: "))
 	}
 	return l.held, nil
 }
@@ -320,7 +320,7 @@ func (w *watched) hold(ctx context.Context, c desired.Cluster, commit string) (*
 		return err
 	}})
 	if err != nil && !errors.Is(err, lease.ErrHeld) && ctx.Err() == nil {
-		err = condition.Fail(condition.Of(condition.LeaseNotTaken, "why", apply.Explain(err)))
+		err = condition.Fail(apply.ReasonOf(err).Prefix("nothing is changed without the cluster's lease: "))
 	}
 	return held, err
 }
