@@ -88,7 +88,7 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	if err != nil {
 		return Planned{}, err
 	}
-	state, err := p.Observe(ctx, ScopeOf(c))
+	state, err := p.observe(ctx, c)
 	if err != nil {
 		return Planned{}, fmt.Errorf("observe %s: %w", c.Name, err)
 	}
@@ -108,6 +108,9 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 		return Planned{}, err
 	}
 	planned.Home = seen
+	if planned.compared {
+		planned.Plan.Relax(planned.Cluster.Topology, c.Rolling, seen.Home.Rolling)
+	}
 	for ref, why := range seen.Refused {
 		planned.Plan.Refuse(ref, why)
 	}
@@ -122,6 +125,41 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	}
 	planned.Warnings = append(planned.Warnings, p.rehearse(ctx, planned, known)...)
 	return planned, nil
+}
+
+// observe asks AWS a second time if a cluster that has etcd volumes lacks something. One list that is wrongly empty would
+// take the API servers out of their load balancer, or roll every instance.
+func (p Planner) observe(ctx context.Context, c desired.Cluster) (actual.State, error) {
+	first, err := p.Observe(ctx, ScopeOf(c))
+	if err != nil || c.Policy.Deletion || len(topology.EtcdVolumes(first.Topology)) == 0 || gaps(c.Topology, first) == 0 {
+		return first, err
+	}
+	second, err := p.Observe(ctx, ScopeOf(c))
+	if err == nil && gaps(c.Topology, second) > gaps(c.Topology, first) {
+		return first, nil
+	}
+	return second, err
+}
+
+// gaps counts what AWS did not show: wanted resources, the template versions in use, and any instance at all.
+func gaps(want topology.Topology, state actual.State) (n int) {
+	for ref := range want.All() {
+		have, shown := state.Topology.Get(ref)
+		if group, is := have.(topology.AutoScalingGroup); is && group.Template == "" {
+			n++
+		} else if !shown && ref.Kind != topology.KindStoreFile && ref.Kind != topology.KindStoreSecret { // these are observed later
+			n++
+		}
+	}
+	for _, m := range state.Instances {
+		if !m.Group.IsZero() && m.Template == "" {
+			n++
+		}
+	}
+	if len(state.Instances) == 0 {
+		n++
+	}
+	return n
 }
 
 // compare plans the end of the cluster, or the next upgrade step, or all of the way.
@@ -192,7 +230,7 @@ var byName = map[topology.Kind]bool{
 // gives by id, those that can only be found by name, its names in the hosted
 // zone, and the images that it names.
 func ScopeOf(c desired.Cluster) actual.Scope {
-	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Ends: c.Policy.Deletion, Spelled: map[topology.Ref]string{}}
+	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Ends: c.Policy.Deletion, Images: c.Images(), Spelled: map[topology.Ref]string{}}
 	for ref, r := range c.Topology.All() {
 		if topology.Owner(r) == topology.Shared {
 			scope.Shared = append(scope.Shared, ref)
@@ -207,12 +245,10 @@ func ScopeOf(c desired.Cluster) actual.Scope {
 			scope.WrittenIPv6 = append(scope.WrittenIPv6, ref)
 		}
 		if lt, ok := r.(topology.LaunchTemplate); ok {
-			scope.Images, scope.Spelled[ref] = append(scope.Images, lt.Image), lt.Image
+			scope.Spelled[ref] = lt.Image
 		}
 	}
 	scope.APIAddresses = len(scope.Records) == 0 && !scope.Ends // without a name, instances know the load balancer by its addresses
-	slices.Sort(scope.Images)
-	scope.Images = slices.Compact(scope.Images)
 	return scope
 }
 

@@ -3,10 +3,12 @@ package reconcile
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -46,6 +48,9 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 
 // done is the status of a plan of which every step was carried out.
 func (p Planned) done() (commitstatus.State, string) {
+	if p.Plan.Empty() && !p.Plan.UpgradeStep.Last() && slices.ContainsFunc(p.State.Instances, func(m topology.Instance) bool { return m.NodePool != "" }) {
+		return commitstatus.Pending, commitstatus.Describe(condition.Of(condition.KarpenterLags).Prefix(p.upgradeStepText() + "waiting: "))
+	}
 	if !p.Plan.Empty() || !p.Plan.UpgradeStep.Last() {
 		return commitstatus.Pending, p.upgradeStepText() + "applied " + p.Render().Summary() + "; checking again"
 	}

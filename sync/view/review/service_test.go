@@ -159,17 +159,22 @@ func TestOnlyStateStoresThatTheBranchNamesAreRead(t *testing.T) {
 		in := func(store, name string) string {
 			return strings.Replace(cluster(name), "s3://state.example.com", store, 1)
 		}
+		keyed := func(keys, name string) string {
+			return strings.Replace(in("s3://ours", name), "  configBase:", "  keyStore: "+keys+"\n  configBase:", 1)
+		}
 		const book = "apiVersion: quorate.dev/v1\nkind: Rules\nstateStore: "
 		d.push("a", map[string]string{"one": in("s3://ours", "one.example.com"), rules.File: book + "s3://named"})
 		d.propose(7, "b", map[string]string{
 			"one": in("s3://theirs", "one.example.com"), "two": in("s3://ours", "two.example.com"),
 			"three": in("s3://named", "three.example.com"), "four": in("s3://proposed", "four.example.com"), rules.File: book + "s3://proposed",
+			"five": keyed("s3://theirs/pki", "five.example.com"), "six": keyed("s3://ours/keys", "six.example.com"),
 		})
 		d.serve(t)
 		after(time.Second)
 		want := map[string]bool{
 			"s3://theirs/one.example.com": false, "s3://ours/two.example.com": true,
 			"s3://named/three.example.com": true, "s3://proposed/four.example.com": false,
+			"s3://ours/five.example.com": false, "s3://ours/six.example.com": true,
 		}
 		if !maps.Equal(d.stores, want) {
 			t.Errorf("got %v, want %v", d.stores, want)
