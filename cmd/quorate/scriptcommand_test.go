@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/quorate/quorate/sim/standalone"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files in the scripts")
@@ -200,7 +202,7 @@ func simCommandOfScript(ts *testscript.TestScript, neg bool, args []string) {
 // It sets what goes wrong in the region from now on, as curl -X PUT would.
 func faultsCommandOfScript(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) == 1, "faults JSON")
-	request, err := http.NewRequest(http.MethodPut, ts.Getenv("AWS_ENDPOINT_URL")+faultsPath, strings.NewReader(args[0]))
+	request, err := http.NewRequest(http.MethodPut, ts.Getenv("AWS_ENDPOINT_URL")+standalone.FaultsPath, strings.NewReader(args[0]))
 	ts.Check(err)
 	answer, err := http.DefaultClient.Do(request)
 	ts.Check(err)

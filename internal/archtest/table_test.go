@@ -182,6 +182,10 @@ var table = map[string]row{
 	"internal/pathpattern":   {nil, "it compares a pattern with a path and knows what neither is for"},
 	"internal/printable":     {nil, "everybody who shows what others wrote imports it, so it may import nobody"},
 	"internal/prices":        {[]string{"topology"}, "a bill is a function of a topology and a table; fetching prices is somebody else's"},
+	"sim/standalone": {
+		[]string{"desired/rendering", "topology", "sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks"},
+		"it puts a region, its instances and the proxy together, and plans nothing",
+	},
 	"sim/demo": {
 		[]string{
 			"apply/...", "desired/...", "diff", "render", "sync/...", "topology",
@@ -197,7 +201,7 @@ var table = map[string]row{
 	"cmd/quorate": {
 		[]string{
 			"actual", "actual/history", "actual/vitals", "apply/...", "checkup", "condition", "desired/...", "diff", "examples", "explain", "preflight", "render", "sync/...", "topology",
-			"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sim/demo", "internal/durable", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/pricelist", "internal/prices", "internal/printable",
+			"internal/awsapi", "sim/kopsnode", "sim/standalone", "sim/demo", "internal/durable", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/pricelist", "internal/prices", "internal/printable",
 		},
 		"it wires everything, and nobody imports it",
 	},
@@ -246,7 +250,7 @@ var outsiders = []struct {
 	},
 	{
 		"k8s.io/",
-		[]string{"apply/kube", "cmd/quorate", "sim/kopsnode", "internal/kopskeys", "sim/kubetest"},
+		[]string{"apply/kube", "cmd/quorate", "sim/kopsnode", "sim/standalone", "internal/kopskeys", "sim/kubetest"},
 		"Kubernetes types stay at the edge: an instance is ready or not, empty or not, with a sentence",
 	},
 	{

@@ -1,4 +1,4 @@
-package main
+package standalone
 
 import (
 	"encoding/json"
@@ -9,18 +9,17 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// faultsPath is where the switches of a served region are read (GET) and set (PUT). No
+// FaultsPath is where the switches of a served region are read (GET) and set (PUT). No
 // AWS call can mean it: those are posted, and no bucket's name begins with an underscore.
-const faultsPath = "/_faults"
+const FaultsPath = "/_faults"
 
-// faults are what goes wrong in a simulated region. The zero value is a good day.
-type faults struct {
+// Faults are what goes wrong in a simulated region. The zero value is a good day.
+type Faults struct {
 	Deny         []string `json:"deny"`         // actions that IAM denies, such as ec2:CreateVpc or iam:*
 	Throttle     int      `json:"throttle"`     // every n-th call is throttled
 	ServerErrors int      `json:"serverErrors"` // every n-th call ends in AWS's internal error
@@ -33,21 +32,8 @@ type faults struct {
 	Stale  metav1.Duration  `json:"stale"` // how old reads are, at AWS's own pace
 }
 
-func (f *faults) flags(c *cobra.Command) {
-	set := c.Flags()
-	set.StringSliceVar(&f.Deny, "deny", nil, "actions to deny as IAM does, e.g. ec2:CreateVpc or iam:*")
-	set.IntVar(&f.Throttle, "throttle", 0, "throttle every n-th call")
-	set.IntVar(&f.ServerErrors, "server-errors", 0, "answer every n-th call with an internal error")
-	set.IntVar(&f.LoseAnswers, "lose-answers", 0, "lose the answer to every n-th changing call, after its effect")
-	set.BoolVar(&f.RefuseKeys, "refuse-keys", false, "refuse all credentials")
-	set.StringSliceVar(&f.ZonesDown, "zone-down", nil, "zones that are down")
-	set.StringSliceVar(&f.Unoffered, "unoffered", nil, "instance types that a zone does not have, e.g. m5.large@us-east-1b")
-	set.StringToInt64Var(&f.Quotas, "quota", nil, "quotas of the account by their `codes`, e.g. L-F678F1CE=1 for one VPC")
-	set.DurationVar(&f.Stale.Duration, "stale", 0, "answer reads with the world of so long ago, at AWS's own pace")
-}
-
 // check refuses what could never take effect.
-func (f *faults) check(zones []string) error {
+func (f *Faults) check(zones []string) error {
 	for _, action := range f.Deny {
 		_, err := path.Match(action, "")
 		if service, operation, ok := strings.Cut(action, ":"); err != nil || !ok || service == "" || operation == "" {
@@ -68,7 +54,7 @@ func (f *faults) check(zones []string) error {
 }
 
 // intercept decides the fate of calls, the gravest fault first.
-func (f *faults) intercept(c awssim.Call) awssim.Fate {
+func (f *Faults) intercept(c awssim.Call) awssim.Fate {
 	nth := func(n int) bool { return n > 0 && c.N%n == 0 }
 	switch {
 	case f.RefuseKeys:
@@ -85,7 +71,7 @@ func (f *faults) intercept(c awssim.Call) awssim.Fate {
 	return awssim.Proceed
 }
 
-func (f *faults) denies(c awssim.Call) bool {
+func (f *Faults) denies(c awssim.Call) bool {
 	return slices.ContainsFunc(f.Deny, func(pattern string) bool { return covers(pattern, c) })
 }
 
@@ -101,11 +87,11 @@ type switchboard struct {
 	zones  []string
 
 	mu  sync.Mutex
-	now faults
+	now Faults
 }
 
 // set replaces all faults. Zones that are no longer down come up again.
-func (s *switchboard) set(f faults) error {
+func (s *switchboard) set(f Faults) error {
 	if err := f.check(s.zones); err != nil {
 		return err
 	}
@@ -136,7 +122,7 @@ func (s *switchboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.Method {
 	case http.MethodGet:
 	case http.MethodPut:
-		var f faults
+		var f Faults
 		decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, 1<<20))
 		decoder.DisallowUnknownFields()
 		err := decoder.Decode(&f)
@@ -154,11 +140,13 @@ func (s *switchboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w.Header().Set("Content-Type", "application/json")
-	_ = writeJSON(w, s.now) // it fails if who asked has gone
+	answer := json.NewEncoder(w)
+	answer.SetIndent("", "  ")
+	_ = answer.Encode(s.now) // it fails if who asked has gone
 }
 
 // offers are the types that zones do not have.
-func (f *faults) offers() []awssim.Offer {
+func (f *Faults) offers() []awssim.Offer {
 	var list []awssim.Offer
 	for _, offer := range f.Unoffered {
 		name, zone, _ := strings.Cut(offer, "@")

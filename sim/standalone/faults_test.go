@@ -1,4 +1,4 @@
-package main
+package standalone
 
 import (
 	"net/http"
@@ -14,18 +14,18 @@ func TestFaultsHaveTheFateThatAWSWouldGiveThem(t *testing.T) {
 	look := awssim.Call{Service: "ec2", Operation: "DescribeVpcs", N: 6}
 	cases := []struct {
 		name         string
-		faults       faults
+		faults       Faults
 		create, look awssim.Fate
 	}{
-		{"a good day", faults{}, awssim.Proceed, awssim.Proceed},
-		{"one action denied", faults{Deny: []string{"ec2:CreateVpc"}}, awssim.Deny, awssim.Proceed},
-		{"actions denied as IAM writes them", faults{Deny: []string{"EC2:describe*"}}, awssim.Proceed, awssim.Deny},
-		{"every third call throttled", faults{Throttle: 3}, awssim.Throttle, awssim.Throttle},
-		{"every fourth call throttled", faults{Throttle: 4}, awssim.Proceed, awssim.Proceed},
-		{"every second call an internal error", faults{ServerErrors: 2}, awssim.ServerError, awssim.ServerError},
-		{"answers to changing calls lost", faults{LoseAnswers: 1}, awssim.LoseAnswer, awssim.Proceed},
-		{"denied before throttled", faults{Deny: []string{"ec2:*"}, Throttle: 1}, awssim.Deny, awssim.Deny},
-		{"refused before denied", faults{RefuseKeys: true, Deny: []string{"ec2:*"}}, awssim.BadKeys, awssim.BadKeys},
+		{"a good day", Faults{}, awssim.Proceed, awssim.Proceed},
+		{"one action denied", Faults{Deny: []string{"ec2:CreateVpc"}}, awssim.Deny, awssim.Proceed},
+		{"actions denied as IAM writes them", Faults{Deny: []string{"EC2:describe*"}}, awssim.Proceed, awssim.Deny},
+		{"every third call throttled", Faults{Throttle: 3}, awssim.Throttle, awssim.Throttle},
+		{"every fourth call throttled", Faults{Throttle: 4}, awssim.Proceed, awssim.Proceed},
+		{"every second call an internal error", Faults{ServerErrors: 2}, awssim.ServerError, awssim.ServerError},
+		{"answers to changing calls lost", Faults{LoseAnswers: 1}, awssim.LoseAnswer, awssim.Proceed},
+		{"denied before throttled", Faults{Deny: []string{"ec2:*"}, Throttle: 1}, awssim.Deny, awssim.Deny},
+		{"refused before denied", Faults{RefuseKeys: true, Deny: []string{"ec2:*"}}, awssim.BadKeys, awssim.BadKeys},
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
@@ -59,7 +59,7 @@ func TestFaultsAreSetAndReadOverHTTP(t *testing.T) {
 	}
 	for _, tc := range cases {
 		answer := httptest.NewRecorder()
-		s.ServeHTTP(answer, httptest.NewRequest(tc.method, faultsPath, strings.NewReader(tc.body)))
+		s.ServeHTTP(answer, httptest.NewRequest(tc.method, FaultsPath, strings.NewReader(tc.body)))
 		if answer.Code != tc.code || !strings.Contains(answer.Body.String(), tc.says) {
 			t.Errorf("%s: %d %s", tc.name, answer.Code, answer.Body)
 		}
