@@ -79,7 +79,7 @@ story: build ## Play the demo to its end, which fails if anything of it did not 
 .PHONY: test
 test: lint archtest build $(KOPS) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE) ## Everything that CI runs
 	@# Each of the first leaves a processor idle at times. The others run etcd in real time, and need all processors.
-	$(MAKE) --no-print-directory --jobs 2 --output-sync=line unit race long image-test
+	$(MAKE) --no-print-directory --jobs 2 --output-sync=line long unit race image-test
 	$(MAKE) --no-print-directory kops
 	@# The contract tests take the time that these two spend waiting.
 	nice $(MAKE) --no-print-directory contract & $(MAKE) --no-print-directory story days; wait $$!
