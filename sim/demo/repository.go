@@ -12,6 +12,8 @@ import (
 	gitconfig "github.com/go-git/go-git/v5/config"
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/object"
+
+	"github.com/quorate/quorate/desired"
 )
 
 // repository is a bare repository, as a Git host has it, and a clone that an author
@@ -71,6 +73,24 @@ func (r *repository) push(content, message string) error {
 		return fmt.Errorf("push: %w", err)
 	}
 	return nil
+}
+
+// problems are those of the manifest at a commit; none if the clone does not have it.
+func (r *repository) problems(hash string) []desired.Problem {
+	commit, err := r.work.CommitObject(plumbing.NewHash(hash))
+	if err != nil {
+		return nil
+	}
+	file, err := commit.File(manifestPath)
+	if err != nil {
+		return nil
+	}
+	text, err := file.Contents()
+	if err != nil {
+		return nil
+	}
+	_, problems := desired.Build([]desired.File{{Name: manifestPath, Data: []byte(text)}})
+	return problems
 }
 
 var (

@@ -26,6 +26,9 @@ func (s *story) onPlan(p reconcile.Planned) {
 		plan := p.Render()
 		s.tell("Plan: %s", plan.Summary())
 		s.list(brief(plan))
+		for _, c := range p.Plan.Forbidden() {
+			s.tell("%s is refused: %s", c.Ref, c.Reason)
+		}
 	}
 }
 
@@ -86,7 +89,6 @@ func (s *story) stay(ctx context.Context) {
   cd %s
   edit %s, say maxSize of the workers, then
   git commit -am 'Try it' && git push
-  If a manifest is invalid, the pages list its problems in full.
 
   What became of each commit:
     git fetch origin refs/notes/quorate:refs/notes/quorate
@@ -121,7 +123,13 @@ func (s *story) onStatus(status commitstatus.Status) {
 	tell := s.yours && status.State != commitstatus.Pending && s.fates[about] != status.State
 	s.fates[about] = status.State
 	s.mu.Unlock()
-	if tell {
-		s.tell("%.7s %s: %s: %s", status.Commit, status.Context, status.State, status.Description)
+	if !tell {
+		return
+	}
+	s.tell("%.7s %s: %s: %s", status.Commit, status.Context, status.State, status.Description)
+	if status.State == commitstatus.Failure { // a status has no room for all of them
+		for _, p := range s.stage.repo.problems(status.Commit) {
+			s.tell("%s", p)
+		}
 	}
 }

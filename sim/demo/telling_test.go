@@ -83,4 +83,7 @@ func TestAfterTheStoryTheDemoReportsTheUsersCommits(t *testing.T) {
 	head, err := repo.work.Head()
 	check(err)
 	out.await(ctx, t, head.Hash().String()[:7]+" quorate/apply/ha.example.com: success")
+
+	check(repo.push(strings.Replace(string(examples.HA), "maxSize:", "maxSiez:", 1), "Misspell a field"))
+	out.await(ctx, t, manifestPath+`:\d+:3: .*maxSiez.*did you mean "maxSize"`)
 }
