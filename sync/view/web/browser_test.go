@@ -88,7 +88,7 @@ func TestABrowserShowsWhatWasDoneForACommit(t *testing.T) {
 	}
 	heard := b.Heard()
 	for _, want := range []string{
-		"heading " + ha + " at 9f2c41d07b", "heading The reconcile that goes on", "heading Reconciles", "navigation Breadcrumb",
+		"heading " + ha + " at 9f2c41d07b", "heading The reconcile that goes on", "heading Audit trail", "navigation Breadcrumb",
 		"table Reconciles that changed or refused something, the newest first", "columnheader Outcome", "rowheader " + zoneA.String(),
 	} {
 		if !slices.Contains(heard, want) {
