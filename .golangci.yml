@@ -137,7 +137,7 @@ linters:
         text: net\.Listen(Packet)? must not be called
       # The simulated region does things by itself, on its own clock, long after the call that set
       # them off has been answered. What goes wrong around it does as well.
-      - path: ^sim/(awssim|chaos|etcdmanager|kopsnode)/
+      - path: ^sim/(awssim|chaos|etcdmanager|kopsnode|standalone)/
         linters: [contextcheck]
       # These structs are decoded by name, and AWS spells it this way.
       - path: ^sim/awssim/
