@@ -200,7 +200,7 @@ func summary(r audit.Record) string {
 }
 
 func auditCommand() *cobra.Command {
-	c := &cobra.Command{Use: "audit", Short: "Maintain the audit trail"}
+	c := &cobra.Command{Use: "audit", Short: "Maintain the audit trail", Example: "  quorate audit verify"}
 	c.AddCommand(verifyCommand())
 	return c
 }

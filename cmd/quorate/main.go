@@ -8,9 +8,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/signal"
 	"syscall"
+
+	"k8s.io/klog/v2"
 
 	"github.com/quorate/quorate/sim/kopsnode"
 )
@@ -19,6 +22,7 @@ func main() {
 	if code, simulated := kopsnode.Main(); simulated {
 		os.Exit(code)
 	}
+	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // client-go logs the errors that it returns, too
 	terminated := make(chan os.Signal, 1)
 	signal.Notify(terminated, syscall.SIGTERM)
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -60,7 +60,7 @@ are. The credentials need pricing:GetProducts.`,
 	}
 	refresh.Flags().StringSliceVar(&regions, "region", nil, "region to fetch; may be repeated")
 	cobra.CheckErr(refresh.MarkFlagRequired("region"))
-	c := &cobra.Command{Use: "prices", Short: "Maintain the prices that plans are reckoned with"}
+	c := &cobra.Command{Use: "prices", Short: "Maintain the prices that plans are reckoned with", Example: refresh.Example}
 	c.AddCommand(refresh)
 	return c
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
@@ -27,6 +28,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 	root.PersistentFlags().String("log-level", "info", "minimum level of the log on standard error: debug, info, warn, error")
 	root.Version = versionText()
 	root.SetVersionTemplate("quorate {{.Version}}\n")
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "FlagUsages ", "FlagUsagesWrapped 80 "))
 	for _, g := range []struct {
 		title    string
 		commands []*cobra.Command
