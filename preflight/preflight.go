@@ -83,6 +83,7 @@ var checks = []check{
 	{"quotas", checkQuotas},
 	{"keys", checkKeys},
 	{"access logs", checkAccessLogs},
+	{"the bucket of the issuer", checkIssuer},
 	{"certificates", checkCertificates},
 	{"new instances", checkLaunches},
 	{"permissions", checkPermissions},

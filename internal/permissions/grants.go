@@ -118,6 +118,7 @@ var observing = []grant{
 	{id: "DescribeKeys", actions: "kms:DescribeKey kms:GetKeyPolicy kms:ListGrants", on: within("kms", Cluster.keys)},
 	{id: "ReadCertificates", actions: "acm:DescribeCertificate", on: within("acm", Cluster.certificates)},
 	{id: "ReadLogs", actions: "s3:GetBucketLocation s3:GetBucketPolicy", on: within("s3", Cluster.logs)},
+	{id: "CheckIssuerBucket", actions: "s3:GetBucketOwnershipControls s3:GetBucketPolicyStatus", on: within("s3", func(c Cluster) []string { return buckets(c.published()) })},
 	{id: "FindState", actions: "s3:GetBucketLocation s3:ListBucket", on: within("s3", func(c Cluster) []string {
 		folder, _ := c.store()
 		return buckets(slices.Concat(c.elsewhere("cluster-*"), c.secretStores(), []string{folder}))
@@ -257,7 +258,6 @@ var changing = []grant{
 	}},
 	{id: "ChangeWhoSeesNames", actions: "route53:AssociateVPCWithHostedZone route53:DisassociateVPCFromHostedZone", on: within("route53", fixed("hostedzone/*"))},
 	{id: "WriteState", actions: "s3:PutObject", on: join(inStore([]string{"*"}, []string{"*"}), within("s3", Cluster.secretStores), within("s3", func(c Cluster) []string { return c.elsewhere("cluster-spec") }))},
-	{id: "CheckIssuerBucket", actions: "s3:GetBucketPolicyStatus", on: within("s3", func(c Cluster) []string { return buckets(c.published()) })},
 	{id: "KeepIssuerPublic", actions: "s3:GetObjectAcl s3:PutObjectAcl", on: within("s3", Cluster.published)},
 	{id: "ReadKeys", actions: "s3:GetObject", on: inStore([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"})},
 	{id: "RemoveState", actions: "s3:DeleteObject", on: inStore([]string{"instancegroup/*"}, nil)},

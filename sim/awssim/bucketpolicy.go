@@ -43,6 +43,17 @@ func checkACL(header http.Header) error {
 	return nil
 }
 
+type ownershipXML struct {
+	XMLName   xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ OwnershipControls"`
+	Ownership string   `xml:"Rule>ObjectOwnership"`
+}
+
+// getBucketOwnershipControls says what is so of every bucket that was made since April 2023: it takes no ACLs.
+func (w *world) getBucketOwnershipControls(in s3Request) (s3Answer, error) {
+	_, err := w.bucket(in)
+	return s3Answer{xml: ownershipXML{Ownership: "BucketOwnerEnforced"}}, err
+}
+
 type encryptionXML struct {
 	XMLName   xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ServerSideEncryptionConfiguration"`
 	Algorithm string   `xml:"Rule>ApplyServerSideEncryptionByDefault>SSEAlgorithm"`

@@ -26,12 +26,13 @@ var s3Operations = map[string]operation{
 	"DeleteObjects":     mutates((*world).deleteObjects),
 
 	// bucketpolicy.go
-	"GetObjectAcl":            present((*world).getObjectACL),
-	"GetBucketEncryption":     present((*world).getBucketEncryption),
-	"GetBucketPolicy":         present((*world).getBucketPolicy),
-	"GetBucketPolicyStatus":   present((*world).getBucketPolicyStatus),
-	"PutBucketPolicy":         mutates((*world).putBucketPolicy),
-	"DeletePublicAccessBlock": mutates((*world).deletePublicAccessBlock),
+	"GetObjectAcl":               present((*world).getObjectACL),
+	"GetBucketEncryption":        present((*world).getBucketEncryption),
+	"GetBucketPolicy":            present((*world).getBucketPolicy),
+	"GetBucketOwnershipControls": present((*world).getBucketOwnershipControls),
+	"GetBucketPolicyStatus":      present((*world).getBucketPolicyStatus),
+	"PutBucketPolicy":            mutates((*world).putBucketPolicy),
+	"DeletePublicAccessBlock":    mutates((*world).deletePublicAccessBlock),
 }
 
 // present makes the row of a read that is never stale.
@@ -82,6 +83,7 @@ var s3Routes = []s3Route{
 	{http.MethodPost, onBucket, "DeleteObjects", "delete", nil},
 	{http.MethodGet, onObject, "GetObjectAcl", "acl", nil},
 	{http.MethodGet, onBucket, "GetBucketEncryption", "encryption", nil},
+	{http.MethodGet, onBucket, "GetBucketOwnershipControls", "ownershipControls", nil},
 	{http.MethodGet, onBucket, "GetBucketPolicy", "policy", nil},
 	{http.MethodGet, onBucket, "GetBucketPolicyStatus", "policyStatus", nil},
 	{http.MethodPut, onBucket, "PutBucketPolicy", "policy", nil},
