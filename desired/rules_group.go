@@ -15,6 +15,7 @@ var groupRules = []rule{
 	{"a control-plane group is one instance in one zone", controlPlaneRule},
 	{"AWS does not end control-plane nodes", endRule},
 	{"a group has an image", imageRule},
+	{"groups of Karpenter have one", karpenterRule},
 	{"labels and taints are those of Kubernetes", labelRule},
 	{"instances can be replaced", suspendRule},
 }
@@ -66,6 +67,14 @@ func endRule(m manifest, r *report) {
 		}
 		if p := g.Spec.MixedInstancesPolicy; p == nil && g.Spec.MaxPrice != "" || p != nil && number(p.OnDemandAboveBase, 100) < 100 {
 			r.warnf(g.Source, "spec.maxPrice", "AWS may take the control-plane node of group %s back at two minutes' notice, and those of other zones with it; etcd loses its quorum then. Remove maxPrice, and let onDemandAboveBase be 100", g.Name())
+		}
+	}
+}
+
+func karpenterRule(m manifest, r *report) {
+	for _, g := range m.groups {
+		if g.Karpenter() && !m.Spec.Karpenter.Enabled {
+			r.warnf(g.Source, "spec.manager", "Karpenter is off, so group %s gets no instances; write karpenter: {enabled: true} in the cluster", g.Name())
 		}
 	}
 }

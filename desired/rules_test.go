@@ -183,6 +183,9 @@ var cases = map[string][]ruleCase{
 		one("  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 3\n", "  manager: Karpenter\n", `spec.image: group nodes names no image, so Karpenter would replace its nodes`),
 		one(masterA+"  image: ami-0123456789abcdef0\n", masterA, `spec.image: group master-a names no image, so its first instances get kops's default`),
 	},
+	"groups of Karpenter have one": {
+		inNodes("manager: Karpenter", `warning: spec.manager: Karpenter is off, so group nodes gets no instances`),
+	},
 	"labels and taints are those of Kubernetes": {
 		one("{pool: general}", "{-pool: general}", `spec.nodeLabels.-pool: "-pool": "general" is no label`),
 		one("{pool: general}", "{Exa_mple/pool: general}", `spec.nodeLabels["Exa_mple/pool"]: "Exa_mple/pool": "general" is no label`),

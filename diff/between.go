@@ -24,9 +24,7 @@ func (p Policy) Between(want, have topology.Topology, instances []topology.Insta
 		c.refuseRename(want, have)
 		if differs && c.excuse(want, have) {
 			c.shrink(instances)
-			if c.MovesKarpenter() {
-				plan.note(ref, "Karpenter then replaces the nodes that no longer match, at its own pace")
-			}
+			plan.noteKarpenter(c, instances)
 			plan.Changes = append(plan.Changes, c)
 		}
 	}

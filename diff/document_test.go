@@ -208,3 +208,29 @@ func TestWhatARunningClusterCannotChangeIsNotBegun(t *testing.T) {
 		t.Errorf("what people agreed to is refused: %+v", plan.Forbidden())
 	}
 }
+
+func TestAPlanThatSwitchesKarpenterOffSaysWhatKeepsRunning(t *testing.T) {
+	spec := func(karpenter string) topology.Topology {
+		all, err := topology.New(topology.StoreFile{Path: clusterFile, Content: "spec:\n" + karpenter + "  kubernetesVersion: 1.35.5\n", Ownership: topology.Owned})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return all
+	}
+	const on = "  karpenter:\n    cpuRequest: 500m\n    enabled: true\n"
+	its := []topology.Instance{{ID: "i-1", NodePool: "pool", State: "running"}, {ID: "i-2", State: "running"}}
+	for name, c := range map[string]struct {
+		want, have string
+		instances  []topology.Instance
+		notes      int
+	}{
+		"it has instances":      {"", on, its, 1},
+		"it has none":           {"", on, its[1:], 0},
+		"it stays on":           {strings.Replace(on, "500m", "1", 1), on, its, 0},
+		"kops never managed it": {"  channel: stable\n", "", its, 0},
+	} {
+		if notes := (Policy{}).Between(spec(c.want), spec(c.have), c.instances).Notes; len(notes) != c.notes {
+			t.Errorf("%s: %v", name, notes)
+		}
+	}
+}

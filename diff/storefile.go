@@ -1,6 +1,8 @@
 package diff
 
 import (
+	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/quorate/quorate/condition"
@@ -31,6 +33,21 @@ func fewerMembers(changes []FieldChange) []FieldChange {
 		}
 	}
 	return changes
+}
+
+var karpenterOn = regexp.MustCompile(`(?m)^  karpenter:\n(?:    .*\n)*?    enabled: true$`)
+
+// noteKarpenter says what a change does to Karpenter's nodes, which no plan lists.
+func (p *Plan) noteKarpenter(c Change, instances []topology.Instance) {
+	want, _ := c.Want.(topology.StoreFile)
+	have, _ := c.Have.(topology.StoreFile)
+	switch {
+	case c.MovesKarpenter():
+		p.note(c.Ref, "Karpenter then replaces or ends the nodes that no longer match, at its own pace")
+	case want.Path == clusterFile && karpenterOn.MatchString(have.Content) && !karpenterOn.MatchString(want.Content) &&
+		slices.ContainsFunc(instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.Gone() }):
+		p.note(c.Ref, "Karpenter is switched off, and its instances keep running; have it end them first: kubectl delete nodepools --all")
+	}
 }
 
 // MovesKarpenter reports whether the change writes what Karpenter makes nodes from, so that it replaces those that it has.

@@ -38,25 +38,28 @@ type ClusterSpec struct {
 		DNS          *struct{}        `json:"dns"`
 		LoadBalancer *APILoadBalancer `json:"loadBalancer"`
 	} `json:"api"`
-	AdditionalNetworkCIDRs        []string            `json:"additionalNetworkCIDRs"`
-	AdditionalPolicies            map[string]string   `json:"additionalPolicies"`
-	CloudLabels                   map[string]string   `json:"cloudLabels"`
-	CloudProvider                 string              `json:"cloudProvider"`
-	ConfigBase                    string              `json:"configBase"`
-	DNSZone                       string              `json:"dnsZone"`
-	EtcdClusters                  []EtcdCluster       `json:"etcdClusters"`
-	ExternalPolicies              map[string][]string `json:"externalPolicies"`
-	IAM                           IAM                 `json:"iam"`
-	KeyStore                      string              `json:"keyStore"`
-	KubernetesAPIAccess           []string            `json:"kubernetesApiAccess"`
-	KubernetesVersion             string              `json:"kubernetesVersion"`
-	MasterPublicName              string              `json:"masterPublicName"`
-	NetworkCIDR                   string              `json:"networkCIDR"`
-	NetworkID                     string              `json:"networkID"`
-	NodePortAccess                []string            `json:"nodePortAccess"`
-	NonMasqueradeCIDR             string              `json:"nonMasqueradeCIDR"`
-	RollingUpdate                 RollingUpdate       `json:"rollingUpdate"`
-	SecretStore                   string              `json:"secretStore"`
+	AdditionalNetworkCIDRs []string            `json:"additionalNetworkCIDRs"`
+	AdditionalPolicies     map[string]string   `json:"additionalPolicies"`
+	CloudLabels            map[string]string   `json:"cloudLabels"`
+	CloudProvider          string              `json:"cloudProvider"`
+	ConfigBase             string              `json:"configBase"`
+	DNSZone                string              `json:"dnsZone"`
+	EtcdClusters           []EtcdCluster       `json:"etcdClusters"`
+	ExternalPolicies       map[string][]string `json:"externalPolicies"`
+	IAM                    IAM                 `json:"iam"`
+	Karpenter              struct {
+		Enabled bool `json:"enabled"`
+	} `json:"karpenter"`
+	KeyStore                      string        `json:"keyStore"`
+	KubernetesAPIAccess           []string      `json:"kubernetesApiAccess"`
+	KubernetesVersion             string        `json:"kubernetesVersion"`
+	MasterPublicName              string        `json:"masterPublicName"`
+	NetworkCIDR                   string        `json:"networkCIDR"`
+	NetworkID                     string        `json:"networkID"`
+	NodePortAccess                []string      `json:"nodePortAccess"`
+	NonMasqueradeCIDR             string        `json:"nonMasqueradeCIDR"`
+	RollingUpdate                 RollingUpdate `json:"rollingUpdate"`
+	SecretStore                   string        `json:"secretStore"`
 	ServiceAccountIssuerDiscovery struct {
 		DiscoveryStore string `json:"discoveryStore"` // a publicly readable bucket
 	} `json:"serviceAccountIssuerDiscovery"`
