@@ -122,7 +122,7 @@ func loadBalancerRule(m manifest, r *report) {
 	case m.gossips():
 		r.warnf(m.Source, path, "kops has given up Classic load balancers, and Quorate cannot replace that of a gossip cluster, because clients use its address; move to class: Network with kops, and import the cluster again")
 	default:
-		r.warnf(m.Source, path, "kops has given up Classic load balancers, which it also makes where no class is written; write class: Network to have the one that is there replaced, without a moment when the API does not answer")
+		r.warnf(m.Source, path, "kops has given up Classic load balancers, which it also makes where no class is written; write class: Network to have one that is there replaced, without a moment when the API does not answer")
 	}
 }
 

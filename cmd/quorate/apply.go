@@ -64,7 +64,7 @@ type application struct {
 	r            *reach
 	cluster      desired.Cluster
 	prices       prices.Table
-	warnings     []string
+	warnings     []desired.Problem
 	yes          bool
 	pause, stuck time.Duration
 }

@@ -75,7 +75,7 @@ const judges = "judges"
 func (x *chosen) judge(c *cobra.Command, run func(context.Context, *cobra.Command, desired.Cluster) error) {
 	c.Annotations = map[string]string{judges: "clusters"}
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		return x.each(c.Context(), c, func(cluster desired.Cluster, _ []string) error { return run(c.Context(), c, cluster) })
+		return x.each(c.Context(), c, func(cluster desired.Cluster, _ []desired.Problem) error { return run(c.Context(), c, cluster) })
 	}
 }
 

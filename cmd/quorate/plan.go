@@ -45,7 +45,7 @@ AWS_ENDPOINT_URL for another endpoint.`,
 		if err != nil {
 			return err
 		}
-		return p.each(c.Context(), c, func(cluster desired.Cluster, warnings []string) error {
+		return p.each(c.Context(), c, func(cluster desired.Cluster, warnings []desired.Problem) error {
 			return p.run(c.Context(), c, cluster, known, warnings)
 		})
 	}
@@ -103,7 +103,7 @@ type planning struct {
 	bill   bool
 }
 
-func (p planning) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster, known prices.Table, warnings []string) error {
+func (p planning) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster, known prices.Table, warnings []desired.Problem) error {
 	planner, err := p.r.planner(ctx, cluster)
 	if err != nil {
 		return err

@@ -55,7 +55,7 @@ func names(paths []string) (all []string) {
 
 // clusters are the ones that were chosen. Every problem with them is printed to w; an error comes with those that can be
 // read all the same.
-func (s *selection) clusters(ctx context.Context, w io.Writer) (found []desired.Cluster, warnings []string, err error) {
+func (s *selection) clusters(ctx context.Context, w io.Writer) (found []desired.Cluster, warnings []desired.Problem, err error) {
 	files, err := readManifests(s.paths...)
 	if err != nil {
 		return nil, nil, err
@@ -71,7 +71,7 @@ func (s *selection) clusters(ctx context.Context, w io.Writer) (found []desired.
 	}
 	for _, p := range problems {
 		if p.Severity == desired.Warning {
-			warnings = append(warnings, p.String())
+			warnings = append(warnings, p)
 			continue
 		}
 		err = errProblems
@@ -89,7 +89,7 @@ func (s *selection) clusters(ctx context.Context, w io.Writer) (found []desired.
 func (s *selection) where() string { return strings.Join(s.paths, ", ") }
 
 // cluster is the only one.
-func (s *selection) cluster(ctx context.Context, w io.Writer) (desired.Cluster, []string, error) {
+func (s *selection) cluster(ctx context.Context, w io.Writer) (desired.Cluster, []desired.Problem, error) {
 	found, warnings, err := s.clusters(ctx, w)
 	if err == nil && len(found) > 1 {
 		err = fmt.Errorf("%s holds %d clusters; choose one with --cluster", s.where(), len(found))
@@ -102,7 +102,7 @@ func (s *selection) cluster(ctx context.Context, w io.Writer) (desired.Cluster, 
 
 // each does something for one cluster after the other, whatever becomes of the one before, and ends with the gravest of
 // their codes. What goes wrong is told with the cluster that it is about, if there are several.
-func (s *selection) each(ctx context.Context, c *cobra.Command, do func(desired.Cluster, []string) error) error {
+func (s *selection) each(ctx context.Context, c *cobra.Command, do func(desired.Cluster, []desired.Problem) error) error {
 	found, warnings, err := s.clusters(ctx, c.ErrOrStderr())
 	if err != nil && len(found) == 0 {
 		return err
