@@ -60,7 +60,7 @@ bin/quorate: $(RENDERER) # go knows what changed
 	go build -ldflags '-s -w -X main.version=$(VERSION)' -o $@ ./cmd/quorate
 
 $(RENDERER): $(wildcard desired/kops/* desired/rendering/*.go)
-	@echo "building kops, which says what a cluster is (once: 5 to 8 minutes on 2 cores); then quorate (2 to 3)"
+	@echo "building kops, which says what a cluster is (once: 3 to 8 minutes on 2 cores); then quorate (1 to 3)"
 	@# The first time, the largest packages are compiled while the other modules come.
 	($(ALONE) list -C desired/kops -deps . && go list -deps ./cmd/quorate) >/dev/null & \
 	$(ALONE) build -C desired/kops net/http && $(ALONE) build -C desired/kops github.com/aws/aws-sdk-go-v2/service/ec2 k8s.io/client-go/kubernetes/scheme; wait $$!
