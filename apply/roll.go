@@ -52,13 +52,13 @@ func (r *run) roll(ctx context.Context, s order.Step, out *Outcome) error {
 	return r.rollWorkers(ctx, group, out)
 }
 
-// afterControlPlane holds Karpenter's files back as it would a roll of workers. The order is not enough: a plan has no
+// workersMayGo is an error while a roll is halted or the control plane has not recovered. The order is not enough: a plan has no
 // step for the last control-plane node once its old instance is gone, and its successor may yet fail and step back.
-func (r *run) afterControlPlane(ctx context.Context, c diff.Change) error {
-	if !c.MovesKarpenter() {
-		return nil
+func (r *run) workersMayGo(ctx context.Context) error {
+	if err := r.control.MayRoll(); err != nil {
+		return err
 	}
-	status, err := r.control.Status(ctx)
+	status, err := r.control.Check(ctx)
 	if err != nil {
 		return err
 	}

@@ -99,8 +99,10 @@ func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) error {
 	if err := r.mayBegin(c); err != nil {
 		return err
 	}
-	if err := r.afterControlPlane(ctx, c); err != nil {
-		return err
+	if c.MovesKarpenter() {
+		if err := r.workersMayGo(ctx); err != nil {
+			return err
+		}
 	}
 	if c.Effect != diff.Roll {
 		r.control.Changed() // at once: steps run side by side

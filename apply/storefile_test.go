@@ -15,6 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kopskeys"
@@ -49,6 +51,15 @@ func TestAChannelThatIsWrittenWithKarpentersAddonHasTheHashOfCiliumsKeys(t *test
 	w.create(t, addon)
 	if got, want := w.stored(t, testCluster+"/"+topology.Channel), hash("stringData:\n  keys: real\n"); got != want {
 		t.Errorf("the channel has %q, want %q", got, want)
+	}
+}
+
+func TestKarpentersFilesAreNotWrittenWhileARollIsHalted(t *testing.T) {
+	halted := topology.Tags{topology.TagHalted: "at=2026-11-21T12:00:00Z for=these"}
+	r := run{applier: &Applier{}, control: &controlplane.Run{Input: controlplane.Input{Digest: "these", Marks: map[topology.Ref]topology.Tags{{Name: "nodes"}: halted}}}}
+	err := r.carryOut(t.Context(), order.Step{Change: diff.Change{Effect: diff.InPlace, Want: topology.StoreFile{Karpenter: true}}}, &Outcome{})
+	if wait, waits := errors.AsType[*condition.WaitError](err); !waits || wait.Reason.Code != condition.RollHaltedBefore {
+		t.Errorf("got %v, want to wait for the halt", err)
 	}
 }
 

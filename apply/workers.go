@@ -79,14 +79,7 @@ func (r *run) disband(ctx context.Context, c diff.Change, out *Outcome) error {
 	if err != nil || len(live.Instances) == 0 || aws.ToString(live.Status) != "" { // with a status, AWS deletes it already
 		return err
 	}
-	if err := r.control.MayRoll(); err != nil {
-		return err
-	}
-	status, err := r.control.Check(ctx)
-	if err != nil {
-		return err
-	}
-	if err := status.WorkersWait(r.now()); err != nil {
+	if err := r.workersMayGo(ctx); err != nil {
 		return err
 	}
 	if err := r.applier.groups.close(ctx, group); err != nil {
