@@ -136,18 +136,18 @@ func (l *storeObserver) read(ctx context.Context) error {
 }
 
 // hideIPsecKeys takes the keys out of Cilium's addon before anything else sees it. That they were replaced in their secret
-// is told by the times of the two files.
+// is told by the times of the two files, or by a channel that has the hash of other keys.
 func (l *storeObserver) hideIPsecKeys() {
 	for path, addon := range l.texts {
 		if !strings.HasPrefix(path, topology.CiliumFolder) {
 			continue
 		}
-		keys := topology.NoIPsecKeys
-		if l.found[topology.CiliumPassword].Changed.After(l.found[path].Changed) {
+		keys, channel := topology.NoIPsecKeys, l.texts[topology.Channel]
+		if l.found[topology.CiliumPassword].Changed.After(l.found[path].Changed) || topology.WithIPsecKeys(channel, addon, keys) == channel {
 			keys = "stringData:\n  keys: older-than-the-secret\n"
 		}
 		l.texts[path] = topology.WithIPsecKeys(addon, addon, keys)
-		l.texts[topology.Channel] = topology.WithIPsecKeys(l.texts[topology.Channel], addon, keys)
+		l.texts[topology.Channel] = topology.WithIPsecKeys(channel, addon, keys)
 	}
 }
 

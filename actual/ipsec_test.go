@@ -1,0 +1,22 @@
+package actual
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// The secret can be replaced between the writes of the addon and of the channel, and then no time tells of it.
+func TestCiliumsAddonIsCurrentOnlyIfTheChannelHasItsHash(t *testing.T) {
+	const path, addon = topology.CiliumFolder + "a.yaml", "stringData:\n  keys: real\n"
+	for hashed, current := range map[string]bool{addon: true, "stringData:\n  keys: newer\n": false} {
+		l := storeObserver{texts: map[string]string{path: addon, topology.Channel: fmt.Sprintf("manifestHash: %x\n", sha256.Sum256([]byte(hashed)))}}
+		l.hideIPsecKeys()
+		if got := l.texts[path]; (got == topology.NoIPsecKeys) != current || strings.Contains(got, "real") {
+			t.Errorf("with the hash of %q the addon is seen as %q", hashed, got)
+		}
+	}
+}
