@@ -55,7 +55,7 @@ func kopsBeside(cache string, fetch rendering.Fetch) (*rendering.Renderer, error
 	return rendering.New(filepath.Dir(program), cache, fetch), nil
 }
 
-// furnisher asks kops what it makes of a cluster, and the state store what is there; nil without a kops to ask.
+// furnisher asks kops what it makes of a cluster, and the state store what is there.
 func (r *reach) furnisher(ctx context.Context, cluster desired.Cluster) (*bootfiles.Furnisher, error) {
 	kops, err := r.renderer()
 	if err != nil {
@@ -72,18 +72,14 @@ func (r *reach) furnisher(ctx context.Context, cluster desired.Cluster) (*bootfi
 		}
 	}
 	return &bootfiles.Furnisher{Renderer: kops, Stores: a.stores, Environment: environment, Account: func(ctx context.Context) (bootfiles.Account, error) {
-		return r.account(ctx, cluster)
+		return r.account(ctx, a.reader.STS, cluster.Name)
 	}}, nil
 }
 
 // account is whose credentials those for a cluster are.
-func (r *reach) account(ctx context.Context, cluster desired.Cluster) (bootfiles.Account, error) {
-	a, err := r.to(ctx, cluster)
-	if err != nil {
-		return bootfiles.Account{}, err
-	}
-	return remember(r, "account/"+cluster.Name, func() (bootfiles.Account, error) {
-		out, err := a.reader.STS.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
+func (r *reach) account(ctx context.Context, api *sts.Client, cluster string) (bootfiles.Account, error) {
+	return remember(r, "account/"+cluster, func() (bootfiles.Account, error) {
+		out, err := api.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 		if err != nil {
 			return bootfiles.Account{}, err
 		}

@@ -70,7 +70,7 @@ func (r *reach) planner(ctx context.Context, cluster desired.Cluster) (reconcile
 	}
 	p.Home = &home.Keeper{
 		Account: func(ctx context.Context) (string, error) {
-			account, err := r.account(ctx, cluster)
+			account, err := r.account(ctx, a.reader.STS, cluster.Name)
 			return account.ID, err
 		},
 		Gone: func(ctx context.Context, id string) (bool, error) {
