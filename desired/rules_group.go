@@ -73,7 +73,7 @@ func endRule(m manifest, r *report) {
 
 func karpenterRule(m manifest, r *report) {
 	for _, g := range m.groups {
-		if g.Karpenter() && !m.Spec.Karpenter.Enabled {
+		if g.Karpenter() && g.Role() == kopsspec.Node && !m.Spec.Karpenter.Enabled { // kops refuses it for other roles
 			r.warnf(g.Source, "spec.manager", "Karpenter is off, so group %s gets no instances; write karpenter: {enabled: true} in the cluster", g.Name())
 		}
 	}
