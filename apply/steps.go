@@ -96,13 +96,8 @@ func (o *Outcome) settle(c diff.Change, err error) {
 
 func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) error {
 	c, row := s.Change, r.applier.rows[s.Change.Ref.Kind]
-	if err := r.mayBegin(c); err != nil {
+	if err := r.mayBegin(ctx, c); err != nil {
 		return err
-	}
-	if c.MovesKarpenter() {
-		if err := r.workersMayGo(ctx); err != nil {
-			return err
-		}
 	}
 	if c.Effect != diff.Roll {
 		r.control.Changed() // at once: steps run side by side
@@ -153,11 +148,15 @@ func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) error {
 
 // mayBegin holds every step back while the cluster is paused, but those of rolls: these come to their
 // next safe point; see [controlplane.Run.Begin].
-func (r *run) mayBegin(c diff.Change) error {
-	if r.in.Paused.Code == "" || r.in.Plan.Change(c.Ref).Effect == diff.Roll {
-		return nil
+// Karpenter's files replace nodes, so they wait as workers do.
+func (r *run) mayBegin(ctx context.Context, c diff.Change) error {
+	switch {
+	case r.in.Paused.Code != "" && r.in.Plan.Change(c.Ref).Effect != diff.Roll:
+		return r.control.Pausing()
+	case c.MovesKarpenter():
+		return r.workersMayGo(ctx)
 	}
-	return r.control.Pausing()
+	return nil
 }
 
 // known is a snapshot of the ids; learn adds to them.
