@@ -139,6 +139,7 @@ func TestKubernetesNodesAreDrained(t *testing.T) {
 		"two budgets over one pod are found in the rehearsal":        twoBudgets,
 		"no pod is evicted after the lease is lost":                  leaseLost,
 		"a silent kubelet is not ready":                              silence,
+		"the pods of a dead kubelet get their grace period, no more": deadKubelet,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -338,5 +339,28 @@ func silence(t *testing.T, k8s *kubetest.ControlPlane) {
 	kubelet.SetReady(t, corev1.ConditionUnknown)
 	if n := s.node("a"); n.Ready || n.Reason != "its kubelet fell silent" {
 		t.Errorf("got %+v", n)
+	}
+}
+
+func deadKubelet(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newScene(t, k8s, 0)
+	kubelet := k8s.Join(t, s.namespace+"-a", "us-east-1a", "i-"+s.namespace+"-a", map[string]string{"scene": s.namespace})
+	s.deploy("web", 1, -1)
+	kubelet.Hang()
+	drained := func(after time.Duration, status corev1.ConditionStatus) bool {
+		s.now = time.Now().Add(after) // the API server writes the end of the grace period by the computer's clock
+		kubelet.SetReady(t, status)
+		progress, err := s.cluster.Drain(t.Context(), s.node("a"), topology.RollingUpdate{})
+		s.must(err)
+		return progress.Empty()
+	}
+	if drained(-time.Hour, corev1.ConditionUnknown) || drained(-time.Hour, corev1.ConditionUnknown) {
+		t.Error("the pod got no time to end")
+	}
+	if drained(time.Hour, corev1.ConditionTrue) {
+		t.Error("a pod that a ready kubelet still ends is not waited for")
+	}
+	if !drained(time.Hour, corev1.ConditionUnknown) {
+		t.Errorf("the drain waits for %v, whose end no kubelet will confirm", s.podsOn("a"))
 	}
 }

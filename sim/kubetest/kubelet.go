@@ -62,11 +62,16 @@ func (c *ControlPlane) Register(ctx context.Context, node, zone, instance string
 	return k, nil
 }
 
+// Hang stops the kubelet. Its node stays, and so do its pods, also those that are told to go.
+func (k *Kubelet) Hang() {
+	k.stop()
+	<-k.done
+}
+
 // Die stops the kubelet, and takes its node and pods away, as the cloud controller and the garbage
 // collector do when an instance is gone.
 func (k *Kubelet) Die() {
-	k.stop()
-	<-k.done
+	k.Hang()
 	ctx, cancel := context.WithTimeout(context.Background(), startLimit)
 	defer cancel()
 	now := int64(0)
