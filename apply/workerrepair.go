@@ -80,8 +80,8 @@ func (r *run) repairWorkers(ctx context.Context, j controlplane.Judgement) contr
 	return done.With(err)
 }
 
-// endWorker ends an instance that nothing depends on: it never joined. It checks that again, for the judgement has the age
-// of the plan.
+// endWorker ends an instance that never joined. It checks that again, for the judgement has the age of the plan. A node
+// that was ready for a moment may have pods, so it is drained as in a roll.
 func (r *run) endWorker(ctx context.Context, j controlplane.Judgement) error {
 	_, workers, err := r.observeWorkers(ctx, j.Group, r.isOld, nil)
 	if err != nil {
@@ -95,7 +95,11 @@ func (r *run) endWorker(ctx context.Context, j controlplane.Judgement) error {
 	if err := r.control.MarkEnded(ctx, j.Facts, j.Advice.Instance); err != nil {
 		return err
 	}
-	return r.applier.groups.Terminate(ctx, j.Advice.Instance)
+	reason, err := r.act(ctx, j.Group, workers[i], pace.Replace)
+	if err == nil && reason.Code == condition.InstanceDraining {
+		return condition.Wait(reason)
+	}
+	return err
 }
 
 // returnWorkers takes the instances of a group back to the version that it is pinned to again.

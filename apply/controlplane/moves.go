@@ -86,7 +86,7 @@ func (p *replacement) takeBackups(ctx context.Context) error {
 		if err := p.Writer.BackUp(ctx, from, p.status.facts.Volumes[from.Volume]); err != nil {
 			return err
 		}
-		b.Pending = "it was begun now"
+		b.Pending = "just started"
 		if err := p.Writer.Prune(ctx, p.backups, b.Etcd); err != nil {
 			return err
 		}

@@ -63,20 +63,38 @@ func TestAWorkerThatNoPlanEndsAnyMoreIsUncordoned(t *testing.T) {
 	}
 }
 
-func TestAnOldWorkerIsNotEndedOnOneAnswerOfKubernetes(t *testing.T) {
+func TestAnOldWorkerIsNotEndedOnTheWordOfKubernetesAlone(t *testing.T) {
 	t.Parallel()
 	n := newScenario(t, small)
 	n.clock.Advance(2 * time.Hour)
-	worker := aws.ToString(n.group(workers).Instances[0].InstanceId)
+	worker := n.instanceOf(workers)
+	n.sim.change(func() { n.sim.nodeless = worker })
+	for range 4 {
+		n.reconcile()
+		n.clock.Advance(time.Hour)
+	}
+	if zones := n.zones(); len(zones) != 3 || n.instanceOf(workers) != worker {
+		t.Errorf("it was ended: %s", n.said)
+	}
+	n.wantHeard("no other witness finds it broken…aws ec2 terminate-instances --instance-ids " + worker)
+}
+
+func TestAWorkerThatWasReadyForAMomentIsDrainedBeforeItIsEnded(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	worker := n.instanceOf(workers)
 	gone := func() (gone bool) {
 		n.sim.change(func() { gone = !n.sim.workers[worker] })
 		return gone
 	}
-	n.sim.change(func() { n.sim.nodeless = worker })
-	if n.reconciles(10); gone() {
-		t.Fatalf("it was ended at once: %s", n.said)
+	n.sim.change(func() { n.sim.unready, n.sim.budget = worker, true })
+	n.clock.Advance(20 * time.Minute)
+	if n.reconciles(3); gone() {
+		t.Fatalf("it was ended with a pod that may not go: %s", n.said)
 	}
-	n.until("it is ended when that lasts", 20*time.Minute, gone)
+	n.wantHeard("did not join…is being drained")
+	n.sim.change(func() { n.sim.budget = false })
+	n.until("it is ended", 10*time.Minute, gone)
 }
 
 func TestAWSIsNotLeftToReplaceRunningInstancesBySpotInstances(t *testing.T) {

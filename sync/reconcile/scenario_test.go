@@ -289,7 +289,7 @@ func (g *sim) Nodes(context.Context) (map[string]kube.Node, error) {
 	nodes := map[string]kube.Node{}
 	for id := range g.booted {
 		began := g.draining[id]
-		nodes[id] = kube.Node{Name: id, Instance: id, Ready: true, Schedulable: began.IsZero(), Draining: began}
+		nodes[id] = kube.Node{Name: id, Instance: id, Ready: id != g.unready, Schedulable: began.IsZero(), Draining: began}
 	}
 	delete(nodes, g.nodeless)
 	return nodes, nil

@@ -52,6 +52,7 @@ type sim struct {
 	cut      map[string]bool       // zones whose members who asks cannot reach
 	budget   bool                  // every node has a pod that only a forced drain removes
 	nodeless string                // an instance whose Node was deleted
+	unready  string                // an instance whose Node is not ready
 	// lostInDrain is an instance whose node disappears while another is drained.
 	lostInDrain string
 	between     func() // called once, when leadership is handed over: before the last check of an instance that goes

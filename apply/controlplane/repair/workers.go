@@ -110,9 +110,6 @@ func (w Workers) attached() []Worker {
 // healthy takes the marks away when all instances that the group wants have joined.
 func (w Workers) healthy() Advice {
 	attached := w.attached()
-	if w.Marks.Unhealthy.Set() && slices.ContainsFunc(attached, func(m Worker) bool { return m.Joined && m.ID == w.Marks.Unhealthy.Instance }) {
-		return Advice{Verb: Forget} // if it is missed again, its time begins anew
-	}
 	if len(attached) < w.Needed || slices.ContainsFunc(attached, func(m Worker) bool { return !m.Joined }) {
 		return Advice{}
 	}
@@ -136,32 +133,26 @@ const established = 4
 // keeps every new one from joining is not repaired by more of them.
 func (w Workers) neverJoined() Advice {
 	var late []Worker
+	otherwise := Advice{Verb: none}
 	for _, m := range w.attached() {
 		switch {
 		case m.Joined, w.Rolls && !m.New: // the roll replaces what does no work first
 		case w.Now.Sub(m.Launched) <= w.Limit:
 			return Advice{Verb: none} // it is on its way, and shows whether the next one may go
+		case w.Now.Sub(m.Launched) > established*w.Limit && w.Marks.Ended.Instance != m.ID && w.Marks.Ended.Count < endings:
+			// It has probably worked, and one witness says that it does not. If EC2 agrees, its group replaces it.
+			otherwise = Advice{Verb: Wait, Instance: m.ID, Reason: condition.Of(condition.WorkerMissed, "instance", m.ID, "group", w.Ref, "why", m.Why)}
 		default:
 			late = append(late, m)
 		}
 	}
 	if len(late) == 0 {
-		return Advice{Verb: none}
+		return otherwise
 	}
 	m := slices.MinFunc(late, func(a, b Worker) int { return a.Launched.Compare(b.Launched) })
 	if w.Marks.Ended.Count >= endings && w.Marks.Ended.Instance != m.ID {
 		reason := condition.Of(condition.WorkersNeverJoin, "instance", m.ID, "group", w.Ref, "why", m.Why, "count", w.Marks.Ended.Count)
 		return Advice{Verb: Wait, Instance: m.ID, Reason: reason.Begun(m.Launched)}
-	}
-	// An old instance has probably worked, and only Kubernetes says that it does not: it gets its time from now on.
-	if seen := w.Marks.Unhealthy; w.Now.Sub(m.Launched) > established*w.Limit && w.Marks.Ended.Instance != m.ID {
-		reason := condition.Of(condition.WorkerMissed, "instance", m.ID, "group", w.Ref, "why", m.Why)
-		if seen.Instance != m.ID {
-			return Advice{Verb: Notice, Instance: m.ID, Reason: reason.Lasting(w.Now, w.Now.Add(w.Limit))}
-		}
-		if w.Now.Sub(seen.At) < w.Limit {
-			return Advice{Verb: Wait, Instance: m.ID, Reason: reason.Lasting(seen.At, seen.At.Add(w.Limit))}
-		}
 	}
 	reason := condition.Of(condition.WorkerEnded, "instance", m.ID, "group", w.Ref, "limit", w.Limit, "why", m.Why)
 	return Advice{Verb: End, Instance: m.ID, Reason: reason.Begun(m.Launched)}

@@ -31,6 +31,7 @@ var (
 	booting  = Worker{New: true, Launched: now.Add(-14 * time.Minute)}
 	overdue  = Worker{New: true, Launched: now.Add(-16 * time.Minute)}
 	stuck    = Worker{New: true, Launched: now.Add(-time.Hour)}
+	missed   = Worker{New: true, Launched: now.Add(-61 * time.Minute)}
 )
 
 func outdated(w Worker) Worker { w.New = false; return w }
@@ -76,6 +77,10 @@ func TestWhatIsDoneAboutAWorkerGroup(t *testing.T) {
 		{"the oldest goes first", pool(of{overdue, stuck, overdue}), End, "i-1", condition.WorkerEnded},
 		{"an outdated one is left to its roll", pool(of{outdated(stuck), overdue}, rolling), End, "i-1", condition.WorkerEnded},
 		{"but only if there is a roll", pool(of{outdated(stuck), overdue}), End, "i-0", condition.WorkerEnded},
+		{"one that has run for long is left to the operator", pool(of{working, missed}), Wait, "i-1", condition.WorkerMissed},
+		{"and holds up no other repair", pool(of{missed, overdue}), End, "i-1", condition.WorkerEnded},
+		{"a repair that was begun is finished, however long the drain takes", pool(of{missed}, terminated(1, "i-0")), End, "i-0", condition.WorkerEnded},
+		{"the end of a row of failures is told for as long as it lasts", pool(of{missed}, terminated(3, "i-gone")), Wait, "i-0", condition.WorkersNeverJoin},
 		{"a third in a row is terminated", pool(of{overdue}, terminated(2, "i-gone")), End, "i-0", condition.WorkerEnded},
 		{"also if the call has to be repeated", pool(of{overdue}, terminated(3, "i-0")), End, "i-0", condition.WorkerEnded},
 		{"a fourth is left to the operator", pool(of{overdue}, terminated(3, "i-gone")), Wait, "i-0", condition.WorkersNeverJoin},
@@ -162,6 +167,7 @@ func workerRules(w Workers, a Advice) []rule {
 	halted, trial := w.Marks.Halt.Set(), w.Marks.From.Set() && w.Pinned == "7"
 	return []rule{
 		{"an instance that has joined may run pods, and is not terminated", a.Verb == End && target.Joined},
+		{"an instance that has run for long is not terminated on one word", a.Verb == End && target.Launched.Equal(missed.Launched)},
 		{"only an instance of the group is terminated", a.Verb == End && (target.ID == "" || target.Detached || target.Leaving)},
 		{"none is terminated while one boots", a.Verb == End && coming},
 		{"at most three are terminated in a row", a.Verb == End && w.Marks.Ended.Count == 3},
@@ -177,7 +183,7 @@ func workerRules(w Workers, a Advice) []rule {
 }
 
 func TestNoAdviceAboutTwoWorkersViolatesARule(t *testing.T) {
-	kinds := []Worker{working, notReady, booting, overdue, outdated(working), outdated(stuck), detached(stuck), leaving(stuck), leaving(working)}
+	kinds := []Worker{working, notReady, booting, overdue, missed, outdated(working), outdated(stuck), detached(stuck), leaving(stuck), leaving(working)}
 	advised := map[Verb]bool{}
 	for _, changes := range subsets(controlPlaneDown, rolling, onTrial, rollHalted, steppedBack, oneShort, terminated(3, "i-gone"), noCapacityFor(time.Hour)) {
 		for _, first := range kinds {
