@@ -11,7 +11,6 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/repair"
@@ -39,19 +38,20 @@ func (e env) observer(etcd controlplane.Etcd, nodes controlplane.Nodes, rolling 
 
 // Facts takes four kinds of call, side by side, of which one is made for each load balancer.
 func (r reader) Facts(ctx context.Context, groups []string, volumes, balancers []topology.Ref) (facts controlplane.Facts, err error) {
-	side, ctx := errgroup.WithContext(ctx)
-	side.Go(func() error {
-		found, err := r.find(ctx, groups...)
-		facts.Groups = map[string]controlplane.Group{}
-		for _, g := range found {
-			facts.Groups[aws.ToString(g.AutoScalingGroupName)] = groupOf(g)
-		}
-		return err
-	})
-	side.Go(func() (err error) { facts.Instances, err = r.instances(ctx); return })
-	side.Go(func() (err error) { facts.Volumes, err = r.volumes(ctx, volumes); return })
-	side.Go(func() (err error) { facts.Targets, err = r.balancers.health(ctx, balancers); return })
-	return facts, side.Wait()
+	err = awsapi.Together(
+		func() error {
+			found, err := r.find(ctx, groups...)
+			facts.Groups = map[string]controlplane.Group{}
+			for _, g := range found {
+				facts.Groups[aws.ToString(g.AutoScalingGroupName)] = groupOf(g)
+			}
+			return err
+		},
+		func() (err error) { facts.Instances, err = r.instances(ctx); return },
+		func() (err error) { facts.Volumes, err = r.volumes(ctx, volumes); return },
+		func() (err error) { facts.Targets, err = r.balancers.health(ctx, balancers); return },
+	)
+	return facts, err
 }
 
 // groupOf is a group in the words of apply/controlplane.

@@ -94,7 +94,8 @@ func (o *Outcome) settle(c diff.Change, err error) {
 	}
 }
 
-func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) error {
+func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) (err error) {
+	defer condition.Recover(&err)
 	c, row := s.Change, r.applier.rows[s.Change.Ref.Kind]
 	if err := r.mayBegin(ctx, c); err != nil {
 		return err

@@ -1,5 +1,11 @@
 package condition
 
+import (
+	"fmt"
+	"runtime"
+	"strings"
+)
+
 // A WaitError says that time ends a condition: a later reconcile gets further.
 type WaitError struct {
 	Reason Condition
@@ -21,3 +27,19 @@ type FailureError struct{ Reason Condition }
 func Fail(reason Condition) error { return &FailureError{reason} }
 
 func (e *FailureError) Error() string { return e.Reason.String() }
+
+// Recover, when it is deferred, turns a panic into a failure that names the place. Goroutines of a reconcile need it: a bug
+// that one cluster meets must not end the service for all.
+func Recover(err *error) {
+	bug := recover()
+	if bug == nil {
+		return
+	}
+	callers := make([]uintptr, 16)
+	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers)])
+	at, more := frames.Next()
+	for more && strings.HasPrefix(at.Function, "runtime.") {
+		at, more = frames.Next()
+	}
+	*err = Fail(Of(ReconcileCrashed, "bug", fmt.Sprintf("%v, at %s:%d", bug, at.File, at.Line)))
+}

@@ -225,12 +225,7 @@ func (s *Service) vanishedMeanwhile(m *member) bool {
 
 // guarded keeps a bug in one cluster's reconcile from ending the whole service.
 func (s *Service) guarded(ctx context.Context, want desired.Cluster, commit string) (result reconcile.Result) {
-	defer func() {
-		if p := recover(); p != nil {
-			s.cfg.Log.Error("a reconcile ended in a bug", "cluster", want.Name, "bug", p)
-			result = reconcile.Result{Err: condition.Fail(condition.Of(condition.ReconcileCrashed, "bug", p))}
-		}
-	}()
+	defer condition.Recover(&result.Err)
 	return s.cfg.Run(ctx, want, commit)
 }
 

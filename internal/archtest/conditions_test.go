@@ -21,7 +21,7 @@ var (
 // TestReasonsAreValues holds that each code of package condition is made somewhere, with the parameters that its
 // sentence has.
 func TestReasonsAreValues(t *testing.T) {
-	table, made := conditions(t), map[string]bool{}
+	table, made := conditions(t), map[string]bool{"ReconcileCrashed": true} // condition.Recover makes it
 	for dir := range packageImports(t) {
 		if dir == "condition" {
 			continue

@@ -1,6 +1,9 @@
 package awsapi_test
 
 import (
+	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -8,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
 )
@@ -26,5 +30,14 @@ func TestEveryRequestIsHeardOfWithWhetherItWasThrottled(t *testing.T) {
 	want := []awsapi.Answer{{Service: "EC2", Operation: "DeleteVpc", Throttled: true}, {Service: "EC2", Operation: "DeleteVpc"}}
 	if d := cmp.Diff(want, heard); d != "" {
 		t.Errorf("heard (-want +got):\n%s", d)
+	}
+}
+
+func TestABugInOneOfSeveralQuestionsIsAFailureThatNamesItsPlace(t *testing.T) {
+	var none []int
+	err := awsapi.Together(func() error { return nil }, func() error { return fmt.Errorf("%d", none[len(t.Name())]) })
+	failure, is := errors.AsType[*condition.FailureError](err)
+	if !is || failure.Reason.Code != condition.ReconcileCrashed || !strings.Contains(err.Error(), "answer_test.go:") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"github.com/quorate/quorate/condition"
 )
 
 // A Pager is any paginator of the SDK.
@@ -42,7 +44,10 @@ func Each[Item, Answer any](ctx context.Context, items []Item, ask func(context.
 	answers, failures := make([]Answer, len(items)), make([]error, len(items))
 	var all sync.WaitGroup
 	for i, item := range items {
-		all.Go(func() { answers[i], failures[i] = ask(ctx, item) })
+		all.Go(func() {
+			defer condition.Recover(&failures[i])
+			answers[i], failures[i] = ask(ctx, item)
+		})
 	}
 	all.Wait()
 	return answers, errors.Join(failures...)
@@ -60,11 +65,6 @@ func IfThere[Item, Answer any](ask func(context.Context, Item) (Answer, error)) 
 
 // Together asks different things side by side.
 func Together(questions ...func() error) error {
-	failures := make([]error, len(questions))
-	var all sync.WaitGroup
-	for i, ask := range questions {
-		all.Go(func() { failures[i] = ask() })
-	}
-	all.Wait()
-	return errors.Join(failures...)
+	_, err := Each(context.Background(), questions, func(_ context.Context, ask func() error) (any, error) { return nil, ask() })
+	return err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sim/awssim"
 )
 
@@ -277,4 +278,21 @@ func TestNoControlPlaneNodeIsEndedWhileAnotherOneIsAway(t *testing.T) {
 	if n.instanceOf(masterIn("a")) == a || n.instanceOf(masterIn("b")) != b {
 		t.Error("the one that hangs was not ended, or the one that came back was")
 	}
+}
+
+func TestABugInAStepFailsThatStepAndNotTheProcess(t *testing.T) {
+	t.Parallel()
+	n := newScenario(t, small)
+	n.life.answer = func(body string) string {
+		if strings.Contains(body, "<CreateLaunchTemplateVersionResponse") {
+			panic("a bug")
+		}
+		return body
+	}
+	n.commits(large, "large")
+	if n.reconcile(); n.last.Why().Code != condition.ReconcileCrashed {
+		t.Errorf("the reconcile came to: %s", n.last.Reason())
+	}
+	n.life.answer = nil
+	n.until("the roll ends", time.Hour, n.well)
 }
