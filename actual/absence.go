@@ -8,18 +8,16 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
-	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// Gone asks AWS for a VPC or a volume by its id, and reports whether there is none, or its data is lost. That a list
-// lacks it proves nothing.
-func Gone(ctx context.Context, c awsapi.Clients, id string) (gone bool, err error) {
-	if strings.HasPrefix(id, "vpc-") {
-		err = vpcShown(ctx, c.EC2, id)
-	} else {
-		gone, err = volumeLost(ctx, c.EC2, id)
+// Gone asks EC2 for a resource by its id, and reports whether there is none, or it has ended. That a list lacks it proves
+// nothing. It knows volumes and the parts of a network that AWS would create a second time.
+func Gone(ctx context.Context, c awsapi.Clients, id string) (bool, error) {
+	answer, err := describe(ctx, c.EC2, id)
+	if err == nil && awsapi.Entries(answer) == 0 {
+		err = errors.New("AWS neither shows it nor says that there is none")
 	}
 	if err != nil && awsapi.NotFound(err) {
 		return true, nil
@@ -27,24 +25,31 @@ func Gone(ctx context.Context, c awsapi.Clients, id string) (gone bool, err erro
 	if err != nil {
 		return false, fmt.Errorf("ask for %s: %w", id, err)
 	}
-	return gone, nil
+	var state string
+	switch out := answer.(type) {
+	case *ec2.DescribeVolumesOutput:
+		state = string(out.Volumes[0].State)
+	case *ec2.DescribeNatGatewaysOutput:
+		state = string(out.NatGateways[0].State)
+	}
+	return slices.Contains([]string{"error", "failed", "deleting", "deleted"}, state), nil
 }
 
-var errNeither = errors.New("AWS neither shows it nor says that there is none")
-
-func vpcShown(ctx context.Context, api *ec2.Client, id string) error {
-	out, err := api.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: []string{id}})
-	if err == nil && len(out.Vpcs) == 0 {
-		return errNeither
+func describe(ctx context.Context, api *ec2.Client, id string) (any, error) {
+	ids := []string{id}
+	switch prefix, _, _ := strings.Cut(id, "-"); prefix {
+	case "vpc":
+		return api.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: ids})
+	case "dopt":
+		return api.DescribeDhcpOptions(ctx, &ec2.DescribeDhcpOptionsInput{DhcpOptionsIds: ids})
+	case "igw":
+		return api.DescribeInternetGateways(ctx, &ec2.DescribeInternetGatewaysInput{InternetGatewayIds: ids})
+	case "rtb":
+		return api.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{RouteTableIds: ids})
+	case "nat":
+		return api.DescribeNatGateways(ctx, &ec2.DescribeNatGatewaysInput{NatGatewayIds: ids})
+	case "eipalloc":
+		return api.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{AllocationIds: ids})
 	}
-	return err
-}
-
-func volumeLost(ctx context.Context, api *ec2.Client, id string) (bool, error) {
-	out, err := api.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{id}})
-	if err == nil && len(out.Volumes) == 0 {
-		return false, errNeither
-	}
-	lost := []ec2types.VolumeState{ec2types.VolumeStateError, ec2types.VolumeStateDeleting, ec2types.VolumeStateDeleted}
-	return err == nil && slices.Contains(lost, out.Volumes[0].State), err
+	return api.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: ids})
 }

@@ -15,7 +15,18 @@ func TestOnlyAnAnswerToItsIDSaysThatSomethingIsGone(t *testing.T) {
 		vpc, deleted := w.vpc("172.20.0.0/16", nil), w.vpc("172.21.0.0/16", base(cluster)) // one without a tag
 		must[*ec2.DeleteVpcOutput](w)(w.EC2.DeleteVpc(t.Context(), &ec2.DeleteVpcInput{VpcId: &deleted}))
 		volume := must[*ec2.CreateVolumeOutput](w)(w.EC2.CreateVolume(t.Context(), &ec2.CreateVolumeInput{AvailabilityZone: &zones[0], Size: aws.Int32(1)}))
-		for id, want := range map[string]bool{vpc: false, deleted: true, *volume.VolumeId: false, "vol-0123456789abcdef0": true} {
+		subnet, address := w.subnet(vpc, zones[0], "172.20.0.0/24", base(cluster)), w.elasticIP(base(cluster))
+		cases := map[string]bool{
+			vpc: false, deleted: true, *volume.VolumeId: false, address: false,
+			w.dhcpOptions(vpc, base(cluster)): false, w.internetGateway(vpc, base(cluster)): false, w.routeTable(vpc, nil, base(cluster)): false, w.natGateway(subnet, address, base(cluster)): false,
+		}
+		for _, prefix := range []string{"vol", "dopt", "igw", "rtb", "nat", "eipalloc"} {
+			cases[prefix+"-0123456789abcdef0"] = true
+		}
+		if w.region == nil { // moto answers with an empty list, where AWS says NatGatewayNotFound
+			delete(cases, "nat-0123456789abcdef0")
+		}
+		for id, want := range cases {
 			if got, err := actual.Gone(t.Context(), w.Clients, id); got != want || err != nil {
 				t.Errorf("%s is gone: %v (%v), want %v", id, got, err, want)
 			}

@@ -169,12 +169,13 @@ func (g autoScalingGroups) setShape(ctx context.Context, t task[topology.AutoSca
 	return err
 }
 
-// setTargets attaches before it detaches, so that the instances stay reachable.
+// setTargets attaches before it detaches, so that the instances stay reachable. What it detaches it compares by id: a target
+// group that AWS did not list was taken for another's, and may be the wanted one.
 func (g autoScalingGroups) setTargets(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
 	if attach := t.idsOf(missing(t.want.TargetGroups, t.have.TargetGroups)); len(attach) > 0 {
 		_, err = g.api.AttachLoadBalancerTargetGroups(ctx, &autoscaling.AttachLoadBalancerTargetGroupsInput{AutoScalingGroupName: &t.id, TargetGroupARNs: attach})
 	}
-	if detach := t.idsOf(missing(t.have.TargetGroups, t.want.TargetGroups)); err == nil && len(detach) > 0 {
+	if detach := missing(t.idsOf(t.have.TargetGroups), t.idsOf(t.want.TargetGroups)); err == nil && len(detach) > 0 {
 		_, err = g.api.DetachLoadBalancerTargetGroups(ctx, &autoscaling.DetachLoadBalancerTargetGroupsInput{AutoScalingGroupName: &t.id, TargetGroupARNs: detach})
 	}
 	return err

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -56,6 +57,13 @@ func TestAnAnswerThatLacksWhatItMustHaveIsAnError(t *testing.T) {
 		_, err := c.EC2.DeleteVpc(t.Context(), &ec2.DeleteVpcInput{VpcId: aws.String("vpc-1")})
 		return err
 	}
+	balancers := func(names ...string) func(awsapi.Clients) error {
+		return func(c awsapi.Clients) error {
+			_, err := c.ELB.DescribeLoadBalancers(t.Context(), &elb.DescribeLoadBalancersInput{Names: names})
+			return err
+		}
+	}
+	const noBalancers = `<DescribeLoadBalancersResponse><DescribeLoadBalancersResult><LoadBalancers/></DescribeLoadBalancersResult></DescribeLoadBalancersResponse>`
 	t.Setenv("AWS_ACCESS_KEY_ID", "test")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
 	t.Setenv("AWS_CA_BUNDLE", "")
@@ -70,6 +78,8 @@ func TestAnAnswerThatLacksWhatItMustHaveIsAnError(t *testing.T) {
 		"a token and no list":        {volumes, `<DescribeVolumesResponse><nextToken>2</nextToken></DescribeVolumesResponse>`, true},
 		"no groups":                  {groups, `<DescribeAutoScalingGroupsResponse><DescribeAutoScalingGroupsResult><AutoScalingGroups/></DescribeAutoScalingGroupsResult></DescribeAutoScalingGroupsResponse>`, false},
 		"no list of groups":          {groups, `<DescribeAutoScalingGroupsResponse><DescribeAutoScalingGroupsResult/></DescribeAutoScalingGroupsResponse>`, true},
+		"no load balancers":          {balancers(), noBalancers, false},
+		"nor the one that was named": {balancers("api"), noBalancers, true},
 		"no role":                    {role, `<GetRoleResponse><GetRoleResult/></GetRoleResponse>`, true},
 		"SQS leaves out empty lists": {queues, `{}`, false},
 		"SQS says nothing":           {queues, ``, true},

@@ -1,7 +1,9 @@
 package reconcile_test
 
 import (
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	gosync "sync"
 	"testing"
@@ -28,23 +30,65 @@ func (n *scenario) emptiesOnce(operation string) {
 	}
 }
 
-func TestOneEmptyListOfAnyKindMakesNothingTwiceAndEndsNothing(t *testing.T) {
-	t.Parallel()
-	var operations gosync.Map
-	n := recording(t, small)
+// lists are the operations whose lists have entries when a cluster is observed.
+func lists(t *testing.T, manifest string) []string {
+	t.Helper()
+	var mu gosync.Mutex
+	seen := map[string]bool{}
+	n := recording(t, manifest)
 	n.life.answer = func(body string) string {
+		mu.Lock()
+		defer mu.Unlock()
 		if m := answerTo.FindStringSubmatch(body); m != nil && listEntries.MatchString(body) {
-			operations.Store(m[1], true)
+			seen[m[1]] = true
 		}
 		return body
 	}
 	n.reconciles(1)
-	for operation := range operations.Range {
-		t.Run(operation.(string), func(t *testing.T) {
+	return slices.Sorted(maps.Keys(seen))
+}
+
+func TestAListThatStaysEmptyMakesNothingTwiceAndTakesNothingOutOfService(t *testing.T) {
+	t.Parallel()
+	// A private subnet brings a NAT gateway and its address.
+	manifest := strings.Replace(small, "  topology:\n", `  - {name: private, cidr: 172.20.128.0/19, type: Private, zone: us-east-1a}
+  - {name: utility, cidr: 172.20.160.0/22, type: Utility, zone: us-east-1a}
+  topology:
+`, 1)
+	for _, operation := range lists(t, manifest) {
+		t.Run(operation, func(t *testing.T) {
+			t.Parallel()
+			n := recording(t, manifest)
+			before := inventory(n.sim.region)
+			n.life.answer = func(body string) string {
+				if strings.Contains(body, "<"+operation+"Response") {
+					return listEntries.ReplaceAllString(body, "")
+				}
+				return body
+			}
+			for range 3 {
+				n.minute()
+				n.life.reconcile(t, n.sim, n.want, "another commit") // under which no client token is the same
+			}
+			n.life.answer = nil
+			if n.reconcile(); !n.well() {
+				t.Errorf("when AWS answers again, the cluster is not as it was: %s", n.last.Reason())
+			}
+			if d := cmp.Diff(before, inventory(n.sim.region)); d != "" {
+				t.Errorf("another world (-want +got):\n%s", d)
+			}
+		})
+	}
+}
+
+func TestOneEmptyListOfAnyKindMakesNothingTwiceAndEndsNothing(t *testing.T) {
+	t.Parallel()
+	for _, operation := range lists(t, small) {
+		t.Run(operation, func(t *testing.T) {
 			t.Parallel()
 			n := recording(t, small)
 			before := inventory(n.sim.region)
-			n.emptiesOnce(operation.(string))
+			n.emptiesOnce(operation)
 			n.minute()
 			r := n.life.reconcile(t, n.sim, n.want, "another commit") // under which no client token is the same
 			for _, s := range r.Planned.Steps {

@@ -17,7 +17,7 @@ import (
 type Keeper struct {
 	// Account asks AWS whose credentials these are.
 	Account func(ctx context.Context) (string, error)
-	// Gone asks AWS for a VPC or a volume by its id; [actual.Gone] does.
+	// Gone asks AWS for a resource by its id; [actual.Gone] does.
 	Gone   func(ctx context.Context, id string) (bool, error)
 	Stores actual.Stores
 	// Trail, if set, is the home that the audit trail has.
@@ -71,6 +71,9 @@ func (k *Keeper) Check(ctx context.Context, c desired.Cluster, state actual.Stat
 	default:
 		if err = k.checkVPC(ctx, c, known.VPC, observed.VPC, r.Refused); err == nil {
 			err = k.checkVolumes(ctx, c, state, known, r.Refused)
+		}
+		if err == nil && len(r.Refused) == 0 {
+			err = k.proveGone(ctx, known.missing(c.Topology, state.Bindings)...)
 		}
 	}
 	return r, err

@@ -7,7 +7,8 @@
 //
 //   - Another account or region: an error, and nothing is planned.
 //   - The VPC or a volume is not listed, but AWS finds it by its id: an error, and the next reconcile asks again.
-//   - It is really gone: the plan refuses to create it, until the author names it in quorate.dev/lost.
+//     The same holds for gateways, route tables, addresses and DHCP options, which are created again once they are gone.
+//   - The VPC or a volume is really gone: the plan refuses to create it, until the author names it in quorate.dev/lost.
 //
 // Start with [Keeper.Check].
 package home
@@ -29,6 +30,8 @@ type Home struct {
 	VPC     string `json:"vpc,omitempty"`
 	// Volumes are the ids of its etcd volumes by their names.
 	Volumes map[string]string `json:"volumes,omitempty"`
+	// Network are the ids of its [repeatable] resources.
+	Network map[topology.Ref]string `json:"network,omitempty"`
 	// Deleting says that the cluster is being deleted. What is gone then is no loss: it is created again if the author
 	// takes the deletion back.
 	Deleting bool `json:"ending,omitempty"`
@@ -36,9 +39,19 @@ type Home struct {
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
 }
 
+// repeatable are the kinds of which AWS would create a second one. All others have a name or a range that it keeps unique.
+var repeatable = []topology.Kind{
+	topology.KindDHCPOptions, topology.KindInternetGateway, topology.KindRouteTable, topology.KindElasticIP, topology.KindNATGateway,
+}
+
 // observe is the home that AWS lists now.
 func observe(account string, c desired.Cluster, state actual.State) Home {
-	h := Home{Account: account, Region: c.Region, Volumes: map[string]string{}}
+	h := Home{Account: account, Region: c.Region, Volumes: map[string]string{}, Network: map[topology.Ref]string{}}
+	for ref, r := range state.Topology.All() {
+		if slices.Contains(repeatable, ref.Kind) && topology.Owner(r) == topology.Owned {
+			h.Network[ref] = state.Bindings[ref]
+		}
+	}
 	for _, v := range topology.Of[topology.VPC](state.Topology) {
 		h.VPC = state.Bindings[v.Ref()]
 	}
@@ -48,12 +61,13 @@ func observe(account string, c desired.Cluster, state actual.State) Home {
 	return h
 }
 
-// merge adds what was observed. What AWS no longer lists stays, so that the next reconcile misses it, too.
+// merge adds what was observed. A VPC or a volume that AWS no longer lists stays, so that the next reconcile misses it, too.
 func (h Home) merge(observed Home) Home {
 	volumes := map[string]string{}
 	maps.Copy(volumes, h.Volumes)
 	maps.Copy(volumes, observed.Volumes)
-	return Home{Account: observed.Account, Region: observed.Region, VPC: cmp.Or(observed.VPC, h.VPC), Volumes: volumes, Rolling: h.Rolling}
+	observed.VPC, observed.Volumes, observed.Rolling = cmp.Or(observed.VPC, h.VPC), volumes, h.Rolling
+	return observed
 }
 
 // unlisted are the ids of the volumes and the VPC that were not observed.
@@ -66,6 +80,17 @@ func (h Home) unlisted(observed Home) []string {
 	}
 	if h.VPC != "" && h.VPC != observed.VPC {
 		ids = append(ids, h.VPC)
+	}
+	return ids
+}
+
+// missing are the ids of the repeatable resources that are still wanted and that were not observed, by any name.
+func (h Home) missing(want topology.Topology, observed topology.Bindings) []string {
+	ids, listed := []string{}, slices.Collect(maps.Values(observed))
+	for ref := range want.All() {
+		if id := h.Network[ref]; id != "" && observed[ref] == "" && !slices.Contains(listed, id) {
+			ids = append(ids, id)
+		}
 	}
 	return ids
 }
