@@ -30,6 +30,7 @@ func documentChanges(file, want, have string) []FieldChange {
 	w, wantRead := readDocument(want)
 	h, haveRead := readDocument(have)
 	if wantRead && haveRead {
+		c.secret = strings.HasPrefix(nameOf(w), "Secret ") || strings.HasPrefix(nameOf(h), "Secret ")
 		c.walk(nil, w, h)
 	}
 	if len(c.found) == 0 {
@@ -94,6 +95,8 @@ func plain(node *yaml.Node) any {
 type comparison struct {
 	file  string
 	found []FieldChange
+	// secret is set if the file is one Secret. Among several documents its kind is part of each path.
+	secret bool
 }
 
 func (c *comparison) walk(at []string, want, have any) {
@@ -147,7 +150,16 @@ func nameOf(item any) string {
 }
 
 func (c *comparison) add(at []string, want, have any) {
-	change := FieldChange{Setting: strings.Join(at, "."), Have: told(at, have), Want: told(at, want), Effect: InPlace}
+	w, _ := want.([]any)
+	h, _ := have.([]any)
+	if len(w) > 0 && len(h) > 0 && slices.Contains(at, "args") && !hidden.MatchString(fmt.Sprint(w, h)) {
+		want, have = without(w, h), without(h, w) // of a command line, only the flags that differ
+	}
+	where := at
+	if c.secret {
+		where = []string{"Secret"}
+	}
+	change := FieldChange{Setting: strings.Join(at, "."), Have: told(where, have), Want: told(where, want), Effect: InPlace}
 	change.Topic, change.Path = c.name(change.Setting)
 	if change.Have == change.Want && change.Have != "" {
 		change.Want += ", changed"
@@ -160,6 +172,12 @@ func (c *comparison) add(at []string, want, have any) {
 	}) {
 		c.found = append(c.found, change)
 	}
+}
+
+func without(items, others []any) []any {
+	return slices.DeleteFunc(slices.Clone(items), func(item any) bool {
+		return slices.ContainsFunc(others, func(other any) bool { return same(item, other) })
+	})
 }
 
 // image tells another version of an image by its tag.
