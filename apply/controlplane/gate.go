@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/health"
@@ -36,7 +37,29 @@ func (s Status) MayGo(group topology.Ref) quorum.Verdict {
 	if verdict.Answer != quorum.Proceed && s.alone(mine) {
 		return s.downtime(verdict, mine)
 	}
+	if reason := s.upgrading(); verdict.Answer == quorum.Proceed && reason.Code != "" {
+		verdict.Answer, verdict.Reason = quorum.Wait, reason
+	}
 	return s.explained(verdict, group)
+}
+
+// upgrading is set while etcd-manager restarts one member after the other with another version. It begins that when a node has
+// booted, and goes on only while all members are healthy. After that node's limit it is taken to be stuck: an old node may lack the
+// new etcd, and then only its replacement helps.
+func (s Status) upgrading() condition.Condition {
+	var until time.Time
+	for _, n := range s.Nodes {
+		if end := n.Launched.Add(s.rolling[n.Group].RecoveryLimit()); end.After(until) {
+			until = end
+		}
+	}
+	for _, r := range s.Etcd {
+		down := slices.ContainsFunc(r.Members, func(m quorum.Member) bool { return m.Health != quorum.Healthy })
+		if len(r.Versions) > 1 && !down && s.At.Before(until) {
+			return condition.Of(condition.EtcdUpgrades, "etcd", r.Name, "versions", strings.Join(r.Versions, " and ")).Lasting(time.Time{}, until)
+		}
+	}
+	return condition.Condition{}
 }
 
 // onlyUnjoined reports that another node lacks nothing but its being ready in Kubernetes, while mine is unhealthy: etcd and

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/topology"
@@ -30,6 +31,9 @@ func TestMayThisControlPlaneNodeGo(t *testing.T) {
 		{"even the repair of another one", plane("1a", "1b", "1c").without("b", service).being(1, "a", quorum.Unhealthy), "a", quorum.Wait, "i-b is being taken out of service"},
 		{"a node that is not ready keeps a healthy control-plane node where it is", plane("1a", "1b", "1c").without("b", node), "a", quorum.Wait, "node b is not ready"},
 		{"but not the repair of an unhealthy one, which may be why", plane("1a", "1b", "1c").without("b", node).being(1, "a", quorum.Unhealthy), "a", quorum.Proceed, ""},
+		{"etcd-manager may restart any member while versions differ", plane("1a", "1b", "1c").upgradedFor(14 * time.Minute), "b", quorum.Wait, "etcd 3.5.31 and 3.6.12"},
+		{"it does not while one is down, which may be repaired", plane("1a", "1b", "1c").upgradedFor(time.Minute).being(1, "b", quorum.Unhealthy), "b", quorum.Proceed, ""},
+		{"an upgrade that is stuck needs the next node", plane("1a", "1b", "1c").upgradedFor(16 * time.Minute), "b", quorum.Proceed, ""},
 		{"the other control-plane node of the same zone counts as in progress too", plane("1a", "1a", "1b", "1c", "1c").missing("b", "instance i-1 is not running"), "a", quorum.Wait, "i-1 is not running"},
 	}
 	for _, tc := range cases {

@@ -1,6 +1,8 @@
 package controlplane
 
 import (
+	"time"
+
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/condition"
@@ -36,6 +38,13 @@ func (s Status) being(etcd int, member string, h quorum.Health) Status {
 			s.Etcd[etcd].Members[i].Health = h
 		}
 	}
+	return s
+}
+
+// upgradedFor is a plane whose first node was launched so long ago, and runs a newer etcd than the others.
+func (s Status) upgradedFor(d time.Duration) Status {
+	s.Nodes[0].Launched = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
+	s.At, s.Etcd[1].Versions = s.Nodes[0].Launched.Add(d), []string{"3.5.31", "3.6.12"}
 	return s
 }
 

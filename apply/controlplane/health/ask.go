@@ -27,6 +27,7 @@ type answer struct {
 	index   uint64 // last log entry known to be committed
 	applied uint64 // last log entry applied
 	size    Size
+	version string
 	members []listed
 }
 
@@ -161,7 +162,7 @@ func (s *session) ask(ctx context.Context, c *clientv3.Client) answer {
 	}
 	a := answer{
 		id: status.Header.GetMemberId(), cluster: status.Header.GetClusterId(), leader: status.Leader,
-		learner: status.IsLearner, index: status.RaftIndex, applied: status.RaftAppliedIndex,
+		learner: status.IsLearner, index: status.RaftIndex, applied: status.RaftAppliedIndex, version: status.Version,
 		size: Size{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota},
 	}
 	if a.learner || list == nil {

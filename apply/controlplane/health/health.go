@@ -80,6 +80,8 @@ type Report struct {
 	Sizes   map[string]Size // by member, of those that answered
 	// Behind is how many entries of the log a member has not applied yet, of those that answered.
 	Behind map[string]uint64
+	// Versions are those of etcd that the members run, sorted, each once.
+	Versions []string
 }
 
 // Size is how large the database of a member is, in bytes.

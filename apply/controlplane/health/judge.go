@@ -30,6 +30,7 @@ func judge(c Cluster, first, second round, raised alarms, lag uint64) Report {
 		}
 		if a, answered := second[m.Name]; answered && a.err == nil {
 			r.Sizes[m.Name], r.Behind[m.Name] = a.size, after.index-min(a.applied, after.index)
+			r.Versions = slices.Compact(slices.Sorted(slices.Values(append(r.Versions, a.version))))
 		}
 		r.Members = append(r.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: verdict, Learner: after.isLearner(m.Name)})
 	}
