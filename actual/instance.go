@@ -93,6 +93,7 @@ func convertInstances(o *observation) {
 			ID:           aws.ToString(i.InstanceId),
 			Role:         topology.RoleOf(tags),
 			NodePool:     tags[topology.TagNodePool],
+			Subnet:       o.ref(i.SubnetId),
 			InstanceType: string(i.InstanceType),
 			Template:     o.launchTemplates.digests[version],
 			Lifecycle:    string(member.LifecycleState),

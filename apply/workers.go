@@ -76,7 +76,7 @@ func (r *run) disband(ctx context.Context, c diff.Change, out *Outcome) error {
 		return nil
 	}
 	live, err := r.applier.groups.live(ctx, group)
-	if err != nil || len(live.Instances) == 0 || aws.ToString(live.Status) != "" { // with a status, AWS deletes it already
+	if err != nil || len(live.Instances)+len(c.Old) == 0 || aws.ToString(live.Status) != "" { // with a status, AWS deletes it already
 		return err
 	}
 	if err := r.workersMayGo(ctx); err != nil {

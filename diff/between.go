@@ -12,6 +12,7 @@ import (
 // The instances are checked for one question: which of them are to be replaced, and why.
 func (p Policy) Between(want, have topology.Topology, instances []topology.Instance) Plan {
 	var plan Plan
+	p.want = want
 	for ref, w := range want.All() {
 		h, found := have.Get(ref)
 		if !found && p.waits(w, have) {

@@ -52,6 +52,9 @@ func (p Policy) whyOld(group topology.AutoScalingGroup, m topology.Instance) str
 	if outside(group, m) {
 		return "in " + m.Zone + ", where the group is not to be any more"
 	}
+	if _, stays := p.want.Get(m.Subnet); m.Subnet.Kind == topology.KindSubnet && !stays && !p.KeepUnwanted {
+		return "in " + m.Subnet.String() + ", which is removed" // AWS removes no subnet that has an instance
+	}
 	if why := p.tooOld(p.Rolling[group.Ref()], m.Launched); why != "" {
 		return why
 	}

@@ -23,6 +23,8 @@ type Policy struct {
 	// Deferred are groups whose instances keep the template that they have for now, or that are not made yet,
 	// each with the reason. What else differs in them is a change all the same.
 	Deferred map[topology.Ref]string
+
+	want topology.Topology // of the plan that is being made
 }
 
 const unwantedKept = "it is ours, and the manifest no longer asks for it, but quorate.dev/prune is \"false\"; remove it by hand, or the annotation"

@@ -21,6 +21,7 @@ type Instance struct {
 	NodePool string `json:"nodePool,omitempty"`
 	Role     Role   `json:"role"`
 	Zone     string `json:"zone"`
+	Subnet   Ref    `json:"-"`
 	// InstanceType is what it is, whatever its group asks for by now.
 	InstanceType string `json:"instanceType,omitempty"`
 	// Template is the digest of the launch-template content the instance was made

@@ -116,3 +116,36 @@ func TestScalingThatLetsAWSEndWorkersHasTheRiskOfARoll(t *testing.T) {
 		}
 	}
 }
+
+func TestInstancesLeaveASubnetThatIsRemoved(t *testing.T) {
+	t.Parallel()
+	at := strings.LastIndex(small, "  subnets:\n")
+	workersIn := func(subnet, cidr string) string {
+		subnets := "  - {name: " + subnet + ", cidr: " + cidr + ", type: Private, zone: us-east-1a, egress: External}\n  topology:\n"
+		return strings.Replace(small[:at], "  topology:\n", subnets, 1) + "  subnets: [" + subnet + "]\n"
+	}
+	n := newScenario(t, workersIn("small", "172.20.128.0/24"))
+	stays := n.instanceOf(masterIn("a"))
+	n.commits(workersIn("large", "172.20.192.0/18"), "moved")
+	n.until("the old subnet is gone", time.Hour, n.well)
+	if n.instanceOf(masterIn("a")) != stays || len(n.chosenByAWS()) > 0 {
+		t.Errorf("more instances were replaced than had to be: %s", n.said)
+	}
+	n.wantQuorum()
+}
+
+func TestAGroupThatIsRemovedInTheMiddleOfItsRollLeavesNoDetachedInstance(t *testing.T) {
+	t.Parallel()
+	at := strings.LastIndex(small, "---\n")
+	others := strings.ReplaceAll(small[at:], ": nodes\n", ": others\n")
+	n := newScenario(t, small+others)
+	n.commits(small[:at]+strings.Replace(small[at:], "t3.medium", "m5.large", 1)+others, "large")
+	n.until("an instance is detached", 10*time.Minute, func() bool { return n.heard("is detached") })
+	n.commits(small[:at]+others, "without nodes")
+	n.until("the group is gone", 2*time.Hour, n.well)
+	for _, m := range n.last.Planned.State.Instances {
+		if m.Group.IsZero() && !m.Gone() {
+			t.Errorf("instance %s runs on, and belongs to no group", m.ID)
+		}
+	}
+}
