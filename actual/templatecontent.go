@@ -45,6 +45,9 @@ func (o *observation) templateContent(name string, v ec2types.LaunchTemplateVers
 	if data.Placement != nil {
 		content.Tenancy = string(data.Placement.Tenancy)
 	}
+	if setup, ours := strings.CutPrefix(aws.ToString(v.VersionDescription), topology.EtcdSetupPrefix); ours {
+		content.EtcdSetup = setup
+	}
 	content.Spot = spotOptions(data.InstanceMarketOptions)
 	return content
 }

@@ -51,7 +51,7 @@ func (b bootFiles) keep(ctx context.Context, ids topology.Bindings, group topolo
 // write puts files where instances read them. The configuration comes last, as instances wait for it: none finds
 // it with another version of the other files.
 func (b bootFiles) write(ctx context.Context, ids topology.Bindings, files []topology.BootFile) error {
-	for _, f := range configurationLast(files) {
+	for _, f := range slices.Concat(split(files)) {
 		at, err := fileAt(ids, f.Path)
 		if err == nil {
 			err = b.store.put(ctx, at, f.Content, false)
@@ -63,29 +63,36 @@ func (b bootFiles) write(ctx context.Context, ids topology.Bindings, files []top
 	return nil
 }
 
-func configurationLast(files []topology.BootFile) []topology.BootFile {
+// split parts the files whose hash instances compare from the others.
+func split(files []topology.BootFile) (others, configuration []topology.BootFile) {
 	isOther := func(f topology.BootFile) bool { return !f.Configures() }
-	isConfiguration := func(f topology.BootFile) bool { return f.Configures() }
-	return append(slices.DeleteFunc(slices.Clone(files), isConfiguration), slices.DeleteFunc(slices.Clone(files), isOther)...)
+	return slices.DeleteFunc(slices.Clone(files), topology.BootFile.Configures), slices.DeleteFunc(slices.Clone(files), isOther)
+}
+
+// read gives the files that were kept for a version; none without a state store.
+func (b bootFiles) read(ctx context.Context, ids topology.Bindings, group, version string) (files []topology.BootFile, err error) {
+	if _, known := ids[topology.Ref{Kind: topology.KindStateStore}]; !known {
+		return nil, nil
+	}
+	folder, err := b.kept(ids, group, version)
+	if err != nil {
+		return nil, err
+	}
+	names, err := b.store.names(ctx, folder)
+	if err != nil {
+		return nil, err
+	}
+	return awsapi.Each(ctx, names, func(ctx context.Context, name string) (topology.BootFile, error) {
+		text, err := b.store.get(ctx, folder.below(name))
+		return topology.BootFile{Path: name, Content: text}, err
+	})
 }
 
 // restore writes the files that were kept for a version. It reports whether there are any.
 func (b bootFiles) restore(ctx context.Context, ids topology.Bindings, group, version string) (bool, error) {
-	folder, err := b.kept(ids, group, version)
+	files, err := b.read(ctx, ids, group, version)
 	if err != nil {
 		return false, err
-	}
-	names, err := b.store.names(ctx, folder)
-	if err != nil {
-		return false, err
-	}
-	var files []topology.BootFile
-	for _, name := range names {
-		text, err := b.store.get(ctx, folder.below(name))
-		if err != nil {
-			return false, err
-		}
-		files = append(files, topology.BootFile{Path: name, Content: text})
 	}
 	return len(files) > 0, b.write(ctx, ids, files)
 }
@@ -188,8 +195,17 @@ func (r *run) reboot(ctx context.Context) []controlplane.Repair {
 	return repairs
 }
 
-// StepBack pins a group to the version that worked, and gives it the files of that.
+// StepBack pins a group to the version that worked, and gives it the files of that. Those of etcd go before the pin: no hash
+// would tell the next reconcile that they are still to be written.
 func (r *run) StepBack(ctx context.Context, group, version string) error {
+	files, err := r.applier.boot.read(ctx, r.known(), group, version)
+	others, configuration := split(files)
+	if err == nil {
+		err = r.applier.boot.write(ctx, r.known(), others)
+	}
+	if err != nil {
+		return err
+	}
 	live, err := r.applier.groups.live(ctx, topology.AutoScalingGroup{Name: group})
 	if err == nil {
 		_, err = r.applier.groups.api.UpdateAutoScalingGroup(ctx, pinnedTo(live, version))
@@ -197,9 +213,5 @@ func (r *run) StepBack(ctx context.Context, group, version string) error {
 	if err != nil {
 		return settling(err, groupBusy)
 	}
-	if _, known := r.known()[topology.Ref{Kind: topology.KindStateStore}]; !known {
-		return nil
-	}
-	_, err = r.applier.boot.restore(ctx, r.known(), group, version)
-	return err
+	return r.applier.boot.write(ctx, r.known(), configuration)
 }

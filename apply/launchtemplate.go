@@ -42,7 +42,8 @@ func (l launchTemplates) make(ctx context.Context, t task[topology.LaunchTemplat
 		return "", err
 	}
 	in := &ec2.CreateLaunchTemplateInput{
-		LaunchTemplateName: &t.want.Name, LaunchTemplateData: data, TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeLaunchTemplate, t.want.Tags),
+		LaunchTemplateName: &t.want.Name, LaunchTemplateData: data, VersionDescription: descriptionOf(t.want),
+		TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeLaunchTemplate, t.want.Tags),
 	}
 	return l.tokens().make(ctx, t.want.Ref(), in, func(token string) (string, error) {
 		in.ClientToken = &token
@@ -59,6 +60,13 @@ func (l launchTemplates) make(ctx context.Context, t task[topology.LaunchTemplat
 		}
 		return alive, nil
 	})
+}
+
+func descriptionOf(t topology.LaunchTemplate) *string {
+	if t.EtcdSetup == "" {
+		return nil
+	}
+	return aws.String(topology.EtcdSetupPrefix + t.EtcdSetup)
 }
 
 // data is the content, when all of it is known.
@@ -124,7 +132,7 @@ func (l launchTemplates) meant(ctx context.Context, id, word, newest string) (st
 // makeVersion writes the whole content and builds on no older version, in which
 // a user may have put anything.
 func (l launchTemplates) makeVersion(ctx context.Context, t task[topology.LaunchTemplate], data *ec2types.RequestLaunchTemplateData) (string, error) {
-	in := &ec2.CreateLaunchTemplateVersionInput{LaunchTemplateId: &t.id, LaunchTemplateData: data}
+	in := &ec2.CreateLaunchTemplateVersionInput{LaunchTemplateId: &t.id, LaunchTemplateData: data, VersionDescription: descriptionOf(t.want)}
 	token, err := l.tokens().token(ctx, t.want.Ref(), in, "after version", t.ids[versionOf(t.want.Ref())])
 	if err != nil {
 		return "", err

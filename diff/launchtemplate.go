@@ -13,6 +13,7 @@ var launchTemplateFields = []field{
 	on(InPlace, "image", "instanceType", "keyPair", "instanceProfile", "securityGroups", "associatePublicIP", "ipv6Addresses",
 		"blockDevices", "httpTokens", "httpHopLimit", "metadataIPv6", "monitoring", "ebsOptimized", "cpuCredits", "tenancy", "spot"),
 	by(userDataChange),
+	by(etcdSetupChange),
 	exactTags,
 }
 
@@ -27,6 +28,15 @@ func userDataChange(want, have topology.LaunchTemplate) []FieldChange {
 	}
 	if want.UserDataPending != "" {
 		change.Want = "not known yet: " + want.UserDataPending
+	}
+	return []FieldChange{change}
+}
+
+// etcdSetupChange is told only where nothing else makes a new version: the group's change says what differs in words.
+func etcdSetupChange(want, have topology.LaunchTemplate) []FieldChange {
+	change := FieldChange{Path: "etcdSetup", Have: have.EtcdSetup, Want: want.EtcdSetup, Effect: InPlace}
+	if have.EtcdSetup = want.EtcdSetup; change.Have == change.Want || want.Digest() != have.Digest() {
+		return nil
 	}
 	return []FieldChange{change}
 }

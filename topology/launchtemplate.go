@@ -37,6 +37,9 @@ type LaunchTemplate struct {
 	// UserDataPending is why UserData cannot be known yet: an address that AWS has yet to give, keys that are
 	// not made. Until it is, no version is made.
 	UserDataPending string `json:"userDataPending,omitempty"`
+	// EtcdSetup is a digest of what a control-plane instance boots from and its user data does not tell: the manifests and
+	// versions of etcd. With it a change of those is a roll. It stands in the version's description, which kops ignores.
+	EtcdSetup string `json:"etcdSetup,omitempty"`
 	// Tags are on the template, and on the instances, volumes and network
 	// interfaces made from it.
 	Tags      Tags      `json:"tags"`
@@ -49,6 +52,9 @@ const (
 	LatestVersion  = "$Latest"
 	DefaultVersion = "$Default"
 )
+
+// EtcdSetupPrefix stands before [LaunchTemplate.EtcdSetup] in a description.
+const EtcdSetupPrefix = "quorate.dev/etcd-setup="
 
 // SpotOptions ask for instances that AWS may take back. A group with a
 // [MixedInstances] policy has its price there and none here.

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
@@ -30,8 +31,18 @@ import (
 // nobody answers for etcd: the instances of these tests run nothing.
 type nobody struct{}
 
-func (nobody) Observe(context.Context, []health.Cluster) []health.Report { return nil }
-func (nobody) HandOver(context.Context, health.Cluster, string) error    { return nil }
+func (nobody) Observe(_ context.Context, clusters []health.Cluster) (reports []health.Report) {
+	for _, c := range clusters {
+		report := health.Report{Cluster: quorum.Cluster{Name: c.Name}}
+		for _, m := range c.Members {
+			report.Members = append(report.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Unknown})
+		}
+		reports = append(reports, report)
+	}
+	return reports
+}
+
+func (nobody) HandOver(context.Context, health.Cluster, string) error { return nil }
 
 // reconciles let Quorate work on the cluster of a manifest that kops wrote, once with each call. It reports whether there
 // was nothing left to change.

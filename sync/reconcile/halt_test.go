@@ -1,6 +1,7 @@
 package reconcile_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	gosync "sync"
@@ -9,7 +10,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/topology"
 )
 
 // Manifests of the same cluster with other images: newer instances are made from template version 2, and
@@ -194,4 +197,43 @@ func TestKilledAnywhereAHaltEndsTheSame(t *testing.T) {
 	}
 	all.Wait()
 	t.Logf("killed at %d calls", calls)
+}
+
+// The user data tell nothing of etcd-manager's settings.
+func TestBadSettingsOfEtcdManagerStopAtTheFirstZoneAndAreTakenBack(t *testing.T) {
+	t.Parallel()
+	logging := func(level string) string {
+		return strings.Replace(small, "  - name: main\n", "  - name: main\n    manager: {logLevel: "+level+"}\n", 1)
+	}
+	n := newScenario(t, small)
+	n.life.askPlainKops(t, "us-east-1")
+	n.commits(logging("1"), "good")
+	n.until("the instances boot from the store", 3*time.Hour, n.well)
+	wantStored := func(level string) {
+		t.Helper()
+		n.reconcile()
+		for _, group := range topology.ControlPlaneGroups(n.last.Planned.State.Topology) {
+			if files := fmt.Sprint(group.BootFiles); !strings.Contains(files, `"logLevel":`+level) {
+				t.Errorf("%s boots from %s", group.Name, files)
+			}
+		}
+	}
+
+	n.sim.region.SetBoots(notVersion(3))
+	n.commits(logging("2"), "bad")
+	if n.reconcile(); n.last.Planned.Plan.Risk() != diff.RiskQuorum {
+		t.Errorf("the risk is %s", n.last.Planned.Plan.Risk())
+	}
+	n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
+	wantStored("1")
+
+	n.commits(logging("1"), "reverted")
+	n.until("nothing is left to do", 10*time.Minute, n.well)
+	n.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2]")
+
+	n.commits(logging("3"), "better")
+	n.until("the control plane rolls", 3*time.Hour, n.well)
+	n.wantVersions("5 [5]", "5 [5]", "5 [5]", "2 [2 2 2]")
+	wantStored("3")
+	n.wantQuorum()
 }

@@ -18,10 +18,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var kubernetesVersion = regexp.MustCompile(`"kubernetesVersion":"([^"]+)"`)
+var (
+	kubernetesVersion = regexp.MustCompile(`"kubernetesVersion":"([^"]+)"`)
+	etcdManager       = regexp.MustCompile(`"manager":{[^}]*}`)
+)
 
-// plainKops has instances boot from no more than the version of Kubernetes. Tests of what kops really writes ask for all of
-// it; here versions change, and nothing runs.
+// plainKops has instances boot from no more than the version of Kubernetes, and the settings of etcd-manager.
+// Tests of what kops really writes ask for all of it; here versions change, and nothing runs.
 type plainKops struct{ bootfiles.Renderer }
 
 func (k plainKops) Render(ctx context.Context, version string, r rendering.Request) (rendering.Result, error) {
@@ -39,6 +42,9 @@ func (k plainKops) Render(ctx context.Context, version string, r rendering.Reque
 		made.Groups[group] = rendering.Group{
 			Template: template.Name, UserData: "#!/bin/bash\nNodeupConfigHash: " + base64.StdEncoding.EncodeToString(sum[:]) + "\n",
 			Files: map[string]string{"igconfig/" + group + "/nodeupconfig.yaml": config},
+		}
+		if settings := etcdManager.FindString(r.Manifests[0]); settings != "" && topology.RoleOf(template.Tags) == topology.ControlPlane {
+			made.Groups[group].Files["manifests/etcd/main-"+group+".yaml"] = settings
 		}
 	}
 	if strings.Contains(strings.Join(r.Manifests, ""), `"manager":"Karpenter"`) {

@@ -83,6 +83,9 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 	for folder, url := range c.Elsewhere() {
 		state.Bindings[topology.Ref{Kind: topology.KindStateStore, Name: folder}] = url
 	}
+	if c.Topology, err = revised(c.Topology, state.Topology); err != nil {
+		return c, state, err
+	}
 	c.Topology, state.Topology, err = bundled(c.Topology, state.Topology, karpenterFiles(result))
 	return c, state, err
 }

@@ -65,11 +65,11 @@ func fileOf(t topology.Topology, path string) topology.StoreFile {
 	return f
 }
 
-// replaced is the topology without the files at these paths, and with other versions of some files that it has.
-func replaced(t topology.Topology, paths []string, versions ...topology.StoreFile) (topology.Topology, error) {
+// replaced is the topology without the files at these paths, and with other versions of some resources that it has.
+func replaced(t topology.Topology, paths []string, versions ...topology.Resource) (topology.Topology, error) {
 	var left []topology.Resource
 	for ref, r := range t.All() {
-		if i := slices.IndexFunc(versions, func(f topology.StoreFile) bool { return f.Ref() == ref }); i >= 0 {
+		if i := slices.IndexFunc(versions, func(v topology.Resource) bool { return v.Ref() == ref }); i >= 0 {
 			left = append(left, versions[i])
 		} else if ref.Kind != topology.KindStoreFile || !slices.Contains(paths, ref.Name) {
 			left = append(left, r)
