@@ -91,6 +91,7 @@ func (r *Renderer) texts(b Build) map[string]string {
 		if data, err := os.ReadFile(r.textsAt(b)); err == nil {
 			var kept map[string]string
 			if json.Unmarshal(data, &kept) == nil {
+				maps.DeleteFunc(kept, func(_, text string) bool { return !checksum.MatchString(text) })
 				maps.Copy(r.known[b.Version], kept)
 			}
 		}
@@ -119,8 +120,12 @@ func (r *Renderer) fetchFor(ctx context.Context, b Build, addresses []string) er
 	var wg sync.WaitGroup
 	for i, address := range addresses {
 		wg.Go(func() {
-			if texts[i], failures[i] = r.fetch(ctx, address); failures[i] != nil {
-				failures[i] = fmt.Errorf("kops %s needs %s: %w", b.Version, address, failures[i])
+			text, err := r.fetch(ctx, address)
+			if texts[i] = strings.TrimSpace(text); err == nil && !checksum.MatchString(texts[i]) {
+				err = errors.New("the answer is no checksum; check whether a proxy answers in the place of that host")
+			}
+			if err != nil {
+				failures[i] = fmt.Errorf("kops %s needs %s: %w", b.Version, address, err)
 			}
 		})
 	}
@@ -129,7 +134,7 @@ func (r *Renderer) fetchFor(ctx context.Context, b Build, addresses []string) er
 	defer r.mu.Unlock()
 	for i, address := range addresses {
 		if failures[i] == nil {
-			r.known[b.Version][address] = strings.TrimSpace(texts[i])
+			r.known[b.Version][address] = texts[i]
 		}
 	}
 	if data, err := json.Marshal(r.known[b.Version]); err == nil {

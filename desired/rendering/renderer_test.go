@@ -109,3 +109,32 @@ func TestARegionOfItsOwnIsAskedForChecksumsFirst(t *testing.T) {
 		t.Errorf("a host that nobody allowed: %q", text)
 	}
 }
+
+// A proxy answers with a page of its own, and calls it a success.
+func TestWhatIsNoChecksumIsNeitherKeptNorBelieved(t *testing.T) {
+	const page = "<html>Sign in</html>"
+	cache := t.TempDir()
+	for _, body := range []string{page, ""} {
+		proxy := func(context.Context, string) (string, error) { return body, nil }
+		result, err := rendering.New(programs(t), cache, proxy).Render(t.Context(), "", example())
+		if err == nil || !strings.Contains(err.Error(), "the answer is no checksum") {
+			t.Errorf("%q: the error is %v, and the author is told %v", body, err, result.Problems)
+		}
+	}
+	render := func(when string) {
+		if result, err := rendering.New(programs(t), cache, published).Render(t.Context(), "", example()); err != nil || len(result.Problems) > 0 {
+			t.Fatalf("%s: %v, %v", when, err, result.Problems)
+		}
+	}
+	render("without the proxy")
+	kept, _ := filepath.Glob(filepath.Join(cache, "checksums-*"))
+	data, err := os.ReadFile(kept[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	sum, _ := published(t.Context(), "")
+	if err := os.WriteFile(kept[0], []byte(strings.ReplaceAll(string(data), sum, page)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	render("with the page on disk")
+}
