@@ -14,10 +14,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/mod/semver"
 )
 
 // program is the name of the one that renders; older versions of kops have theirs behind a dash.
@@ -116,7 +117,7 @@ func (r *Renderer) identify(ctx context.Context, path string) (b Build, err erro
 }
 
 // build is the program for a version of kops: that version, or else the oldest one that is not older, as kops
-// itself refuses to go back. Without a version it is the newest.
+// itself refuses to go back; a plan refuses such a substitute. Without a version it is the newest.
 func (r *Renderer) build(ctx context.Context, version string) (Build, error) {
 	builds, err := r.Builds(ctx)
 	if err != nil {
@@ -333,17 +334,5 @@ func Newer(a, b string) string {
 	return a
 }
 
-// compareVersions orders versions such as 1.36.2 by their numbers.
-func compareVersions(a, b string) int {
-	return slices.Compare(numbers(a), numbers(b))
-}
-
-func numbers(version string) []int {
-	release, _, _ := strings.Cut(strings.TrimPrefix(version, "v"), "-")
-	var all []int
-	for part := range strings.SplitSeq(release, ".") {
-		n, _ := strconv.Atoi(part)
-		all = append(all, n)
-	}
-	return all
-}
+// compareVersions orders versions such as 1.36.2. What is no version is the oldest.
+func compareVersions(a, b string) int { return semver.Compare("v"+a, "v"+b) }
