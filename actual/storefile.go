@@ -21,6 +21,18 @@ type Stores interface {
 	Open(ctx context.Context, url string) (kopsstore.Store, error)
 }
 
+// EtcdCreated reports that etcd-manager has created the etcd cluster whose backups are at a URL.
+func EtcdCreated(ctx context.Context, stores Stores, backups string) (bool, error) {
+	store, err := stores.Open(ctx, backups)
+	if err != nil {
+		return false, err
+	}
+	if _, err = store.Stat(ctx, "control/etcd-cluster-created"); errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // Store adds to a state what the kops state store has of the cluster, whose folder is at base. It costs two lists, one
 // check for each wanted file that is among the backups or elsewhere, and one read for each file that differs from the
 // wanted one. Secrets are never opened, and the copy of one in Cilium's addon is dropped as it is read.

@@ -25,6 +25,9 @@ type StoreFile struct {
 // Channel is the path of the list of addons. The control plane applies an addon when its hash changes there.
 const Channel = "addons/bootstrap-channel.yaml"
 
+// KopsVersionFile is the path of the version of kops that wrote the store.
+const KopsVersionFile = "kops-version.txt"
+
 // Files are the file itself, and those that are written with it.
 func (f StoreFile) Files() []BootFile { return append([]BootFile{{f.Path, f.Content}}, f.With...) }
 
@@ -36,5 +39,18 @@ func StoreURL(base string, elsewhere map[string]string, path string) string {
 	}
 	return base + "/" + path
 }
+
+// Beside is the folder that the folder of a cluster is in. Quorate keeps its notes there, in .quorate: kops refuses to
+// delete a cluster whose own folder has a file that it does not know.
+func Beside(folder string) string {
+	folder = strings.TrimRight(folder, "/")
+	if i := strings.LastIndex(folder, "/"); i > 0 && folder[i-1] != '/' {
+		return folder[:i]
+	}
+	return folder // the top of a bucket
+}
+
+// NoteURL is where a note is, for the folder of a cluster. The keys of a cluster's notes begin with its name.
+func NoteURL(folder, key string) string { return Beside(folder) + "/.quorate/" + key }
 
 func (f StoreFile) Ref() Ref { return Ref{KindStoreFile, f.Path} }

@@ -71,6 +71,7 @@ func TestAPolicyIsNarrowedByWhatIsKnown(t *testing.T) {
 		{"roles by the cluster's name", Scope{Clusters: []Cluster{one}}, "GiveInstancesTheirRoles", "role/*.ha.example.com ", "dns"},
 		{"a name outside of the cluster's", Scope{Clusters: []Cluster{one}}, "ChangeNames", "[*.ha.example.com k8s.example.org]", ""},
 		{"the state store", Scope{Clusters: []Cluster{one}}, "WriteState", "arn:aws:s3:::state/clusters/.quorate/ha.example.com/* arn:aws:s3:::state/clusters/ha.example.com/*", "secrets"},
+		{"notes go by the cluster's name", Scope{Clusters: []Cluster{{Name: "a", Folder: "s3://state/prod/"}}}, "WriteState", "arn:aws:s3:::state/.quorate/a/* arn:aws:s3:::state/prod/*", ".quorate/prod"},
 		{"keys elsewhere are listed", apart, "FindState", "arn:aws:s3:::keys", "keys/"},
 		{"and stay closed to plans", apart, "ReadState", "arn:aws:s3:::keys/a/ssh/public/*", "private"},
 		{"applying opens them", apart, "ReadKeys", "arn:aws:s3:::keys/a/private/*", "state/a/pki"},

@@ -210,8 +210,8 @@ func (c Cluster) images() []string {
 
 // store is the cluster's folder as S3 names it, and the one beside it where Quorate keeps what kops does not know.
 func (c Cluster) store() (folder, beside string) {
-	folder = cmp.Or(strings.TrimPrefix(c.Folder, "s3://"), "*/"+cmp.Or(c.Name, "*"))
-	return folder, path.Join(path.Dir(folder), ".quorate", path.Base(folder))
+	folder = cmp.Or(strings.Trim(strings.TrimPrefix(c.Folder, "s3://"), "/"), "*/"+cmp.Or(c.Name, "*"))
+	return folder, topology.NoteURL(folder, cmp.Or(c.Name, "*"))
 }
 
 // secretStores are the patterns of all that is in a keyStore or secretStore outside of the cluster's folder.

@@ -10,9 +10,7 @@ package bootfiles
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"path"
 	"regexp"
@@ -99,31 +97,24 @@ func (f Furnisher) notAgain(ctx context.Context, c desired.Cluster, state actual
 	if len(topology.ControlPlaneGroups(state.Topology)) > 0 || len(topology.EtcdVolumes(state.Topology)) > 0 {
 		return nil
 	}
-	store, err := f.Stores.Open(ctx, c.ConfigBase)
-	if err != nil {
-		return err
-	}
 	for _, file := range topology.Of[topology.StoreFile](c.Topology) {
 		backups, is := strings.CutSuffix(file.Path, kopsstore.ClusterSpec)
 		if !is {
 			continue
 		}
-		at, mark, err := kopsstore.Place(ctx, f.Stores, store, backups+"/control/etcd-cluster-created")
+		where, anew := backups, "write another backupStore" // kops leaves these alone
+		if !strings.Contains(backups, "://") {
+			where, anew = c.ConfigBase, "delete that folder: kops delete cluster --name "+c.Name+" --yes"
+			backups = strings.TrimRight(where, "/") + "/" + backups
+		}
+		created, err := actual.EtcdCreated(ctx, f.Stores, backups)
 		if err != nil {
 			return err
 		}
-		_, err = at.Stat(ctx, mark)
-		if err == nil {
-			where, anew := c.ConfigBase, "delete that folder: kops delete cluster --name "+c.Name+" --yes"
-			if strings.Contains(backups, "://") { // kops leaves these alone
-				where, anew = backups, "write another backupStore"
-			}
+		if created {
 			return RefusalError{Problems: []desired.Problem{c.Problem("", "metadata.name", fmt.Sprintf(
 				"nothing of this cluster is in %s, and %s has the backups of its etcd: it has ended, or these are credentials of another account; to begin it anew, %s",
 				c.Region, where, anew))}}
-		}
-		if !errors.Is(err, fs.ErrNotExist) {
-			return err
 		}
 	}
 	return nil
@@ -179,10 +170,8 @@ func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.
 
 // kopsVersion is never older than the kops that last wrote the store, because kops does not downgrade.
 func kopsVersion(c desired.Cluster, r rendering.Request) string {
-	return rendering.Newer(strings.TrimSpace(r.Store[versionFile]), c.Policy.KopsVersion)
+	return rendering.Newer(strings.TrimSpace(r.Store[topology.KopsVersionFile]), c.Policy.KopsVersion)
 }
-
-const versionFile = "kops-version.txt"
 
 // addStored adds what only the store knows; see [rendering.Request.Store].
 func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, files map[string]string) (unpublished []string, err error) {
@@ -196,7 +185,7 @@ func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, files map[s
 	}
 	config := nodeupConfig(objects)
 	for _, o := range objects {
-		if slices.Contains([]string{versionFile, "config", "clusteraddons/default", config.Key}, o.Key) || strings.HasPrefix(o.Key, "instancegroup/") || strings.HasPrefix(o.Key, "pki/ssh/public/") {
+		if slices.Contains([]string{topology.KopsVersionFile, "config", "clusteraddons/default", config.Key}, o.Key) || strings.HasPrefix(o.Key, "instancegroup/") || strings.HasPrefix(o.Key, "pki/ssh/public/") {
 			text, err := store.Read(ctx, o.Key)
 			if err != nil {
 				return nil, err
@@ -224,8 +213,7 @@ var digest = regexp.MustCompile(`(?m)^\s+EncryptionConfigSecretHash: (\S+)$`)
 // addPublic adds the published parts of keysets and of the encryption secret, and names those that changed and must be
 // published. They take precedence over the nodeup configuration, which lags during a roll and goes back when one halts.
 func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []kopsstore.Object, config kopsstore.Object, files map[string]string) (unpublished []string, err error) {
-	folder := strings.TrimRight(c.ConfigBase, "/")
-	beside, err := f.Stores.Open(ctx, strings.TrimSuffix(folder, "/"+path.Base(folder)))
+	beside, err := f.Stores.Open(ctx, topology.Beside(c.ConfigBase))
 	if err != nil {
 		return nil, err
 	}

@@ -2,9 +2,7 @@ package home
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 
 	"github.com/quorate/quorate/actual"
@@ -159,13 +157,5 @@ func (k *Keeper) wasMember(ctx context.Context, c desired.Cluster, state actual.
 			return false, nil
 		}
 	}
-	backups, err := k.Stores.Open(ctx, c.BackupStore(v.EtcdCluster))
-	if err != nil {
-		return false, err
-	}
-	_, err = backups.Stat(ctx, "control/etcd-cluster-created")
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil, err
+	return actual.EtcdCreated(ctx, k.Stores, c.BackupStore(v.EtcdCluster))
 }

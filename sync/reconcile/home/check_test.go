@@ -64,7 +64,7 @@ func (w *world) loses(refs ...topology.Ref) {
 }
 
 func (w *world) file(path string) string {
-	return filepath.Join(strings.TrimPrefix(recordFolder(w.cluster), "file://"), path)
+	return filepath.Join(strings.TrimPrefix(topology.Beside(w.cluster.ConfigBase), "file://"), path)
 }
 
 func (w *world) write(path, text string) {
@@ -159,7 +159,7 @@ func TestAClusterIsKnownAgain(t *testing.T) {
 			w.account, w.shows, w.has, w.cluster.Policy.Lost = "222222222222", nil, nil, []string{"vpc-1"}
 		}, ""},
 		"the store of another cluster of this name": {func(w *world) { w.gets(vpc(), "vpc-2") }, "the cluster lives in vpc-1, and this is vpc-2"},
-		"what is known was damaged":                 {func(w *world) { w.write(w.file(recordPath(w.cluster)), "{") }, "is damaged; remove it"},
+		"what is known was damaged":                 {func(w *world) { w.write(w.file(".quorate/"+w.cluster.Name+"/home.json"), "{") }, "is damaged; remove it"},
 	} {
 		t.Run(story, func(t *testing.T) {
 			w := newWorld(t)
@@ -235,7 +235,7 @@ func TestAnEndThatWasOrderedIsNoLoss(t *testing.T) {
 		w.loses(ref)
 	}
 	w.want("")
-	data, err := os.ReadFile(w.file(recordPath(w.cluster)))
+	data, err := os.ReadFile(w.file(".quorate/" + w.cluster.Name + "/home.json"))
 	if d := cmp.Diff("{}\n", string(data)); d != "" || err != nil {
 		t.Errorf("%v, and what is known of a cluster that is gone (-want +got):\n%s", err, d)
 	}

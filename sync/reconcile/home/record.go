@@ -6,10 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path"
-	"strings"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/topology"
 )
 
 // A record is what earlier reconciles knew of a cluster.
@@ -33,7 +32,7 @@ func (k *Keeper) Save(ctx context.Context, c desired.Cluster, r Result, proceeds
 	if err != nil || string(text)+"\n" == r.known.stored {
 		return err
 	}
-	return k.Write(ctx, recordFolder(c)+"/"+recordPath(c), string(text)+"\n")
+	return k.Write(ctx, recordFolder(c)+"/home.json", string(text)+"\n")
 }
 
 // load reads the record. If there is none and AWS lists no VPC either, the bucket may be another account's, too: then the
@@ -43,7 +42,7 @@ func (k *Keeper) load(ctx context.Context, c desired.Cluster, observed Home) (r 
 	if err != nil {
 		return r, err
 	}
-	data, err := store.Read(ctx, recordPath(c))
+	data, err := store.Read(ctx, "home.json")
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && k.Trail != nil && observed.VPC == "":
 		r.Home, err = k.Trail(ctx, c.Name)
@@ -54,17 +53,10 @@ func (k *Keeper) load(ctx context.Context, c desired.Cluster, observed Home) (r 
 		return r, err
 	}
 	if err := json.Unmarshal(data, &r.Home); err != nil {
-		return r, fmt.Errorf("%s/%s is damaged; remove it, and it is written anew: %w", recordFolder(c), recordPath(c), err)
+		return r, fmt.Errorf("%s/home.json is damaged; remove it, and it is written anew: %w", recordFolder(c), err)
 	}
 	r.stored = string(data)
 	return r, nil
 }
 
-// recordFolder is the parent of the cluster's folder: kops refuses to delete a cluster whose folder has a file that it
-// does not know.
-func recordFolder(c desired.Cluster) string {
-	folder := strings.TrimRight(c.ConfigBase, "/")
-	return strings.TrimSuffix(folder, "/"+path.Base(folder))
-}
-
-func recordPath(c desired.Cluster) string { return path.Join(".quorate", c.Name, "home.json") }
+func recordFolder(c desired.Cluster) string { return topology.NoteURL(c.ConfigBase, c.Name) }
