@@ -91,7 +91,6 @@ func (a *application) run(ctx context.Context) error {
 	if agreed, err := a.agreed(ctx, first); !agreed || err != nil {
 		return err
 	}
-	reconciler.Preflight = nil // the first plan was asked about, and the reconciles only carry on with it
 	applier := reconciler.NewApplier(a.cluster, commit)
 	reconciler.NewApplier = func(desired.Cluster, string) reconcile.Applier {
 		if fresh, err := a.r.applier(ctx, a.cluster, commit, held); err == nil {
@@ -127,6 +126,9 @@ func (a *application) agreed(ctx context.Context, p reconcile.Planned) (bool, er
 	return a.ask(ctx)
 }
 
+// answerLimit bounds the question: the lease is ours meanwhile, and the service repairs nothing.
+const answerLimit = 5 * time.Minute
+
 // ask takes yes for yes. Ctrl-C counts as an answer. Missing input does not:
 // a script that runs this command expects it to apply.
 func (a *application) ask(ctx context.Context) (bool, error) {
@@ -148,6 +150,9 @@ func (a *application) ask(ctx context.Context) (bool, error) {
 		if strings.TrimSpace(answer) == "yes" {
 			return true, nil
 		}
+	case <-time.After(answerLimit):
+		fmt.Fprintln(out)
+		return false, fmt.Errorf("nothing was changed: there was no answer within %s; run it again", printable.Duration(answerLimit))
 	case <-ctx.Done():
 	}
 	fmt.Fprintln(out, "Nothing was changed.")
@@ -167,7 +172,7 @@ func (a *application) reconciles(ctx context.Context, reconcile reconcile.Reconc
 			return result, explained(result.Err)
 		case result.Converged():
 			return result, nil
-		case report.State() == apply.Failed:
+		case report.State() == apply.Failed && !result.InProgress(): // a refused plan still brings a roll to a safe point
 			return result, errors.New(report.Reason())
 		}
 		why := result.Why()
@@ -178,7 +183,7 @@ func (a *application) reconciles(ctx context.Context, reconcile reconcile.Reconc
 		if time.Since(moved) > a.stuck {
 			return result, fmt.Errorf("nothing has moved for %s: %s", printable.Duration(a.stuck), why)
 		}
-		if report.State() == apply.Waiting {
+		if report.State() != apply.Done {
 			wait(ctx, a.pause)
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
+	"time"
 
 	"github.com/spf13/cobra"
 )
@@ -46,6 +48,19 @@ func TestCtrlCAtTheQuestionIsANo(t *testing.T) {
 	if yes, err := asked(ctx, &out, silence); yes || err != nil || !strings.Contains(out.String(), "Nothing was changed.") {
 		t.Errorf("said %q", out.String())
 	}
+}
+
+// The lease is renewed meanwhile, and keeps the service from every repair.
+func TestAQuestionThatIsNotAnsweredEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer stop()
+		silence, terminal := io.Pipe()
+		defer terminal.Close()
+		if yes, err := asked(ctx, io.Discard, silence); yes || err == nil || ctx.Err() != nil {
+			t.Errorf("got %t and %v; the wait: %v", yes, err, ctx.Err())
+		}
+	})
 }
 
 func asked(ctx context.Context, out io.Writer, in io.Reader) (bool, error) {
