@@ -144,10 +144,12 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	return report
 }
 
-// refuse makes no step. A roll that was begun still comes to a safe point, by a run that wants what AWS has.
+// refuse makes no step. A roll that was begun still comes to a safe point, by a run that wants what AWS has. So do repairs
+// where a build of kops is missing: a release of Quorate brings that about for every cluster, without a commit.
 func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change) Report {
 	var report Report
-	if in.Recover && a.begun(ctx, in) {
+	noBuild := slices.ContainsFunc(forbidden, func(c diff.Change) bool { return c.Reason.Code == condition.KopsVersionUnasked })
+	if in.Recover && (noBuild || a.begun(ctx, in)) {
 		in.Plan, in.Steps = diff.Plan{}, nil
 		report = a.Run(ctx, in.onlyBegun())
 		byItself := func(c condition.Condition) bool { return !c.Who.Person() || !c.Until.IsZero() }

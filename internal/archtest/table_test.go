@@ -62,7 +62,7 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/kube", "apply/order", "condition", "desired", "diff", "internal/prices", "internal/printable",
+			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/kube", "apply/order", "condition", "desired", "desired/rendering", "diff", "internal/prices", "internal/printable",
 			"preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",

@@ -181,6 +181,7 @@ func (p Planner) compare(ctx context.Context, c desired.Cluster, state actual.St
 		planned.Cluster, planned.State, planned.compared = next.cluster, next.state, true
 		planned.Plan = policy.Between(next.cluster.Topology, next.state.Topology, next.state.Instances)
 		planned.Plan.UpgradeStep = next.upgradeStep
+		planned.refuseUnaskedKops()
 		for _, t := range next.cluster.DefaultImages() {
 			planned.Plan.Notes = append(planned.Plan.Notes, diff.Note{Ref: t.Ref(), Text: "its group names no image, and gets kops's default: " + t.Image})
 		}
