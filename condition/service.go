@@ -5,6 +5,7 @@ var (
 	BehindStep        = code("BehindStep", Service, "it comes after {step}", "Steps have an order: quorate plan tells it.", "")
 	ChangesAtWork     = code("ChangesAtWork", Service, "{changes}; {holder}", "One process at a time changes a cluster.", "")
 	ChangesToCome     = code("ChangesToCome", Service, "{changes}; no service works on it", "The plan has changes.", "the service makes them in its next reconcile; without a service: quorate apply")
+	CommitOfAnother   = code("CommitOfAnother", Operator, "{holder} had it for {commit}, which this commit does not contain; the other service follows {source}; {do}", "Two services that follow different things would undo each other's work.", "stop one of them; to go on with this one, then run: aws s3 rm {lease}")
 	CommitOvertaken   = code("CommitOvertaken", Service, "{holder} was at work for commit {newer}, which is newer than {commit}; the next poll of the repository brings it", "A cluster never goes back to an older commit.", "")
 	DriftBlocked      = code("DriftBlocked", Author, "{count} drifted since {since}: {fields}; {do}", "AWS was changed after the manifests were applied, and quorate.dev/drift says to ask or report. To keep the change, write it into the manifest. To undo it, set the annotation quorate.dev/correct-drift.", "commit it, or set correct-drift: {answer}")
 	DriftCorrecting   = code("DriftCorrecting", Service, "correcting {count}, drifted since {since}: {fields}", "AWS was changed after the manifests were applied, and Quorate undoes that.", "")

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/topology"
 )
 
 // A seat is a state store beside which the leader's lease can be, given by a cluster that is or was in it.
@@ -29,16 +29,21 @@ type seat struct {
 
 func seatOf(c desired.Cluster) seat { return seat{c.Name, c.Region, c.ConfigBase} }
 
-func (s seat) store() string { return path.Dir(strings.TrimRight(s.ConfigBase, "/")) }
+func (s seat) store() string { return topology.Beside(s.ConfigBase) }
 
-// folder is where the services that watch the same keep what they share. No cluster has such a name.
-func (l *leading) folder() string {
+// source is what the service follows. Services with the same source are partners.
+func (l *leading) source() string {
 	var all []string
 	for _, w := range l.rooms {
 		all = append(all, w.repo.String()+" "+w.git.Follows()+" "+w.path)
 	}
 	slices.Sort(all)
-	sum := sha256.Sum256([]byte(strings.Join(all, "\n")))
+	return strings.Join(all, "\n")
+}
+
+// folder is where partners keep what they share. No cluster has such a name.
+func (l *leading) folder() string {
+	sum := sha256.Sum256([]byte(l.source()))
 	return fmt.Sprintf("services/%x/", sum[:8])
 }
 

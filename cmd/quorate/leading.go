@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/quorate/quorate/sync/memory"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/view/notify"
+	"github.com/quorate/quorate/topology"
 )
 
 // leading is how services that watch the same repositories agree on the one that works and speaks: it holds the
@@ -176,11 +178,11 @@ func (l *leading) begin(ctx context.Context, held *lease.Lease) (context.Context
 	l.mu.Unlock()
 	l.web.follow("", "")
 	l.webhooks.follow("", "")
-	if before := held.Before(); before.ID == "" {
-		l.service.log.Info("leading")
-	} else {
-		l.service.log.Info("leading", "after", before.Holder.String())
+	about := []any{"memory", topology.NoteURL(l.seat.ConfigBase, m.Prefix)}
+	if before := held.Before(); before.ID != "" {
+		about = append([]any{"after", before.Holder.String()}, about...)
 	}
+	l.service.log.Info("leading", about...)
 	go func() {
 		select {
 		case <-held.Lost():
@@ -308,21 +310,34 @@ func (w *watched) hold(ctx context.Context, c desired.Cluster, commit string) (*
 		return kept, nil
 	}
 	by := thisProcess("quorate run")
-	held, err := w.service.reach.take(ctx, c, lease.Claim{Holder: by, Commit: commit, Under: under, Admit: func(ctx context.Context, before lease.Paper) error {
+	held, err := w.service.reach.take(ctx, c, lease.Claim{Holder: by, Commit: commit, Source: l.source(), Under: under, Admit: func(ctx context.Context, before lease.Paper) error {
 		if err := l.signpost(ctx, c); err != nil || before.Commit == "" || before.Commit == commit || before.Holder == by {
 			return err
 		}
-		newer, err := w.repo.Overtaken(ctx, commit, before.Commit)
-		if newer {
-			why := condition.Of(condition.CommitOvertaken, "holder", before.Holder, "newer", fmt.Sprintf("%.10s", before.Commit), "commit", fmt.Sprintf("%.10s", commit))
-			return fmt.Errorf("%w: %w", lease.ErrHeld, condition.Fail(why))
-		}
-		return err
+		return w.mayFollow(ctx, c, commit, before)
 	}})
 	if err != nil && !errors.Is(err, lease.ErrHeld) && ctx.Err() == nil {
 		err = condition.Fail(apply.ReasonOf(err).Prefix("nothing is changed without the cluster's lease: "))
 	}
 	return held, err
+}
+
+// mayFollow refuses a commit that could undo the one of the last holder. That of a service which is no partner must be in
+// the commit's history: this mirror need not know a newer one. Partners may go back, as their branch or tag does.
+func (w *watched) mayFollow(ctx context.Context, c desired.Cluster, commit string, before lease.Paper) error {
+	newer, err := w.repo.Overtaken(ctx, commit, before.Commit)
+	if newer {
+		why := condition.Of(condition.CommitOvertaken, "holder", before.Holder, "newer", fmt.Sprintf("%.10s", before.Commit), "commit", fmt.Sprintf("%.10s", commit))
+		return fmt.Errorf("%w: %w", lease.ErrHeld, condition.Fail(why))
+	}
+	if err != nil || before.Source == "" || before.Source == w.service.leader.source() {
+		return err
+	}
+	if holds, err := w.repo.Holds(commit, before.Commit); err != nil || holds {
+		return err
+	}
+	return condition.Fail(condition.Of(condition.CommitOfAnother, "holder", before.Holder, "commit", fmt.Sprintf("%.10s", before.Commit),
+		"source", strings.Join(strings.Fields(before.Source), " "), "lease", topology.NoteURL(c.ConfigBase, c.Name+"/lease.json")))
 }
 
 // leave gives a lease back after a reconcile, or keeps it for the next where something is in progress: no other process may come in

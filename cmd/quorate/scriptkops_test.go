@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -115,6 +116,7 @@ func installed(t *testing.T, others map[string]string, made string) string {
 // regionMain is the program region, by which other people do something in AWS:
 //
 //	region bucket NAME    makes a bucket
+//	region remove URL     removes an object from a bucket
 //	region turns LIMIT    tells who changed the groups, one after another; see turns
 //	region role NAME      makes a role of that name that everybody may assume, with the policy on standard input
 //	region grow GROUP     lets an Auto Scaling group have more instances
@@ -126,6 +128,9 @@ func regionMain() {
 	switch name := os.Args[2]; os.Args[1] {
 	case "bucket":
 		_, err = clients.S3.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &name})
+	case "remove":
+		bucket, key, _ := strings.Cut(strings.TrimPrefix(name, "s3://"), "/")
+		_, err = clients.S3.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
 	case "turns":
 		err = turns(ctx, clients, name)
 	case "role":

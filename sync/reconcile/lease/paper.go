@@ -35,6 +35,8 @@ type Paper struct {
 	Commit  string    `json:"commit,omitempty"`
 	Since   time.Time `json:"since"`
 	Renewed time.Time `json:"renewed"`
+	// Source is what the service follows that had the lease last.
+	Source string `json:"source,omitempty"`
 	// Seconds is for how long it holds when it is not renewed.
 	Seconds float64 `json:"seconds"`
 	// Under is the ID of the lease without which this one counts for nothing.
