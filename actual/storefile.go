@@ -2,8 +2,6 @@ package actual
 
 import (
 	"context"
-	"crypto/md5" //nolint:gosec // S3's entity tags are MD5
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,13 +14,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Stores opens a folder of a state store by its URL; [kopsstore.Buckets] does, and asks once where a bucket is.
-type Stores interface {
-	Open(ctx context.Context, url string) (kopsstore.Store, error)
-}
-
 // EtcdCreated reports that etcd-manager has created the etcd cluster whose backups are at a URL.
-func EtcdCreated(ctx context.Context, stores Stores, backups string) (bool, error) {
+func EtcdCreated(ctx context.Context, stores kopsstore.Opener, backups string) (bool, error) {
 	store, err := stores.Open(ctx, backups)
 	if err != nil {
 		return false, err
@@ -36,7 +29,7 @@ func EtcdCreated(ctx context.Context, stores Stores, backups string) (bool, erro
 // Store adds to a state what the kops state store has of the cluster, whose folder is at base. It costs two lists, one
 // check for each wanted file that is among the backups or elsewhere, and one read for each file that differs from the
 // wanted one. Secrets are never opened, and the copy of one in Cilium's addon is dropped as it is read.
-func Store(ctx context.Context, stores Stores, base string, want topology.Topology, state State) (State, error) {
+func Store(ctx context.Context, stores kopsstore.Opener, base string, want topology.Topology, state State) (State, error) {
 	l := storeObserver{stores: stores, want: want, state: state, found: map[string]kopsstore.Object{}, texts: map[string]string{}}
 	var err error
 	if l.home, err = stores.Open(ctx, base); err == nil {
@@ -53,7 +46,7 @@ func Store(ctx context.Context, stores Stores, base string, want topology.Topolo
 
 // storeObserver is one check of a state store.
 type storeObserver struct {
-	stores Stores
+	stores kopsstore.Opener
 	home   kopsstore.Store
 	want   topology.Topology
 	state  State
@@ -123,10 +116,9 @@ func (l *storeObserver) read(ctx context.Context) error {
 	}
 	var differ []string
 	for _, path := range slices.Sorted(maps.Keys(wanted)) {
-		object, there := l.found[path]
-		switch sum := md5.Sum([]byte(wanted[path])); { //nolint:gosec // see above
+		switch object, there := l.found[path]; {
 		case !there:
-		case object.Digest == hex.EncodeToString(sum[:]):
+		case object.Digest == kopsstore.DigestOf([]byte(wanted[path])):
 			l.texts[path] = wanted[path]
 		default:
 			differ = append(differ, path)

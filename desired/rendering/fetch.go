@@ -12,8 +12,8 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -42,14 +42,11 @@ var checksum = regexp.MustCompile(`^[0-9a-f]{64}\b`)
 // that are named besides. Nothing else is fetched: manifests are untrusted input. A region with an address of its own
 // is asked first.
 func Checksums(region string, others ...string) Fetch {
-	allowed := map[string]bool{}
-	for _, host := range append(others, publishers...) {
-		allowed[host] = true
-	}
+	allowed := slices.Concat(others, publishers)
 	client := http.Client{Timeout: fetchLimit}
 	return func(ctx context.Context, address string) (string, error) {
 		u, err := url.Parse(address)
-		if err != nil || !allowed[u.Host] || !strings.Contains(u.Path, ".sha256") {
+		if err != nil || !slices.Contains(allowed, u.Host) || !strings.Contains(u.Path, ".sha256") {
 			return "", fmt.Errorf("kops wants %s, and this service fetches checksums from %s only", address, strings.Join(publishers, ", "))
 		}
 		if region != "" {
@@ -83,32 +80,24 @@ func get(ctx context.Context, client http.Client, address string) (string, error
 func (r *Renderer) texts(b Build) map[string]string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.known == nil {
-		r.known = map[string]map[string]string{}
-	}
 	if r.known[b.Version] == nil {
 		r.known[b.Version] = map[string]string{}
-		if data, err := os.ReadFile(r.textsAt(b)); err == nil {
-			var kept map[string]string
-			if json.Unmarshal(data, &kept) == nil {
-				maps.DeleteFunc(kept, func(_, text string) bool { return !checksum.MatchString(text) })
-				maps.Copy(r.known[b.Version], kept)
-			}
+		var kept map[string]string
+		if data, err := os.ReadFile(r.textsAt(b)); err == nil && json.Unmarshal(data, &kept) == nil {
+			maps.DeleteFunc(kept, func(_, text string) bool { return !checksum.MatchString(text) })
+			maps.Copy(r.known[b.Version], kept)
 		}
 	}
 	return maps.Clone(r.known[b.Version])
 }
 
 func (r *Renderer) textsAt(b Build) string {
-	if r.cache == "" {
-		return ""
-	}
 	name := "checksums-" + b.Version
 	if r.Region != "" {
 		sum := sha256.Sum256([]byte(r.Region))
 		name += "-" + hex.EncodeToString(sum[:6])
 	}
-	return filepath.Join(r.cache, name+".json")
+	return r.cached(name)
 }
 
 // fetchFor adds texts to those of a build, all at once.

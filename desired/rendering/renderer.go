@@ -55,7 +55,7 @@ type Build struct {
 // New makes a renderer with the programs of a folder: quorate-kops, and quorate-kops-VERSION for other versions
 // of kops. Answers are kept below cache; an empty one keeps none. What kops does not know by heart is fetched. It runs nothing.
 func New(folder, cache string, fetch Fetch) *Renderer {
-	return &Renderer{folder: folder, cache: cache, fetch: fetch, slots: make(chan struct{}, atOnce)}
+	return &Renderer{folder: folder, cache: cache, fetch: fetch, slots: make(chan struct{}, atOnce), known: map[string]map[string]string{}}
 }
 
 // ErrNoProgram says that no program of this service renders.
@@ -95,11 +95,7 @@ func (r *Renderer) identify(ctx context.Context, path string) (b Build, err erro
 	if err != nil {
 		return b, err
 	}
-	kept := ""
-	if r.cache != "" {
-		file := sha256.Sum256(fmt.Append(nil, path, info.Size(), info.ModTime().UnixNano()))
-		kept = filepath.Join(r.cache, "build-"+hex.EncodeToString(file[:])+".json")
-	}
+	kept := r.cached(fmt.Sprintf("build-%x", sha256.Sum256(fmt.Append(nil, path, info.Size(), info.ModTime().UnixNano()))))
 	if known, err := os.ReadFile(kept); err == nil && json.Unmarshal(known, &b) == nil && b.Path == path {
 		return b, nil
 	}
@@ -174,10 +170,7 @@ func (r *Renderer) ask(ctx context.Context, build Build, request Request, verb .
 	if result, known := r.remembered(key); known {
 		return result, nil
 	}
-	kept := ""
-	if r.cache != "" {
-		kept = filepath.Join(r.cache, key+".json")
-	}
+	kept := r.cached(key)
 	answer, err := os.ReadFile(kept)
 	fresh := err != nil
 	if fresh {
@@ -298,6 +291,14 @@ func keyOf(b Build, question []byte, verb []string) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
+// cached is the path of a file of the cache; empty without a cache.
+func (r *Renderer) cached(name string) string {
+	if r.cache == "" {
+		return ""
+	}
+	return filepath.Join(r.cache, name+".json")
+}
+
 // keep is no promise: who finds nothing renders again.
 func keep(path string, answer []byte) {
 	if path == "" || os.MkdirAll(filepath.Dir(path), 0o700) != nil {
@@ -327,12 +328,7 @@ func digestOf(path string) (string, error) {
 }
 
 // Newer is the newer of two versions of kops; an empty one is the oldest.
-func Newer(a, b string) string {
-	if compareVersions(a, b) < 0 {
-		return b
-	}
-	return a
-}
+func Newer(a, b string) string { return slices.MaxFunc([]string{a, b}, compareVersions) }
 
 // compareVersions orders versions such as 1.36.2. What is no version is the oldest.
 func compareVersions(a, b string) int { return semver.Compare("v"+a, "v"+b) }

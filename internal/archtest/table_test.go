@@ -72,7 +72,7 @@ var table = map[string]row{
 		"it joins what kops says of a cluster with what is there; planning and applying take both as any other topology",
 	},
 	"sync/reconcile/drift": {[]string{"condition", "desired", "diff", "internal/durable", "sync/hosts/commitstatus", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
-	"sync/reconcile/home":  {[]string{"actual", "condition", "desired", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
+	"sync/reconcile/home":  {[]string{"actual", "condition", "desired", "internal/kopsstore", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
 	"sync/reconcile/lease": {nil, "who may work on a cluster is decided without knowing what the work is, or where the lease is kept"},
 
 	"sync/git/gitrepo":      {[]string{"internal/printable"}, "it knows Git and files, not what the files mean"},

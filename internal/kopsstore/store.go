@@ -95,14 +95,15 @@ func (c closed) Read(ctx context.Context, key string) ([]byte, error) {
 		return kept.(text).data, nil
 	}
 	data, err := c.Store.Read(ctx, key)
-	if sum := digestOf(data); err == nil && listed == sum { // else it has changed since, or its digest tells nothing of the content
+	if sum := DigestOf(data); err == nil && listed == sum { // else it has changed since, or its digest tells nothing of the content
 		c.texts.Store(c.url+key, text{sum, data})
 	}
 	return data, err
 }
 
-// digestOf is S3's entity tag of an object that was written at once.
-func digestOf(data []byte) string {
+// DigestOf is S3's entity tag of an object that was written at once.
+// DigestOf is the [Object.Digest] of a content.
+func DigestOf(data []byte) string {
 	sum := md5.Sum(data) //nolint:gosec // S3's entity tags are MD5
 	return hex.EncodeToString(sum[:])
 }

@@ -135,7 +135,7 @@ func (w wiring) reconcile(ctx context.Context, c desired.Cluster, commit string)
 }
 
 // certificatesOf lets the members of a cluster be asked; nil as long as there is no authority, and so no member.
-func certificatesOf(ctx context.Context, stores actual.Stores, c desired.Cluster) (*tls.Config, error) {
+func certificatesOf(ctx context.Context, stores kopsstore.Opener, c desired.Cluster) (*tls.Config, error) {
 	store, err := stores.Open(ctx, c.ConfigBase)
 	if err != nil {
 		return nil, err

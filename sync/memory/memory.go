@@ -8,8 +8,6 @@ package memory
 
 import (
 	"context"
-	"crypto/md5" //nolint:gosec // S3's entity tags are MD5
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -85,8 +83,7 @@ func (m *Memory) here() (map[string]string, error) {
 				if err != nil {
 					return nil, err
 				}
-				sum := md5.Sum(data) //nolint:gosec // see above
-				found[filepath.ToSlash(name)] = hex.EncodeToString(sum[:])
+				found[filepath.ToSlash(name)] = kopsstore.DigestOf(data)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package gitrepo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,26 +78,18 @@ func (r *Repo) Overtaken(ctx context.Context, commit, by string) (bool, error) {
 // MergeBase is the newest commit that both were made on top of; ErrUnrelated if there is none.
 func (r *Repo) MergeBase(a, b string) (string, error) {
 	return reading(r, fmt.Sprintf("where %.12s and %.12s part", a, b), func() (string, error) {
-		base, err := r.mergeBase(plumbing.NewHash(a), plumbing.NewHash(b))
-		return base.String(), err
+		one, err := object.GetCommit(r.store, plumbing.NewHash(a))
+		other, otherErr := object.GetCommit(r.store, plumbing.NewHash(b))
+		if err = cmp.Or(err, otherErr); err != nil {
+			return "", fmt.Errorf("%w: %w", ErrCorrupt, err)
+		}
+		bases, err := one.MergeBase(other)
+		switch {
+		case err != nil:
+			return "", fmt.Errorf("%w: %w", ErrCorrupt, err)
+		case len(bases) == 0:
+			return "", ErrUnrelated
+		}
+		return bases[0].Hash.String(), nil
 	})
-}
-
-func (r *Repo) mergeBase(a, b plumbing.Hash) (plumbing.Hash, error) {
-	one, err := object.GetCommit(r.store, a)
-	if err != nil {
-		return plumbing.ZeroHash, fmt.Errorf("%w: %w", ErrCorrupt, err)
-	}
-	other, err := object.GetCommit(r.store, b)
-	if err != nil {
-		return plumbing.ZeroHash, fmt.Errorf("%w: %w", ErrCorrupt, err)
-	}
-	bases, err := one.MergeBase(other)
-	switch {
-	case err != nil:
-		return plumbing.ZeroHash, fmt.Errorf("%w: %w", ErrCorrupt, err)
-	case len(bases) == 0:
-		return plumbing.ZeroHash, ErrUnrelated
-	}
-	return bases[0].Hash, nil
 }

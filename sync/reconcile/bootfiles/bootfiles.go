@@ -34,7 +34,7 @@ type Renderer interface {
 // Furnisher completes clusters.
 type Furnisher struct {
 	Renderer Renderer
-	Stores   actual.Stores
+	Stores   kopsstore.Opener
 	Account  func(ctx context.Context) (Account, error)
 	// Environment are variables that kops takes into what it renders, as S3_ENDPOINT for stores that are not AWS's.
 	Environment map[string]string

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -17,7 +18,7 @@ type Keeper struct {
 	Account func(ctx context.Context) (string, error)
 	// Gone asks AWS for a resource by its id; [actual.Gone] does.
 	Gone   func(ctx context.Context, id string) (bool, error)
-	Stores actual.Stores
+	Stores kopsstore.Opener
 	// Trail, if set, is the home that the audit trail has.
 	Trail func(ctx context.Context, cluster string) (Home, error)
 	// Write, if set, writes an object by its URL. A planner that may change nothing has none.
