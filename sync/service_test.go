@@ -275,7 +275,7 @@ func TestAStatusTellsHowLongAClusterHasWaited(t *testing.T) {
 
 func TestAClusterThatAnotherProcessChangesIsWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		held := &lease.HeldError{Paper: lease.Paper{ID: "7", Holder: lease.Holder{Service: "quorate run", Host: "b", Process: 7}}}
+		held := &lease.HeldError{Record: lease.Record{ID: "7", Holder: lease.Holder{Service: "quorate run", Host: "b", Process: 7}}}
 		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Err: held} }}}
 		w.branch.push("a", map[string]string{"one": named("one.example.com")})
 		serve(t, w)

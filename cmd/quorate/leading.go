@@ -105,10 +105,10 @@ func (l *leading) await(ctx context.Context, rooms []*watched) (term context.Con
 			l.doubt = err
 			return term, l.end, nil
 		case alive:
-			l.say(other.Paper.ID, other.Paper.String())
+			l.say(other.Record.ID, other.Record.String())
 			l.service.site.standBy("")
-			l.web.follow(other.Paper.Holder.Web, other.Paper.Holder.Secret)
-			l.webhooks.follow(other.Paper.Holder.Webhooks, "")
+			l.web.follow(other.Record.Holder.Web, other.Record.Holder.Secret)
+			l.webhooks.follow(other.Record.Holder.Webhooks, "")
 		default:
 			l.say("error "+awsapi.Code(err), err.Error())
 			l.service.site.standBy("it cannot be seen which service leads")
@@ -122,7 +122,7 @@ func (l *leading) await(ctx context.Context, rooms []*watched) (term context.Con
 }
 
 // waits tells whose lease keeps this service from leading, and for how long at most, as long as its holder may be dead.
-func (l *leading) waits(held lease.Paper, end time.Time) {
+func (l *leading) waits(held lease.Record, end time.Time) {
 	if l.met {
 		return
 	}
@@ -140,7 +140,7 @@ func (l *leading) say(key, why string) {
 }
 
 // attempt takes the leader's lease if it is free; waits hears whose it is meanwhile.
-func (l *leading) attempt(ctx context.Context, waits func(lease.Paper, time.Time)) (*lease.Lease, error) {
+func (l *leading) attempt(ctx context.Context, waits func(lease.Record, time.Time)) (*lease.Lease, error) {
 	if won := l.won; won != nil {
 		l.won = nil
 		return won, nil
@@ -310,7 +310,7 @@ func (w *watched) hold(ctx context.Context, c desired.Cluster, commit string) (*
 		return kept, nil
 	}
 	by := thisProcess("quorate run")
-	held, err := w.service.reach.take(ctx, c, lease.Claim{Holder: by, Commit: commit, Source: l.source(), Under: under, Admit: func(ctx context.Context, before lease.Paper) error {
+	held, err := w.service.reach.take(ctx, c, lease.Claim{Holder: by, Commit: commit, Source: l.source(), Under: under, Admit: func(ctx context.Context, before lease.Record) error {
 		if err := l.signpost(ctx, c); err != nil || before.Commit == "" || before.Commit == commit || before.Holder == by {
 			return err
 		}
@@ -324,7 +324,7 @@ func (w *watched) hold(ctx context.Context, c desired.Cluster, commit string) (*
 
 // mayFollow refuses a commit that could undo the one of the last holder. That of a service which is no partner must be in
 // the commit's history: this mirror need not know a newer one. Partners may go back, as their branch or tag does.
-func (w *watched) mayFollow(ctx context.Context, c desired.Cluster, commit string, before lease.Paper) error {
+func (w *watched) mayFollow(ctx context.Context, c desired.Cluster, commit string, before lease.Record) error {
 	newer, err := w.repo.Overtaken(ctx, commit, before.Commit)
 	if newer {
 		why := condition.Of(condition.CommitOvertaken, "holder", before.Holder, "newer", fmt.Sprintf("%.10s", before.Commit), "commit", fmt.Sprintf("%.10s", commit))

@@ -79,7 +79,7 @@ func (r Result) Why() condition.Condition {
 	taken, byOther := errors.AsType[*lease.HeldError](r.Err)
 	switch forbidden := r.Planned.Plan.Forbidden(); {
 	case byOther:
-		return condition.Of(condition.LeaseHeld, "holder", taken.Paper)
+		return condition.Of(condition.LeaseHeld, "holder", taken.Record)
 	case r.Err != nil:
 		return apply.ReasonOf(r.Err)
 	case len(forbidden) > 0:

@@ -6,7 +6,7 @@
 // clocks are compared. The holder stops well before that moment: [Lease.Guard] and [Lease.Until] stand before every
 // call that changes something.
 //
-// Start with [Take]; paper.go has what the object says. Where the object is stored is for the caller to know.
+// Start with [Take]; record.go has what the object says. Where the object is stored is for the caller to know.
 package lease
 
 import (
@@ -61,9 +61,9 @@ type Claim struct {
 	Time time.Duration
 	Now  func() time.Time // nil means time.Now
 	// Admit, if set, is asked what the last holder wrote before it is overwritten. After an error the lease stays as it is.
-	Admit func(ctx context.Context, before Paper) error
+	Admit func(ctx context.Context, before Record) error
 	// Waits, if set, hears whose lease is waited for, and when that ends unless it is renewed; again and again meanwhile.
-	Waits func(held Paper, end time.Time)
+	Waits func(held Record, end time.Time)
 }
 
 // A Lease is the right to change one cluster. Its methods may be called from many goroutines.
@@ -71,7 +71,7 @@ type Lease struct {
 	claim  Claim
 	at     Object
 	id     string
-	before Paper
+	before Record
 	end    context.CancelFunc
 	ended  chan struct{} // closed when renewal has stopped
 	lost   chan struct{} // closed when another process has it
@@ -79,9 +79,9 @@ type Lease struct {
 	writing sync.Mutex // one write at a time; guards count
 	count   int
 
-	mu    sync.Mutex
-	paper Paper
-	tag   string
+	mu     sync.Mutex
+	record Record
+	tag    string
 	// sent is when the last write was sent that is known to have arrived: from then on its time runs.
 	sent time.Time
 	// settled is when all is visible that an earlier holder did, and acted when this one made its last call.
@@ -99,9 +99,9 @@ func Take(ctx context.Context, at Object, c Claim) (*Lease, error) {
 	}
 	c.Time = cmp.Or(c.Time, Time)
 	l := &Lease{claim: c, at: at, id: rand.Text(), ended: make(chan struct{}), lost: make(chan struct{})}
-	l.paper = Paper{ID: l.id, Holder: c.Holder, Commit: c.Commit, Since: c.Now().UTC().Round(time.Second), Seconds: c.Time.Seconds()}
+	l.record = Record{ID: l.id, Holder: c.Holder, Commit: c.Commit, Since: c.Now().UTC().Round(time.Second), Seconds: c.Time.Seconds()}
 	if c.Under != nil {
-		l.paper.Under = c.Under.ID()
+		l.record.Under = c.Under.ID()
 	}
 	if err := l.take(ctx); err != nil {
 		return nil, err
@@ -145,20 +145,20 @@ func (l *Lease) take(ctx context.Context) error {
 }
 
 // follow writes our name in the place of what is there.
-func (l *Lease) follow(ctx context.Context, there Paper, tag string) error {
+func (l *Lease) follow(ctx context.Context, there Record, tag string) error {
 	if l.claim.Admit != nil {
 		if err := l.claim.Admit(ctx, there); err != nil {
 			return err
 		}
 	}
-	l.before, l.tag, l.paper.Source = there, tag, cmp.Or(l.claim.Source, there.Source)
+	l.before, l.tag, l.record.Source = there, tag, cmp.Or(l.claim.Source, there.Source)
 	if there.Free && !there.Settled { // the next holder must wait for those calls too, even if this one makes none
 		l.acted = there.Renewed.Add(time.Second / 2) // it is rounded, and only of use if the clock was ours
 		if there.Holder != l.claim.Holder {
 			l.acted, l.settled = l.claim.Now(), l.claim.Now().Add(l.settling())
 		}
 	}
-	return l.write(ctx, l.claim.Time/renewals, func(*Paper) {})
+	return l.write(ctx, l.claim.Time/renewals, func(*Record) {})
 }
 
 func wait(ctx context.Context, d time.Duration) error {
@@ -171,7 +171,7 @@ func wait(ctx context.Context, d time.Duration) error {
 }
 
 // inherits reports that the holder's leader is no more, since ours has taken its place.
-func (l *Lease) inherits(there Paper) bool {
+func (l *Lease) inherits(there Record) bool {
 	return l.claim.Under != nil && there.Under != "" && there.Under == l.claim.Under.before.ID
 }
 
@@ -183,7 +183,7 @@ func (l *Lease) keep(ctx context.Context) {
 			return
 		}
 		pause = l.claim.Time / renewals
-		err := l.write(ctx, l.claim.Time/checks, func(*Paper) {})
+		err := l.write(ctx, l.claim.Time/checks, func(*Record) {})
 		l.mu.Lock()
 		l.doubt = err
 		if errors.Is(err, ErrHeld) {
@@ -201,16 +201,16 @@ func (l *Lease) keep(ctx context.Context) {
 	}
 }
 
-// write writes the next state of the paper. That of which no answer came may have arrived or not: each has its own
+// write writes the next state of the record. That of which no answer came may have arrived or not: each has its own
 // number, by which it is told.
-func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Paper)) error {
+func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Record)) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
 		l.mu.Lock()
-		next, tag := l.paper, l.tag
+		next, tag := l.record, l.tag
 		l.mu.Unlock()
 		l.count++
 		sent := l.claim.Now()
@@ -237,8 +237,8 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Pap
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		next.Commit = l.paper.Commit // For may have been called meanwhile
-		l.paper, l.tag, l.sent = next, tag, sent
+		next.Commit = l.record.Commit // For may have been called meanwhile
+		l.record, l.tag, l.sent = next, tag, sent
 		return nil
 	}
 }
@@ -316,13 +316,13 @@ func (l *Lease) Lost() <-chan struct{} { return l.lost }
 func (l *Lease) ID() string { return l.id }
 
 // Before is what the lease said before it was ours.
-func (l *Lease) Before() Paper { return l.before }
+func (l *Lease) Before() Record { return l.before }
 
 // For says which commit the lease is held for from now on. It is written with the next renewal.
 func (l *Lease) For(commit string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.paper.Commit = commit
+	l.record.Commit = commit
 }
 
 var errReleased = errors.New("it was given back")
@@ -340,7 +340,7 @@ func (l *Lease) Release(ctx context.Context) error {
 	if gone != nil {
 		return nil //nolint:nilerr // there is nothing to give back
 	}
-	err := l.write(context.WithoutCancel(ctx), l.claim.Time/renewals, func(p *Paper) { p.Free, p.Settled = true, settled })
+	err := l.write(context.WithoutCancel(ctx), l.claim.Time/renewals, func(p *Record) { p.Free, p.Settled = true, settled })
 	if errors.Is(err, ErrHeld) {
 		return nil
 	}

@@ -141,7 +141,7 @@ func TestWhoDiedOrWasStoppedIsFollowedAfterItsTimeAndDoesNothingMore(t *testing.
 				last := dead.Until()
 				dead.die()
 				c, end := by(2, wrong), time.Time{}
-				c.Waits = func(held Paper, until time.Time) {
+				c.Waits = func(held Record, until time.Time) {
 					if end = until; held.Holder.Process != 1 {
 						t.Errorf("it waits for %s", held)
 					}
@@ -192,7 +192,7 @@ func TestOneWhoWasFollowedMeanwhileHearsOfIt(t *testing.T) {
 		at := &shelf{}
 		first := take(t, at, by(1, 0))
 		at.mu.Lock() // whoever follows does so in one moment, while the first cannot be heard
-		second := Paper{ID: "second", Holder: by(2, 0).Holder, Seconds: 20}
+		second := Record{ID: "second", Holder: by(2, 0).Holder, Seconds: 20}
 		at.data = second.text()
 		at.writes++
 		at.mu.Unlock()

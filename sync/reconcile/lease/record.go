@@ -26,8 +26,8 @@ func (h Holder) String() string {
 	return fmt.Sprintf("%s on %s (process %d)", h.Service, h.Host, h.Process)
 }
 
-// Paper is what a lease says. Its times are by the holder's clock, and only for display.
-type Paper struct {
+// Record is what a lease says. Its times are by the holder's clock, and only for display.
+type Record struct {
 	// ID is of one holding; Count goes up with each write.
 	ID      string    `json:"id"`
 	Count   int       `json:"count"`
@@ -47,7 +47,7 @@ type Paper struct {
 }
 
 // String says who has held the lease since when, and for what.
-func (p Paper) String() string {
+func (p Record) String() string {
 	if p.ID == "" {
 		return "its lease was removed"
 	}
@@ -58,40 +58,40 @@ func (p Paper) String() string {
 	return text
 }
 
-func (p Paper) time() time.Duration { return time.Duration(p.Seconds * float64(time.Second)) }
+func (p Record) time() time.Duration { return time.Duration(p.Seconds * float64(time.Second)) }
 
-func (p Paper) text() []byte {
+func (p Record) text() []byte {
 	data, _ := json.MarshalIndent(p, "", "  ") // it has no field that could fail
 	return append(data, '\n')
 }
 
 // A HeldError is [ErrHeld] with what the lease says.
-type HeldError struct{ Paper Paper }
+type HeldError struct{ Record Record }
 
-func (e *HeldError) Error() string { return ErrHeld.Error() + ": " + e.Paper.String() }
+func (e *HeldError) Error() string { return ErrHeld.Error() + ": " + e.Record.String() }
 
 // Is makes it [ErrHeld].
 func (e *HeldError) Is(target error) bool { return target == ErrHeld }
 
-func held(p Paper) error { return &HeldError{p} }
+func held(p Record) error { return &HeldError{p} }
 
 // Observe reads a lease, and leaves it alone. One that was never taken is free.
-func Observe(ctx context.Context, at Object) (Paper, error) {
+func Observe(ctx context.Context, at Object) (Record, error) {
 	p, _, err := observe(ctx, at)
 	return p, err
 }
 
-func observe(ctx context.Context, at Object) (Paper, string, error) {
+func observe(ctx context.Context, at Object) (Record, string, error) {
 	data, tag, err := at.Read(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Paper{Free: true, Settled: true}, "", nil
+		return Record{Free: true, Settled: true}, "", nil
 	}
 	if err != nil {
-		return Paper{}, "", err
+		return Record{}, "", err
 	}
-	p := Paper{Seconds: Time.Seconds()}
+	p := Record{Seconds: Time.Seconds()}
 	if err := json.Unmarshal(data, &p); err != nil {
-		return Paper{}, "", fmt.Errorf("it is damaged; remove it when no service works on the cluster: %w", err)
+		return Record{}, "", fmt.Errorf("it is damaged; remove it when no service works on the cluster: %w", err)
 	}
 	return p, tag, nil
 }
