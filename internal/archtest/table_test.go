@@ -62,7 +62,7 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/kube", "apply/order", "condition", "desired", "diff", "internal/prices", "internal/printable",
+			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/kube", "apply/order", "condition", "desired", "desired/rendering", "diff", "internal/prices", "internal/printable",
 			"preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
@@ -72,7 +72,7 @@ var table = map[string]row{
 		"it joins what kops says of a cluster with what is there; planning and applying take both as any other topology",
 	},
 	"sync/reconcile/drift": {[]string{"condition", "desired", "diff", "internal/durable", "sync/hosts/commitstatus", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
-	"sync/reconcile/home":  {[]string{"actual", "condition", "desired", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
+	"sync/reconcile/home":  {[]string{"actual", "condition", "desired", "internal/kopsstore", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
 	"sync/reconcile/lease": {nil, "who may work on a cluster is decided without knowing what the work is, or where the lease is kept"},
 
 	"sync/git/gitrepo":      {[]string{"internal/printable"}, "it knows Git and files, not what the files mean"},

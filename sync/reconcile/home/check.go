@@ -2,14 +2,13 @@ package home
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -19,7 +18,7 @@ type Keeper struct {
 	Account func(ctx context.Context) (string, error)
 	// Gone asks AWS for a resource by its id; [actual.Gone] does.
 	Gone   func(ctx context.Context, id string) (bool, error)
-	Stores actual.Stores
+	Stores kopsstore.Opener
 	// Trail, if set, is the home that the audit trail has.
 	Trail func(ctx context.Context, cluster string) (Home, error)
 	// Write, if set, writes an object by its URL. A planner that may change nothing has none.
@@ -159,13 +158,5 @@ func (k *Keeper) wasMember(ctx context.Context, c desired.Cluster, state actual.
 			return false, nil
 		}
 	}
-	backups, err := k.Stores.Open(ctx, c.BackupStore(v.EtcdCluster))
-	if err != nil {
-		return false, err
-	}
-	_, err = backups.Stat(ctx, "control/etcd-cluster-created")
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil, err
+	return actual.EtcdCreated(ctx, k.Stores, c.BackupStore(v.EtcdCluster))
 }
