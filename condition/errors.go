@@ -28,7 +28,7 @@ func Fail(reason Condition) error { return &FailureError{reason} }
 
 func (e *FailureError) Error() string { return e.Reason.String() }
 
-// Recover, when it is deferred, turns a panic into a failure that names the place. Goroutines of a reconcile need it: a bug
+// Recover turns a panic into a failure that names the place. Goroutines of a reconcile defer it: a bug
 // that one cluster meets must not end the service for all.
 func Recover(err *error) {
 	bug := recover()

@@ -41,16 +41,11 @@ func Texts[Item any](list []Item, text func(Item) *string) []string {
 // Each asks one call per item, side by side, and keeps the answers in the order of the
 // items. It waits for all of them and joins their errors.
 func Each[Item, Answer any](ctx context.Context, items []Item, ask func(context.Context, Item) (Answer, error)) ([]Answer, error) {
-	answers, failures := make([]Answer, len(items)), make([]error, len(items))
-	var all sync.WaitGroup
+	answers, questions := make([]Answer, len(items)), make([]func() error, len(items))
 	for i, item := range items {
-		all.Go(func() {
-			defer condition.Recover(&failures[i])
-			answers[i], failures[i] = ask(ctx, item)
-		})
+		questions[i] = func() (err error) { answers[i], err = ask(ctx, item); return }
 	}
-	all.Wait()
-	return answers, errors.Join(failures...)
+	return answers, Together(questions...)
 }
 
 // IfThere is a question whose answer is empty where AWS says that there is no such thing, or none any more.
@@ -63,8 +58,16 @@ func IfThere[Item, Answer any](ask func(context.Context, Item) (Answer, error)) 
 	}
 }
 
-// Together asks different things side by side.
+// Together asks different things side by side. A panic in one of them is its error.
 func Together(questions ...func() error) error {
-	_, err := Each(context.Background(), questions, func(_ context.Context, ask func() error) (any, error) { return nil, ask() })
-	return err
+	failures := make([]error, len(questions))
+	var all sync.WaitGroup
+	for i, ask := range questions {
+		all.Go(func() {
+			defer condition.Recover(&failures[i])
+			failures[i] = ask()
+		})
+	}
+	all.Wait()
+	return errors.Join(failures...)
 }

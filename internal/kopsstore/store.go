@@ -101,8 +101,7 @@ func (c closed) Read(ctx context.Context, key string) ([]byte, error) {
 	return data, err
 }
 
-// DigestOf is S3's entity tag of an object that was written at once.
-// DigestOf is the [Object.Digest] of a content.
+// DigestOf is the [Object.Digest] of a content: S3's entity tag of an object that was written at once.
 func DigestOf(data []byte) string {
 	sum := md5.Sum(data) //nolint:gosec // S3's entity tags are MD5
 	return hex.EncodeToString(sum[:])
