@@ -49,11 +49,9 @@ func observeTemplateVersions(ctx context.Context, o *observation) error {
 	for _, v := range slices.Concat(answers...) {
 		o.launchTemplates.versions[templateVersion{aws.ToString(v.LaunchTemplateId), number(v.VersionNumber)}] = v
 	}
-	for _, t := range o.launchTemplates.found {
-		// Without its newest version a template would differ in everything, and all its instances would roll.
-		if _, shown := o.launchTemplates.versions[templateVersion{aws.ToString(t.LaunchTemplateId), number(t.LatestVersionNumber)}]; !shown && err == nil && !o.scope.Ends {
-			return &awsapi.IncompleteError{Operation: "DescribeLaunchTemplateVersions"}
-		}
+	// A template has at least one version. Without any it would differ in everything, and all its instances would roll.
+	if err == nil && slices.ContainsFunc(answers, func(all []ec2types.LaunchTemplateVersion) bool { return len(all) == 0 }) {
+		return &awsapi.IncompleteError{Operation: "DescribeLaunchTemplateVersions"}
 	}
 	return err
 }

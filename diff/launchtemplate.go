@@ -35,7 +35,8 @@ func userDataChange(want, have topology.LaunchTemplate) []FieldChange {
 // etcdSetupChange is told only where nothing else makes a new version: the group's change says what differs in words.
 func etcdSetupChange(want, have topology.LaunchTemplate) []FieldChange {
 	change := FieldChange{Path: "etcdSetup", Have: have.EtcdSetup, Want: want.EtcdSetup, Effect: InPlace}
-	if have.EtcdSetup = want.EtcdSetup; change.Have == change.Want || want.Digest() != have.Digest() {
+	have.EtcdSetup = want.EtcdSetup
+	if change.Have == change.Want || want.Digest() != have.Digest() {
 		return nil
 	}
 	return []FieldChange{change}

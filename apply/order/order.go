@@ -48,6 +48,7 @@ func Steps(plan diff.Plan, now Status) []Step {
 	}
 	in := sorted(changes)
 	steps := append(behind(in.detached, nil, ""), byNeed(in.surroundings, nil)...)
+	steps = append(steps, behind(in.etcd, steps, "after a crash, only the new templates tell that the control plane has yet to roll")...)
 	steps = append(steps, behind(in.groups, steps, "instances start only when everything around them is in place")...)
 	steps = append(steps, byNeed(in.attached, steps)...)
 	// Instances need not wait for names: a broken one may be what a name waits for.
@@ -61,6 +62,7 @@ func Steps(plan diff.Plan, now Status) []Step {
 type parts struct {
 	detached     []diff.Change // hooks at which instances would wait in vain
 	surroundings []diff.Change
+	etcd         []diff.Change // other versions of it
 	groups       []diff.Change
 	attached     []diff.Change // what is put on groups
 	moves        []diff.Change // clients that are led elsewhere
@@ -83,6 +85,8 @@ func sorted(changes []diff.Change) parts {
 			part = &in.detached
 		case holdsNewInstances(c):
 			part = &in.late
+		case c.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool { return f.Setting == "etcdVersion" }):
+			part = &in.etcd
 		case checksMore(c):
 			part = &in.checks
 		case c.Effect == diff.Delete:

@@ -3,12 +3,13 @@ package main
 import (
 	"crypto/sha256"
 	"io"
+	"maps"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
 	"github.com/quorate/quorate/desired/rendering"
@@ -25,14 +26,11 @@ type outside struct {
 	missing []string
 }
 
-// pinned finds images with their digests.
-var pinned = regexp.MustCompile(`([a-z0-9][a-z0-9.-]*(?::[0-9]+)?/[a-z0-9][a-z0-9._/-]*:[A-Za-z0-9._-]+)@(sha256:[0-9a-f]{64})`)
-
 func newOutside(request rendering.Request) *outside {
 	o := &outside{digests: map[string]string{}, fetched: request.Fetched}
-	for _, text := range request.Store {
-		for _, match := range pinned.FindAllStringSubmatch(text, -1) {
-			o.digests[match[1]] = match[2]
+	for _, image := range slices.Sorted(maps.Keys(request.Digests)) {
+		if tag, err := name.NewTag(image); err == nil { // which spells Docker Hub as it is asked
+			o.digests[tag.Name()] = request.Digests[image]
 		}
 	}
 	return o
@@ -52,8 +50,8 @@ func (o *outside) RoundTrip(r *http.Request) (*http.Response, error) {
 		answer.StatusCode = http.StatusOK
 		return answer, nil
 	}
-	name, tag, isImage := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v2/"), "/manifests/")
-	if digest := o.digests[r.URL.Host+"/"+name+":"+tag]; isImage && digest != "" {
+	repository, tag, isImage := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v2/"), "/manifests/")
+	if digest := o.digests[r.URL.Host+"/"+repository+":"+tag]; isImage && digest != "" {
 		answer.StatusCode = http.StatusOK
 		answer.Header.Set("Docker-Content-Digest", digest)
 		answer.Header.Set("Content-Type", "application/vnd.oci.image.index.v1+json")

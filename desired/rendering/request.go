@@ -10,11 +10,13 @@ type Request struct {
 	StateStore string `json:"stateStore"`
 	// Store has the files of the cluster's folder that say what kops cannot know otherwise, by their path
 	// below it, as far as they exist: "config" and "instancegroup/…" (creation times), "clusteraddons/default",
-	// "kops-version.txt", "pki/ssh/public/…", one control-plane group's nodeupconfig.yaml (public certificates), files under
-	// "addons/" (digests of images), and "pki/private/…" without the private keys, for keysets whose
+	// "kops-version.txt", "pki/ssh/public/…", one control-plane group's nodeupconfig.yaml (public certificates),
+	// and "pki/private/…" without the private keys, for keysets whose
 	// certificates Quorate has published. These take precedence over the nodeup configuration. Of
 	// "secrets/ciliumpassword" it has only the path. The paths are the usual ones also for a keyStore or secretStore elsewhere.
 	Store map[string]string `json:"store,omitempty"`
+	// Digests are those that the store pins container images to, by the image's name with its tag. Other images are not pinned.
+	Digests map[string]string `json:"digests,omitempty"`
 	// DiscoveryRegion is that of the discoveryStore's bucket, which is part of the issuer's URL. Empty means the cluster's.
 	DiscoveryRegion string `json:"discoveryRegion,omitempty"`
 

@@ -86,7 +86,7 @@ func (c closed) Objects(ctx context.Context, prefix, after string) ([]Object, er
 
 func (c closed) Read(ctx context.Context, key string) ([]byte, error) {
 	for _, folder := range secretFolders {
-		if strings.Contains("/"+path.Clean(key), folder) && !strings.HasSuffix(key, ClusterSpec) {
+		if strings.Contains("/"+path.Clean(key), folder) && !strings.HasSuffix(key, ClusterSpec) && path.Base(key) != "nodeupconfig.yaml" { // a group may have any name
 			return nil, fmt.Errorf("read %s: %w", key, ErrSecret)
 		}
 	}

@@ -3,6 +3,7 @@ package kopsstore_test
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -261,5 +262,15 @@ func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
 	_, err = clients.S3.PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String("state-store"), Key: aws.String("kops/a.example.com/config"), Body: strings.NewReader("other")})
 	if reads := look(); reads != 1 || err != nil {
 		t.Errorf("read %d objects after one changed (%v)", reads, err)
+	}
+}
+
+func TestTheConfigurationOfAGroupCalledBackupsIsNoSecret(t *testing.T) {
+	store, err := kopsstore.Open(t.Context(), t.TempDir(), "", readOnly)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := store.Read(t.Context(), "igconfig/node/backups/nodeupconfig.yaml"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("got %v", err)
 	}
 }

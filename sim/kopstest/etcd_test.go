@@ -17,21 +17,23 @@ func TestKopsLeavesEtcdsSetupOutOfTheUserDataAndQuorateRollsForIt(t *testing.T) 
 
 	// These instances run nothing, so the group's turn never comes.
 	for _, c := range []struct {
-		edit string
-		want diff.Risk
+		edits []edit
+		want  diff.Risk
 	}{
-		{"manager: {logLevel: 2}", diff.RiskQuorum},
-		{"version: 3.5.21", diff.RiskNothing}, // a revert
-		{"version: 3.6.5", diff.RiskQuorum},
+		{[]edit{{"Cluster", "etcdClusters: {manager: {logLevel: 2}}"}}, diff.RiskQuorum},
+		{nil, diff.RiskNothing}, // a revert
+		{[]edit{{"Cluster", "kubeAPIServer: {logLevel: 4}"}}, diff.RiskQuorum},
+		{nil, diff.RiskNothing},
+		{[]edit{{"Cluster", "etcdClusters: {version: 3.6.5}"}}, diff.RiskQuorum},
 	} {
-		reconcile := reconciles(t, w, with(t, manifest, []edit{{"Cluster", "etcdClusters: {" + c.edit + "}"}}))
+		reconcile := reconciles(t, w, with(t, manifest, c.edits))
 		reconcile()
 		reconcile()
 		if risk := planned(t, w, name).Plan.Risk(); risk != c.want {
-			t.Errorf("%s: what is left has the risk %s, want %s", c.edit, risk, c.want)
+			t.Errorf("%v: what is left has the risk %s, want %s", c.edits, risk, c.want)
 		}
 		if now := stored(t, w, kopstest.Bucket)[etcdManifest]; now == "" || now != before {
-			t.Errorf("%s: etcd's manifest did not wait for its group's turn", c.edit)
+			t.Errorf("%v: etcd's manifest did not wait for its group's turn", c.edits)
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/topology"
@@ -81,7 +82,7 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 	for folder, url := range c.Elsewhere() {
 		state.Bindings[topology.Ref{Kind: topology.KindStateStore, Name: folder}] = url
 	}
-	if c.Topology, err = revised(c.Topology, state.Topology); err != nil {
+	if c.Topology, err = revised(c.Topology, state); err != nil {
 		return c, state, err
 	}
 	c.Topology, state.Topology, err = bundled(c.Topology, state.Topology, karpenterFiles(result))
@@ -167,7 +168,7 @@ func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.
 		r.DiscoveryRegion = store.Region()
 	}
 	r.Store = map[string]string{}
-	unpublished, err = f.addStored(ctx, c, r.Store)
+	unpublished, err = f.addStored(ctx, c, &r)
 	return r, unpublished, err
 }
 
@@ -177,7 +178,7 @@ func kopsVersion(c desired.Cluster, r rendering.Request) string {
 }
 
 // addStored adds what only the store knows; see [rendering.Request.Store].
-func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, files map[string]string) (unpublished []string, err error) {
+func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, r *rendering.Request) (unpublished []string, err error) {
 	store, err := f.Stores.Open(ctx, c.ConfigBase)
 	if err != nil {
 		return nil, err
@@ -193,10 +194,40 @@ func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, files map[s
 			if err != nil {
 				return nil, err
 			}
-			files[o.Key] = string(text)
+			r.Store[o.Key] = string(text)
 		}
 	}
-	return f.addPublic(ctx, c, objects, config, files)
+	if r.Digests, err = digestsIn(ctx, store, objects); err != nil {
+		return nil, err
+	}
+	return f.addPublic(ctx, c, objects, config, r.Store)
+}
+
+// pinned finds container images with their digests.
+var pinned = regexp.MustCompile(`([a-z0-9][\w./:-]*:[\w.-]+)@(sha256:[0-9a-f]{64})`)
+
+// digestsIn finds what kops pinned images to, as it does by default. Of two digests of one tag the later counts: kops removes
+// no file. It costs a list, and a read of each file that this process has not read as it is now.
+func digestsIn(ctx context.Context, store kopsstore.Store, others []kopsstore.Object) (map[string]string, error) {
+	files, err := store.Objects(ctx, "addons/", "")
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range others {
+		if strings.HasPrefix(o.Key, "igconfig/") || strings.HasPrefix(o.Key, "manifests/") {
+			files = append(files, o)
+		}
+	}
+	slices.SortStableFunc(files, func(a, b kopsstore.Object) int { return a.Changed.Compare(b.Changed) })
+	found, err := awsapi.Each(ctx, files, func(ctx context.Context, o kopsstore.Object) ([][]string, error) {
+		text, err := store.Read(ctx, o.Key)
+		return pinned.FindAllStringSubmatch(string(text), -1), err
+	})
+	digests := map[string]string{}
+	for _, match := range slices.Concat(found...) {
+		digests[match[1]] = match[2]
+	}
+	return digests, err
 }
 
 // nodeupConfig is that of the first control-plane group that still exists. A deleted group's stays in the store, with old certificates.

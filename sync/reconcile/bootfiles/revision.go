@@ -4,8 +4,10 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/topology"
 )
@@ -30,21 +32,26 @@ func etcdSetup(t topology.Topology, group topology.AutoScalingGroup) map[string]
 }
 
 // revised gives the templates of the control plane their [topology.LaunchTemplate.EtcdSetup]. A version that kops made has
-// none, and gets none for as long as nothing differs: adopting a cluster replaces no instance.
-func revised(want, have topology.Topology) (topology.Topology, error) {
+// none, and gets none while it is in use and nothing differs: neither adopting a cluster nor a revert replaces an instance.
+func revised(want topology.Topology, state actual.State) (topology.Topology, error) {
 	var versions []topology.Resource
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 		setup := etcdSetup(want, group)
+		if len(setup) == 0 {
+			continue
+		}
 		template, _ := topology.Find[topology.LaunchTemplate](want, group.LaunchTemplate)
 		template.EtcdSetup = fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, setup))) // maps are printed in order
 
-		now, _ := topology.Find[topology.AutoScalingGroup](have, group.Ref())
-		newest, _ := topology.Find[topology.LaunchTemplate](have, group.LaunchTemplate)
-		differs := now.Template != group.Template || newest.EtcdSetup == template.EtcdSetup // the latter: its turn is still to come
-		for path, text := range etcdSetup(have, now) {
-			differs = differs || text != setup[path]
+		now, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
+		stays := now.Template == group.Template || slices.ContainsFunc(topology.Members(group.Ref(), state.Instances), func(m topology.Instance) bool {
+			return m.Template == group.Template
+		})
+		for path, text := range etcdSetup(state.Topology, now) {
+			stays = stays && text == setup[path]
 		}
-		if len(setup) > 0 && differs {
+		// The version of etcd is written before the group's turn. From then on only the newest template version tells of it.
+		if newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate); !stays || newest.Digest() == template.Digest() {
 			group.Template = template.Digest()
 			versions = append(versions, template, group)
 		}

@@ -88,7 +88,7 @@ func (h Home) unlisted(observed Home) []string {
 func (h Home) missing(want topology.Topology, observed topology.Bindings) []string {
 	ids, listed := []string{}, slices.Collect(maps.Values(observed))
 	for ref := range want.All() {
-		if id := h.Network[ref]; id != "" && observed[ref] == "" && !slices.Contains(listed, id) {
+		if id := h.Network[ref]; id != "" && !slices.Contains(listed, id) {
 			ids = append(ids, id)
 		}
 	}
