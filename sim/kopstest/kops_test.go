@@ -136,6 +136,7 @@ func TestKopsMakesClustersWithAnEmptyPlan(t *testing.T) {
 	for i, c := range clusters {
 		t.Run(c.name, func(t *testing.T) {
 			w := start(t)
+			online(t, w)
 			w.Cluster = cmp.Or(c.cluster, name)
 			manifest := with(t, created(t, w, c.flags), c.edits)
 			w.Make(t, w.Cluster, manifest+c.object)

@@ -26,11 +26,9 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-// All other tests tell kops of a mirror and of other endpoints, and that changes what it writes. Without a mirror, for
-// example, it pins each image to its digest.
-func TestKopsWithNothingInItsEnvironmentMakesAClusterWithAnEmptyPlan(t *testing.T) {
+func TestKopsPinsImagesAndAChangeKeepsTheirDigests(t *testing.T) {
 	w := start(t)
-	manifest := with(t, created(t, w, threeZones+" "+public+" --networking=calico "+noDNS), []edit{{"Cluster", "kubeDNS: {coreDNSImage: 'coredns/coredns:1.12.0'}"}})
+	manifest := with(t, created(t, w, oneZone+" "+public+" --networking=calico "+noDNS), []edit{{"Cluster", "kubeDNS: {coreDNSImage: 'coredns/coredns:1.12.0'}"}})
 	online(t, w)
 	w.Make(t, name, manifest)
 	files := stored(t, w, kopstest.Bucket)
@@ -45,14 +43,15 @@ func TestKopsWithNothingInItsEnvironmentMakesAClusterWithAnEmptyPlan(t *testing.
 	wantNoChanges(t, w)
 }
 
-// online gives both kops an internet in the place of their mirror and endpoints: the real one by a proxy, and ours by its service.
+// online gives both kops an internet in the place of their mirror and endpoints: the real one by a proxy, and ours by its
+// service. Those settings change what kops writes: only without a mirror does it pin each image to its digest.
 func online(t *testing.T, w *kopstest.World) {
 	t.Helper()
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)).of(t)
 	anyHost := &x509.Certificate{
 		NotAfter: time.Now().Add(time.Hour),
 		DNSNames: []string{
-			"*.k8s.io", "*.docker.io", "quay.io", "*.ecr.aws", "github.com", "*.amazonaws.com", "*.us-east-1.amazonaws.com", "*.s3.dualstack.us-east-1.amazonaws.com",
+			"*.k8s.io", "*.docker.io", "quay.io", "nvcr.io", "ghcr.io", "*.ecr.aws", "github.com", "*.amazonaws.com", "*.us-east-1.amazonaws.com", "*.s3.dualstack.us-east-1.amazonaws.com",
 		},
 	}
 	der := must(x509.CreateCertificate(rand.Reader, anyHost, anyHost, key.Public(), key)).of(t)

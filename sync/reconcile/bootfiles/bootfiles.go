@@ -214,7 +214,7 @@ func digestsIn(ctx context.Context, store kopsstore.Store, others []kopsstore.Ob
 		return nil, err
 	}
 	for _, o := range others {
-		if strings.HasPrefix(o.Key, "igconfig/") || strings.HasPrefix(o.Key, "manifests/") {
+		if strings.HasPrefix(o.Key, "igconfig/") || strings.HasPrefix(o.Key, "manifests/") || o.Key == "cluster-completed.spec" {
 			files = append(files, o)
 		}
 	}
