@@ -35,9 +35,9 @@ func Fetch(ctx context.Context, client pricing.GetProductsAPIClient, region stri
 		Instances: prices.Section{Source: Source + "; Linux, on demand, shared tenancy", Prices: map[string]float64{}},
 		Rates:     prices.Section{Source: Source, Prices: map[string]float64{}},
 	}, twice: map[string]bool{}}
-	for _, s := range shelves {
-		if err := s.read(ctx, client, region, &found); err != nil {
-			return prices.Region{}, nil, fmt.Errorf("prices of %s in %s: %w", s.name, region, err)
+	for _, q := range queries {
+		if err := q.read(ctx, client, region, &found); err != nil {
+			return prices.Region{}, nil, fmt.Errorf("prices of %s in %s: %w", q.name, region, err)
 		}
 	}
 	if len(found.region.Instances.Prices) == 0 {
@@ -75,9 +75,9 @@ func (f *findings) take(section *prices.Section, key string, o offer) {
 	f.region.Currency = o.currency
 }
 
-// read takes every product of a shelf, page by page.
-func (s shelf) read(ctx context.Context, client pricing.GetProductsAPIClient, region string, found *findings) error {
-	in := &pricing.GetProductsInput{ServiceCode: aws.String(s.service), FormatVersion: aws.String("aws_v1"), Filters: s.filters(region)}
+// read takes every product of a query, page by page.
+func (q query) read(ctx context.Context, client pricing.GetProductsAPIClient, region string, found *findings) error {
+	in := &pricing.GetProductsInput{ServiceCode: aws.String(q.service), FormatVersion: aws.String("aws_v1"), Filters: q.filters(region)}
 	pages := pricing.NewGetProductsPaginator(client, in)
 	for pages.HasMorePages() {
 		answer, err := pages.NextPage(ctx)
@@ -89,12 +89,12 @@ func (s shelf) read(ctx context.Context, client pricing.GetProductsAPIClient, re
 			if err != nil {
 				return err
 			}
-			instance, rate := o.Product.Attributes["instanceType"], s.rates[o.by(s.by)]
+			instance, rate := o.Product.Attributes["instanceType"], q.rates[o.by(q.by)]
 			switch {
 			case o.elsewhere():
 			case rate != "":
 				found.take(&found.region.Rates, string(rate), o)
-			case s.rates == nil && instance != "" && o.unit == "Hrs":
+			case q.rates == nil && instance != "" && o.unit == "Hrs":
 				found.take(&found.region.Instances, instance, o)
 			}
 		}
@@ -102,11 +102,11 @@ func (s shelf) read(ctx context.Context, client pricing.GetProductsAPIClient, re
 	return nil
 }
 
-func (s shelf) filters(region string) []types.Filter {
-	at := cmp.Or(s.at, "regionCode")
+func (q query) filters(region string) []types.Filter {
+	at := cmp.Or(q.at, "regionCode")
 	filters := []types.Filter{match(at, region)}
-	for _, field := range slices.Sorted(maps.Keys(s.match)) {
-		filters = append(filters, match(field, s.match[field]))
+	for _, field := range slices.Sorted(maps.Keys(q.match)) {
+		filters = append(filters, match(field, q.match[field]))
 	}
 	return filters
 }

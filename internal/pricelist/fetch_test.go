@@ -76,7 +76,7 @@ func TestARegionThatIsNoneIsAnError(t *testing.T) {
 	}
 }
 
-// answers is a price list with the same documents on every shelf.
+// answers is a price list with the same documents for every query.
 type answers []string
 
 func (a answers) GetProducts(context.Context, *pricing.GetProductsInput, ...func(*pricing.Options)) (*pricing.GetProductsOutput, error) {

@@ -2,8 +2,8 @@ package pricelist
 
 import "github.com/quorate/quorate/internal/prices"
 
-// A shelf is where some prices stand in AWS's list.
-type shelf struct {
+// A query selects some prices of AWS's list.
+type query struct {
 	name    string
 	service string
 	// at is the attribute with the region; regionCode if empty.
@@ -15,9 +15,9 @@ type shelf struct {
 	rates map[string]prices.Rate
 }
 
-// shelves follow the attributes of the price list, which the user guide of AWS Billing
+// queries follow the attributes of the price list, which the user guide of AWS Billing
 // leaves to the list itself ("Finding services and products").
-var shelves = []shelf{
+var queries = []query{
 	{
 		name: "instances", service: "AmazonEC2",
 		match: map[string]string{"operatingSystem": "Linux", "tenancy": "Shared", "preInstalledSw": "NA", "capacitystatus": "Used", "marketoption": "OnDemand"},
