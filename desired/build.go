@@ -104,7 +104,7 @@ func (c Cluster) Images() (names []string) {
 type Judge func(c Cluster, refused bool) (Cluster, []Problem)
 
 // Build reads the manifests of any number of clusters. It returns the clusters that have no error,
-// sorted by name, and every problem of all files, sorted by position; a warning does not hold a
+// sorted by name, and every problem of all files, as [kopsspec.SortProblems] orders them; a warning does not hold a
 // cluster back.
 func Build(files []File) ([]Cluster, []Problem) { return BuildIn("", files, nil) }
 

@@ -27,7 +27,7 @@ type Object struct {
 	Source Source
 }
 
-// Decode reads the kops documents of a file. It returns every problem it can find, sorted by position,
+// Decode reads the kops documents of a file. It returns every problem it can find, in the order of [SortProblems],
 // and the documents as far as they could be read: a value that is wrong is as if it were not written.
 // The cost is bounded by the limits of this package whatever the data.
 func Decode(file string, data []byte) (Documents, []Problem) {
@@ -76,7 +76,7 @@ func (d *decoder) chunk(c chunk) bool {
 func (d *decoder) problem(v *value, path, format string, args ...any) {
 	d.found = append(d.found, Problem{
 		File: d.file, Line: v.line, Column: v.column, Path: path,
-		Severity: Error, Message: fmt.Sprintf(format, args...),
+		Severity: Error, Message: fmt.Sprintf(format, args...), Syntax: true,
 	})
 }
 

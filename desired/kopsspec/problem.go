@@ -43,10 +43,13 @@ func (p Problem) String() string {
 	return printable.Line(text + p.Message)
 }
 
-// SortProblems orders problems by position, so that a report reads like the file.
+// SortProblems orders problems by position, so that a report reads like the file. What could not be read comes first:
+// the others may only follow from it.
 func SortProblems(ps []Problem) {
+	rank := map[bool]int{true: 0, false: 1}
 	slices.SortStableFunc(ps, func(a, b Problem) int {
 		return cmp.Or(
+			rank[a.Syntax]-rank[b.Syntax],
 			cmp.Compare(a.File, b.File),
 			cmp.Compare(a.Line, b.Line),
 			cmp.Compare(a.Column, b.Column),

@@ -50,7 +50,7 @@ type expander struct {
 func (e *expander) problem(n *yaml.Node, format string, args ...any) {
 	e.found = append(e.found, Problem{
 		File: e.file, Line: e.before + n.Line, Column: n.Column,
-		Severity: Error, Message: fmt.Sprintf(format, args...),
+		Severity: Error, Message: fmt.Sprintf(format, args...), Syntax: true,
 	})
 }
 
