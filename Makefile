@@ -69,7 +69,7 @@ $(RENDERER): $(wildcard desired/kops/* desired/rendering/*.go)
 	touch $@
 
 .PHONY: demo
-demo: build ## Tell the whole story on this machine: simulated AWS, real etcd, a Git repository
+demo: build ## Tell the whole story on this host: simulated AWS, real etcd, a Git repository
 	bin/quorate demo
 
 .PHONY: story
@@ -120,7 +120,7 @@ $(KOPS): desired/kops/go.mod desired/kops/go.sum
 	$(call tool,$(<D)) k8s.io/kops/cmd/kops
 
 .PHONY: kops
-kops: $(KOPS) $(RENDERER) $(GITEA) ## Build the kops that tests run, once, and run those tests, and all conversations on its machines
+kops: $(KOPS) $(RENDERER) $(GITEA) ## Build the kops that tests run, once, and run those tests, and all conversations on its instances
 	@# Conversations wait for AWS and for each other more than they compute, so there are more of them than processors.
 	CI=true go test -count=1 -timeout 20m -parallel $$((2 * $$(nproc))) -run '^Test(Kops|Script|GiteaScript)' -skip '^TestKopsOlder' $(call with,'^func TestKops')
 
@@ -131,7 +131,7 @@ KUBERNETES_VERSION := $(shell sed -n 's/^\tk8s.io\/kubernetes v\([^ ]*\).*/\1/p'
 stamp = -X $(1).gitVersion=v$(KUBERNETES_VERSION) -X $(1).gitMajor=1 -X $(1).gitMinor=$(word 2,$(subst ., ,$(KUBERNETES_VERSION)))
 
 .PHONY: real-machines
-real-machines: build $(MACHINES)/kubelet $(MACHINES)/nodeup $(MACHINES)/debian ## As root, have Quorate roll machines that boot by kops's own software; ETCD_MANAGER=program ETCD=program run the real ones
+real-machines: build $(MACHINES)/kubelet $(MACHINES)/nodeup $(MACHINES)/debian ## As root, have Quorate roll instances that boot by kops's own software; ETCD_MANAGER=program ETCD=program run the real ones
 	go build -ldflags '-s -w' -o $(MACHINES)/ ./sim/realmachines/standin
 	CI=true go test -count=1 -timeout 2h -v -run '^TestQuorateRollsRealInstances$$' ./sim/realmachines -machines $(CURDIR)/$(MACHINES) $(if $(ETCD_MANAGER),-etcd-manager $(abspath $(ETCD_MANAGER)) -etcd $(abspath $(ETCD)))
 

@@ -388,14 +388,14 @@ func (w *world) highlyAvailable() {
 		utility = append(utility, w.subnet(vpc, zone, fmt.Sprintf("172.20.%d.0/24", i), base("utility-"+zone+"."+cluster)))
 		private = append(private, w.subnet(vpc, zone, fmt.Sprintf("172.20.%d.0/19", 32*(i+1)), base(zone+"."+cluster)))
 	}
-	public := w.routeTable(vpc, utility, base(cluster).With(topology.Tags{topology.TagRouteRole: "public"}))
+	public := w.routeTable(vpc, utility, base(cluster).With(topology.Tags{"kubernetes.io/kops/role": "public"}))
 	w.route(ec2.CreateRouteInput{RouteTableId: &public, DestinationCidrBlock: aws.String("0.0.0.0/0"), GatewayId: &gateway})
 	w.route(ec2.CreateRouteInput{RouteTableId: &public, DestinationIpv6CidrBlock: aws.String("::/0"), GatewayId: &gateway})
 	for i, zone := range zones {
 		address := w.elasticIP(base(zone + "." + cluster))
 		nat := w.natGateway(utility[i], address, base(zone+"."+cluster))
 		w.settle() // AWS takes no route to a gateway that is being made
-		table := w.routeTable(vpc, private[i:i+1], base("private-"+zone+"."+cluster).With(topology.Tags{topology.TagRouteRole: "private-" + zone}))
+		table := w.routeTable(vpc, private[i:i+1], base("private-"+zone+"."+cluster).With(topology.Tags{"kubernetes.io/kops/role": "private-" + zone}))
 		w.route(ec2.CreateRouteInput{RouteTableId: &table, DestinationCidrBlock: aws.String("0.0.0.0/0"), NatGatewayId: &nat})
 	}
 

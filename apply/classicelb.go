@@ -2,17 +2,18 @@ package apply
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
 	classictypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing/types"
 
+	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -161,29 +162,27 @@ func (l classicELBs) remove(ctx context.Context, t task[topology.ClassicELB]) er
 	if err := l.detach(ctx, t.id); err != nil {
 		return settling(err, groupBusy)
 	}
-	left, err := l.api.DescribeInstanceHealth(ctx, &classicelb.DescribeInstanceHealthInput{LoadBalancerName: &t.id})
+	left, err := classicHealth(ctx, l.api, t.id)
 	if err != nil {
 		return err
 	}
-	if err := l.deregister(ctx, t.id, left.InstanceStates); err != nil {
+	if err := l.deregister(ctx, t.id, left); err != nil {
 		return settling(err, classicBusy)
 	}
-	if n := len(left.InstanceStates); n > 0 && t.have.DrainingTimeout > 0 {
-		return condition.Wait(condition.Of(condition.ConnectionsDraining, "what", fmt.Sprintf("%d instances", n)).Suffix(fmt.Sprintf(", for at most %d seconds", t.have.DrainingTimeout)))
+	if n := len(left); n > 0 && t.have.DrainingTimeout > 0 {
+		limit := printable.Duration(time.Duration(t.have.DrainingTimeout) * time.Second)
+		return condition.Wait(condition.Of(condition.ConnectionsDraining, "what", printable.Count(n, "instance")).Suffix(", for at most " + limit))
 	}
 	_, err = l.api.DeleteLoadBalancer(ctx, &classicelb.DeleteLoadBalancerInput{LoadBalancerName: &t.id})
 	return err
 }
 
-// draining is how AWS words that an instance is on its way out; there is no code for it.
-const draining = "deregistration"
-
 // deregister takes out the instances that no group has brought, and that no group will take out.
-func (l classicELBs) deregister(ctx context.Context, name string, left []classictypes.InstanceState) error {
+func (l classicELBs) deregister(ctx context.Context, name string, left map[string]controlplane.TargetState) error {
 	var stay []classictypes.Instance
-	for _, s := range left {
-		if !strings.Contains(aws.ToString(s.Description), draining) {
-			stay = append(stay, classictypes.Instance{InstanceId: s.InstanceId})
+	for id, state := range left {
+		if state != controlplane.TargetDraining {
+			stay = append(stay, classictypes.Instance{InstanceId: &id})
 		}
 	}
 	if len(stay) == 0 {

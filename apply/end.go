@@ -86,7 +86,7 @@ func (r *run) endStrays(ctx context.Context) []Outcome {
 func (r *run) retire(ctx context.Context, c diff.Change) error {
 	have, ok := c.Have.(topology.Volume)
 	if !ok || !r.in.Plan.EndsCluster() {
-		return errors.New("an etcd volume goes only when its cluster ends")
+		return errors.New("an etcd volume goes only when its cluster is deleted")
 	}
 	return r.applier.retirer.retire(ctx, have, r.known())
 }

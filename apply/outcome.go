@@ -170,9 +170,5 @@ func ReasonOf(err error) condition.Condition {
 	return awsapi.Reason(err)
 }
 
-// Explain turns any error of a reconcile into a sentence for users: which action IAM
-// denied, that the credentials are refused, that AWS is throttling.
-func Explain(err error) string { return awsapi.Explain(err) }
-
 // Code is AWS's code of an error, such as "UnauthorizedOperation"; empty if the error is not one of AWS's.
 func Code(err error) string { return awsapi.Code(err) }

@@ -109,11 +109,8 @@ func (s *stateStore) needsACL(ctx context.Context, at object, exists bool) (bool
 		acl, err := inRegion(ctx, s, at.bucket, s.api.GetObjectAcl, &s3.GetObjectAclInput{Bucket: &at.bucket, Key: &at.key})
 		return err == nil && slices.ContainsFunc(acl.Grants, readableByAll), err
 	}
-	out, err := inRegion(ctx, s, at.bucket, s.api.GetBucketPolicyStatus, &s3.GetBucketPolicyStatusInput{Bucket: &at.bucket})
-	if awsapi.Code(err) == "NoSuchBucketPolicy" {
-		return true, nil
-	}
-	return err == nil && (out.PolicyStatus == nil || !aws.ToBool(out.PolicyStatus.IsPublic)), err
+	public, err := awsapi.PublicPolicy(inRegion(ctx, s, at.bucket, s.api.GetBucketPolicyStatus, &s3.GetBucketPolicyStatusInput{Bucket: &at.bucket}))
+	return !public, err
 }
 
 func readableByAll(g s3types.Grant) bool {

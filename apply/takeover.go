@@ -40,9 +40,8 @@ type takeovers struct {
 
 // heir is a load balancer that takes over, and what it takes over from.
 type heir struct {
-	balancer topology.LoadBalancer
-	arn      string
-	targets  map[topology.Ref]string // ARNs of the target groups of its listeners
+	arn     string
+	targets map[topology.Ref]string // ARNs of the target groups of its listeners
 	// old is the AWS name of the Classic load balancer that is there still, or empty.
 	old string
 }
@@ -74,7 +73,7 @@ func (r *run) takenOver(ctx context.Context, s order.Step) error {
 
 // heirOf is not ok if no load balancer takes over: the cluster is being removed.
 func (r *run) heirOf(ref topology.Ref) (h heir, ok bool, err error) {
-	if h.balancer, ok = topology.Find[topology.LoadBalancer](r.in.Want, ref); !ok {
+	if _, ok = topology.Find[topology.LoadBalancer](r.in.Want, ref); !ok {
 		return h, false, nil
 	}
 	ids := r.known()

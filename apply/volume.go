@@ -24,7 +24,7 @@ func (e env) volumes() row {
 		fields: []field[topology.Volume]{{"type sizeGiB iops throughput", v.modify, later}},
 		// No plan asks for it, and this is the second lock on that door.
 		remove: func(context.Context, task[topology.Volume]) error {
-			return errors.New("an etcd volume goes only when its cluster ends")
+			return errors.New("an etcd volume goes only when its cluster is deleted")
 		},
 	})
 }

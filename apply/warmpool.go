@@ -67,7 +67,7 @@ func (r *run) renewWarm(ctx context.Context, group topology.AutoScalingGroup) ([
 			continue
 		}
 		if err := r.applier.groups.Terminate(ctx, m.ID); err != nil {
-			return nil, fmt.Errorf("end %s of the warm pool: %w", m.ID, err)
+			return nil, fmt.Errorf("terminate %s of the warm pool: %w", m.ID, err)
 		}
 	}
 	return []condition.Condition{condition.Of(condition.WarmPoolRenewed, "count", len(old))}, nil

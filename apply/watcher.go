@@ -73,7 +73,7 @@ func advised(judged iter.Seq[controlplane.Judgement]) []repair.Advice {
 	var all []repair.Advice
 	for j := range judged {
 		if j.Err != nil {
-			j.Advice.Reason = j.Advice.Reason.Suffix(": " + Explain(j.Err))
+			j.Advice.Reason = j.Advice.Reason.Suffix(": " + ReasonOf(j.Err).String())
 		}
 		if j.Advice.Verb == repair.Notice {
 			j.Advice.Reason = j.Advice.Reason.Lasting(time.Time{}, time.Time{})

@@ -109,7 +109,7 @@ func learn[T any](ctx context.Context, ask func(context.Context) (T, error)) Fac
 	defer cancel()
 	value, err := ask(ctx)
 	if err != nil {
-		return Fact[T]{Unknown: cmp.Or(apply.Explain(err), "it is not known why")}
+		return Fact[T]{Unknown: cmp.Or(apply.ReasonOf(err).String(), "it is not known why")}
 	}
 	return Fact[T]{Value: value}
 }

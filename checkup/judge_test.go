@@ -172,7 +172,7 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		"a change is forbidden": {func(f *Facts) {
 			f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "it would destroy")}}
 		}, "failure manifest autoscaling-group/nodes: the manifest asks for what is not allowed, so nothing is applied: it would destroy"},
-		"the lease is away":      {func(f *Facts) { f.Holder.Unknown = "S3 is throttling" }, "unknown lease : who may change the cluster cannot be seen, and without that nothing is changed: S3 is throttling"},
+		"the lease is away":      {func(f *Facts) { f.Holder.Unknown = "S3 is throttling" }, "unknown lease : the cluster's lease cannot be read, so nothing is changed: S3 is throttling"},
 		"it is paused":           {func(f *Facts) { f.Cluster.Policy.Paused = "the sale" }, "warning manifest : it is paused: the sale"},
 		"a worker starts":        {func(f *Facts) { f.State.Instances[3].Lifecycle = "Pending" }, "failure instances nodes: 1 of 2 instances in service (i-1 is pending for 1 h)"},
 		"a worker is missing":    {func(f *Facts) { f.State.Instances = f.State.Instances[:4] }, "failure instances nodes: 1 of 2 instances in service"},
@@ -191,7 +191,7 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 			main(f).Reasons["b"] = "it has raised the alarm NOSPACE"
 		}, "failure etcd main/b: the member is unhealthy: it has raised the alarm NOSPACE"},
 		"a member is unknown":               {func(f *Facts) { main(f).Members[1].Health = quorum.Unknown }, "unknown etcd main/b: nothing more is known"},
-		"a node cannot be asked":            {advised(repair.Advice{Group: ref("master-b"), Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", "no route to host")}), "unknown repairs master-b: how the control plane is cannot be seen: no route to host"},
+		"a node cannot be asked":            {advised(repair.Advice{Group: ref("master-b"), Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", "no route to host")}), "unknown repairs master-b: the control plane cannot be observed: no route to host"},
 		"a member learns":                   {func(f *Facts) { main(f).Members[1].Learner = true }, "warning etcd main/b: it is a learner and has no vote yet"},
 		"nobody leads":                      {func(f *Facts) { main(f).Leader = "" }, "failure etcd main: no leader that a majority agrees on"},
 		"a member too few":                  {func(f *Facts) { main(f).Members = main(f).Members[:2] }, "warning etcd main: a, b vote and are healthy, a leads; 0 more may fail, as with one member fewer"},

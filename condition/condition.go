@@ -1,7 +1,7 @@
-// Package condition answers: why does a cluster wait or fail, who can end that, and how?
+// Package condition answers: why does a cluster wait or fail, who can unblock it, and how?
 //
 // [Of] makes a [Condition] where a wait, a refusal or a failure arises: a [Code] with its parameters. Statuses, pages,
-// logs and metrics render it, and no code reads its sentence. What each code says, who can end it and how is in tables,
+// logs and metrics render it, and no code reads its sentence. What each code says, who can unblock it and how is in tables,
 // one file for each subject; start with etcd.go. docs/conditions.md is written from them. internal/archtest checks that
 // each code is used, with the parameters that its sentence has.
 package condition
@@ -20,7 +20,7 @@ import (
 // A Code names a reason, as Kubernetes names conditions.
 type Code string
 
-// An Actor can end a condition: one of these, or an owner in the cluster such as "Deployment/web".
+// An Actor can unblock a condition: one of these, or an owner in the cluster such as "Deployment/web".
 type Actor string
 
 // The actors.
@@ -114,7 +114,7 @@ func (c Condition) Suffix(text string) Condition { c.After += text; return c }
 // On is the condition about this resource or group.
 func (c Condition) On(about fmt.Stringer) Condition { c.About = about.String(); return c }
 
-// By is the condition with another actor who can end it.
+// By is the condition with another actor who can unblock it.
 func (c Condition) By(who Actor) Condition { c.Who = who; return c }
 
 // Begun is the condition with the time when it began.
@@ -172,6 +172,20 @@ func (c Condition) fill(text string) string {
 		values = append(values, "{"+name+"}", fmt.Sprint(value))
 	}
 	return strings.NewReplacer(values...).Replace(text)
+}
+
+// Worded gives a condition that was decoded from JSON its sentence again. One that this version words otherwise is only quoted.
+func (c Condition) Worded(sentence string) Condition {
+	for name, value := range c.Args {
+		if behind, is := value.(map[string]any); is {
+			c.Args[name] = behind["what"]
+		}
+	}
+	var known bool
+	if c.Before, c.After, known = strings.Cut(sentence, c.String()); !known {
+		c.Code = ""
+	}
+	return c
 }
 
 // MarshalJSON adds what is rendered.

@@ -2,10 +2,12 @@ package condition
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -26,7 +28,7 @@ it in brackets; ` + "`quorate explain`" + `, JSON, pages, the audit log and the 
 What is in braces is filled in. Without anything to do, it ends by itself. A code that says only {why} quotes an error, or a problem
 in a file with its line.
 
-| code | who can end it | what it says | why | what to do |
+| code | who can unblock it | what it says | why | what to do |
 | --- | --- | --- | --- | --- |
 `)
 	for _, code := range slices.Sorted(maps.Keys(table)) {
@@ -55,6 +57,30 @@ func TestARowTellsWhoAndWhy(t *testing.T) {
 		if r.who.Person() && r.do == "" {
 			t.Errorf("%s: the %s is to do something, and is not told what", code, r.who)
 		}
+	}
+}
+
+func TestACauseStandsWithoutItsRemedy(t *testing.T) {
+	dangling := regexp.MustCompile(`\b(and|or|but|so|because|if|unless|until|when|while|after|before|as|at|by|for|from|in|of|to|with|without|that|the|an?)$`)
+	for code, r := range table {
+		if cause := Of(code).Cause(); strings.HasSuffix(r.says, "{do}") && !regexp.MustCompile(`[;:] \{do\}$`).MatchString(r.says) || dangling.MatchString(cause) {
+			t.Errorf("%s ends in mid-air: %q", code, cause)
+		}
+	}
+}
+
+func TestADecodedConditionGetsItsSentenceAgain(t *testing.T) {
+	sent := Of(ControlPlaneStuck, "zone", "a", "missing", Of(NodeNotJoined, "instance", "i-1"), "instance", "i-1", "limit", time.Hour).Prefix("1/3: ").Suffix("!")
+	text, err := json.Marshal(sent)
+	var got Condition
+	if err := errors.Join(err, json.Unmarshal(text, &got)); err != nil {
+		t.Fatal(err)
+	}
+	if short := got.Worded(sent.String()).Within(10); short != sent.Within(10) {
+		t.Errorf("it says %q, want %q", short, sent.Within(10))
+	}
+	if other := got.Worded("words of another version"); other.Within(10) != "words of another version" || other.Who != Operator {
+		t.Errorf("%q is for the %s", other.Within(10), other.Who)
 	}
 }
 

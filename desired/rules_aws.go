@@ -39,7 +39,7 @@ var ownTags = regexp.MustCompile(`^(Name$|KubernetesCluster$|kubernetes\.io/clus
 func tagRule(m manifest, r *report) {
 	for key := range m.Spec.CloudLabels {
 		if ownTags.MatchString(key) {
-			r.errorf(m.Source, entry("spec.cloudLabels", key), "kops writes the tag %s itself; remove it from cloudLabels", key)
+			r.errorf(m.Source, kopsspec.Join("spec.cloudLabels", key), "kops writes the tag %s itself; remove it from cloudLabels", key)
 		}
 	}
 	checkTags(r, m.Source, m.Spec.CloudLabels)
@@ -50,7 +50,7 @@ func tagRule(m manifest, r *report) {
 
 func checkTags(r *report, s kopsspec.Source, labels map[string]string) {
 	for key, value := range labels {
-		switch path := entry("spec.cloudLabels", key); {
+		switch path := kopsspec.Join("spec.cloudLabels", key); {
 		case strings.HasPrefix(strings.ToLower(key), "aws:"):
 			r.errorf(s, path, "AWS keeps the keys that begin with aws: to itself; choose another one")
 		case utf8.RuneCountInString(key) > maxTagKey || utf8.RuneCountInString(value) > maxTagValue:
@@ -64,7 +64,7 @@ func checkTags(r *report, s kopsspec.Source, labels map[string]string) {
 func policyRule(m manifest, r *report) {
 	texts := map[string]string{}
 	for role, text := range m.Spec.AdditionalPolicies {
-		texts[entry("spec.additionalPolicies", role)] = text
+		texts[kopsspec.Join("spec.additionalPolicies", role)] = text
 	}
 	for i, e := range m.Spec.IAM.ServiceAccountExternalPermissions {
 		texts[item("spec.iam.serviceAccountExternalPermissions", i)+".aws.inlinePolicy"] = e.AWS.InlinePolicy
@@ -136,7 +136,7 @@ func arnRule(m manifest, r *report) {
 	checkARN(r, m, m.Source, "spec.iam.permissionsBoundary", m.Spec.IAM.PermissionsBoundary, iamPolicy)
 	policies := map[string][]string{}
 	for role, arns := range m.Spec.ExternalPolicies {
-		policies[entry("spec.externalPolicies", role)] = arns
+		policies[kopsspec.Join("spec.externalPolicies", role)] = arns
 	}
 	for i, e := range m.Spec.IAM.ServiceAccountExternalPermissions {
 		policies[item("spec.iam.serviceAccountExternalPermissions", i)+".aws.policyARNs"] = e.AWS.PolicyARNs

@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -164,9 +163,6 @@ func sshKeyRule(m manifest, r *report) {
 		}
 	}
 }
-
-// entry is the path of a key of a mapping, as kopsspec writes it.
-func entry(path, key string) string { return kopsspec.Join(path, key) }
 
 // item is the path of an element of a list.
 func item(path string, i int) string { return fmt.Sprintf("%s[%d]", path, i) }

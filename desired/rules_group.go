@@ -63,7 +63,7 @@ func controlPlaneRule(m manifest, r *report) {
 func endRule(m manifest, r *report) {
 	for _, g := range m.controlPlane() {
 		if d, _ := time.ParseDuration(g.Spec.MaxInstanceLifetime); d != 0 {
-			r.errorf(g.Source, "spec.maxInstanceLifetime", "AWS would end control-plane nodes by their age, all at once if they are of one, and ask no etcd; use the annotation quorate.dev/max-instance-age, by which they are rolled")
+			r.errorf(g.Source, "spec.maxInstanceLifetime", "AWS would terminate control-plane nodes by their age, all at once if they are of one, and ask no etcd; use the annotation quorate.dev/max-instance-age, by which they are rolled")
 		}
 		if p := g.Spec.MixedInstancesPolicy; p == nil && g.Spec.MaxPrice != "" || p != nil && number(p.OnDemandAboveBase, 100) < 100 {
 			r.warnf(g.Source, "spec.maxPrice", "AWS may take the control-plane node of group %s back at two minutes' notice, and those of other zones with it; etcd loses its quorum then. Remove maxPrice, and let onDemandAboveBase be 100", g.Name())
@@ -102,7 +102,7 @@ func labelRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		for key, value := range g.Spec.NodeLabels {
 			if !labelKey.MatchString(key) || !labelValue.MatchString(value) {
-				r.errorf(g.Source, entry("spec.nodeLabels", key), "%q: %q is no label, and the kubelet would not start; key and value are %s, and a DNS name and a slash may stand before the key", key, value, syntax)
+				r.errorf(g.Source, kopsspec.Join("spec.nodeLabels", key), "%q: %q is no label, and the kubelet would not start; key and value are %s, and a DNS name and a slash may stand before the key", key, value, syntax)
 			}
 		}
 		for i, taint := range g.Spec.Taints {

@@ -175,7 +175,7 @@ var cases = map[string][]ruleCase{
 		one("  subnets: [a]\n", "", `spec.subnets: control-plane group master-a has subnets in 0 zones`),
 	},
 	"AWS does not end control-plane nodes": {
-		one(masterA, masterA+"  maxInstanceLifetime: 48h\n", `spec.maxInstanceLifetime: AWS would end control-plane nodes by their age`),
+		one(masterA, masterA+"  maxInstanceLifetime: 48h\n", `spec.maxInstanceLifetime: AWS would terminate control-plane nodes by their age`),
 		one(masterA, masterA+"  maxPrice: \"0.1\"\n", `spec.maxPrice: AWS may take the control-plane node of group master-a back`),
 		one(masterA, masterA+"  mixedInstancesPolicy: {onDemandAboveBase: 0}\n", `spec.maxPrice: AWS may take the control-plane node of group master-a back`),
 	},

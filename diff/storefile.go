@@ -43,10 +43,10 @@ func (p *Plan) noteKarpenter(c Change, instances []topology.Instance) {
 	have, _ := c.Have.(topology.StoreFile)
 	switch {
 	case c.MovesKarpenter():
-		p.note(c.Ref, "Karpenter then replaces or ends the nodes that no longer match, at its own pace")
+		p.note(c.Ref, "Karpenter then replaces or terminates the nodes that no longer match, at its own pace")
 	case want.Path == clusterFile && karpenterOn.MatchString(have.Content) && !karpenterOn.MatchString(want.Content) &&
 		slices.ContainsFunc(instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.Gone() }):
-		p.note(c.Ref, "Karpenter is switched off, and its instances keep running; have it end them first: kubectl delete nodepools --all")
+		p.note(c.Ref, "Karpenter is switched off, and its instances keep running; have it terminate them first: kubectl delete nodepools --all")
 	}
 }
 

@@ -23,13 +23,15 @@ type Facts struct {
 	checkup.Facts
 	// Drains are the nodes that are being drained, or were set aside, sorted by name.
 	Drains []Drain
+	// Blockers are why the service did not make the changes in its last reconcile; only a service has them.
+	Blockers []condition.Condition
 }
 
 // A Drain is a node that is to be drained. Without a node it says why those nodes are unknown.
 type Drain struct {
 	Node  kube.Node
 	Group topology.Ref
-	// Obstacles are what holds its pods, and Owners whose pods they are, as KIND/NAME.
+	// Obstacles are what blocks its pods, and Owners whose pods they are, as KIND/NAME.
 	Obstacles []kube.Obstacle
 	Owners    []string
 	// Unseen says why it is unknown what blocks it.
@@ -309,6 +311,9 @@ func (f Facts) rest() []condition.Condition {
 	what := fmt.Sprintf("%d changes are to be made, first %s", len(steps), steps[0].Change.Ref)
 	if len(steps) == 1 {
 		what = fmt.Sprintf("1 change is to be made: %s", steps[0].Change.Ref)
+	}
+	if len(f.Blockers) > 0 {
+		return slices.Concat([]condition.Condition{f.Blockers[0].Prefix(what + "; ")}, f.Blockers[1:])
 	}
 	if f.Holder.Value != "" {
 		return []condition.Condition{condition.Of(condition.ChangesAtWork, "changes", what, "holder", f.Holder.Value)}

@@ -134,7 +134,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 		}},
 		"a control-plane node does not come back": {func(f *Facts) { f.notBack(20*time.Minute, "member b of etcd main is unhealthy") }, []told{
 			{What: "control plane in us-east-1b: member b of etcd main is unhealthy", Since: moment.Add(-20 * time.Minute), Who: condition.Operator,
-				Action: "read the boot log of instance i-b, which has had its 15 min: aws ec2 get-console-output --latest --instance-id i-b"},
+				Action: "instance i-b is not ready after 15 min; read its boot log: aws ec2 get-console-output --latest --instance-id i-b"},
 		}},
 		"a control-plane node has no instance": {func(f *Facts) {
 			f.Control.Value.Status.Nodes[1] = controlplane.Node{Group: ref("master-b"), Zone: "us-east-1b", NotReady: []condition.Condition{condition.Of(condition.InstancesMiscounted, "group", ref("master-b"), "count", 0)}}
@@ -144,15 +144,15 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Wait, Group: ref("master-b"), Reason: because("halted: us-east-1b did not recover").By(condition.Author).Begun(moment.Add(-time.Hour))}}
 		}, []told{{What: "halted: us-east-1b did not recover", Since: moment.Add(-time.Hour), Who: condition.Author}}},
 		"quorate is about to repair it": {func(f *Facts) {
-			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Detach, Group: ref("master-b"), Reason: because("volume/b hangs on instance i-0: it is detached").By(condition.Service).Lasting(time.Time{}, moment.Add(time.Minute))}}
-		}, []told{{What: "volume/b hangs on instance i-0: it is detached", Until: moment.Add(time.Minute), Who: condition.Service}}},
+			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Detach, Group: ref("master-b"), Reason: because("volume/b is still attached to instance i-0: it is detached").By(condition.Service).Lasting(time.Time{}, moment.Add(time.Minute))}}
+		}, []told{{What: "volume/b is still attached to instance i-0: it is detached", Until: moment.Add(time.Minute), Who: condition.Service}}},
 		"several versions are to go": {func(f *Facts) {
 			f.Plan.UpgradeStep = &diff.UpgradeStep{Number: 1, Of: 2, Version: "1.35.4", Next: []string{"1.36.3"}}
 		}, []told{
 			{What: "Kubernetes goes one minor version at a time: upgrade step 1 of 2: 1.35.4 now, then 1.36.3", Who: condition.Service},
 		}},
 		"nobody can look": {func(f *Facts) { f.Control.Unknown = "AWS is throttling" }, []told{
-			{What: "how the control plane is cannot be seen: AWS is throttling", Who: condition.Operator, Action: giveAccess},
+			{What: "the control plane cannot be observed: AWS is throttling", Who: condition.Operator, Action: giveAccess},
 		}},
 		"nobody can ask etcd": {func(f *Facts) {
 			for i := range f.Control.Value.Status.Nodes { // which are old enough to have had their time
@@ -161,9 +161,9 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 				f.Control.Value.Advice = append(f.Control.Value.Advice, repair.Advice{Verb: repair.Wait, Group: n.Group, Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", n.NotReady[0]).On(n.Group)})
 			}
 		}, []told{
-			{What: "how the control plane is cannot be seen: the health of member a of etcd main is unknown: no route to host", Who: condition.Operator, Action: giveAccess},
+			{What: "the control plane cannot be observed: the health of member a of etcd main is unknown: no route to host", Who: condition.Operator, Action: giveAccess},
 		}},
-		"pods end": {draining(func(*Drain) {}), []told{{What: "the drain of node node-1: its pods are ending", Since: moment.Add(-10 * time.Minute), Who: condition.Service}}},
+		"pods end": {draining(func(*Drain) {}), []told{{What: "the drain of node node-1: its pods are terminating", Since: moment.Add(-10 * time.Minute), Who: condition.Service}}},
 		"a budget blocks for ever": {draining(func(d *Drain) { d.Obstacles, d.Owners = []kube.Obstacle{stuck}, []string{"Deployment/web"} }), []told{
 			{What: "the drain of node node-1 is blocked by PodDisruptionBudget shop/web (pods shop/web-1): it wants 2 of 2 pods healthy at all times", Since: moment.Add(-10 * time.Minute),
 				Who: "Deployment/web", Action: "let its owner run more pods, or allow one to be unavailable"},
@@ -174,7 +174,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 		"a drain that ends by force": {func(f *Facts) {
 			draining(func(*Drain) {})(f)
 			f.Cluster.Rolling = map[topology.Ref]topology.RollingUpdate{ref("nodes"): {ForceAfter: time.Hour}}
-		}, []told{{What: "the drain of node node-1: its pods are ending; then it is drained by force (quorate.dev/drain-force-after)", Since: moment.Add(-10 * time.Minute), Until: moment.Add(50 * time.Minute), Who: condition.Service}}},
+		}, []told{{What: "the drain of node node-1: its pods are terminating; then it is drained by force (quorate.dev/drain-force-after)", Since: moment.Add(-10 * time.Minute), Until: moment.Add(50 * time.Minute), Who: condition.Service}}},
 		"a node that was set aside": {draining(func(d *Drain) { d.Node.Draining, d.Node.SetAside = time.Time{}, true }), []told{
 			{What: "the drain of node node-1 was postponed, because pods could not go; the others come first", Who: condition.Service},
 		}},
@@ -187,10 +187,16 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 			{What: "nodes has 1 of at least 2 instances in service", Who: condition.AWS, Action: "see what the group did last: quorate check"},
 		}},
 		"only changes": {func(f *Facts) { f.Steps = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}} }, []told{
-			{What: "1 change is to be made: autoscaling-group/nodes; no service works on it", Who: condition.Service, Action: "the service makes them in its next reconcile; without a service: quorate apply"},
+			{What: "1 change is to be made: autoscaling-group/nodes; no service works on it now", Who: condition.Service, Action: "a service applies them unless its rules or drift policy block them: quorate status --server URL; without a service: quorate apply"},
+		}},
+		"changes that a service may not make": {func(f *Facts) {
+			f.Steps, f.Holder.Value = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}}, "the service holds the lease"
+			f.Blockers = []condition.Condition{condition.Of(condition.DirectPush, "commit", "9f2c")}
+		}, []told{
+			{What: "1 change is to be made: autoscaling-group/nodes; 9f2c is a direct push", Who: condition.Author, Action: "revert, and open a pull request"},
 		}},
 		"the bucket is away": {func(f *Facts) { f.Holder.Unknown = "S3 is throttling" }, []told{
-			{What: "who may change the cluster cannot be seen, and without that nothing is changed: S3 is throttling", Who: condition.Operator, Action: "make its lease in the state store readable: docs/permissions.md"},
+			{What: "the cluster's lease cannot be read, so nothing is changed: S3 is throttling", Who: condition.Operator, Action: "make its lease in the state store readable: docs/permissions.md"},
 		}},
 		"somebody is at work": {func(f *Facts) {
 			f.Steps, f.Holder.Value = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}, {}}, "quorate apply on a (process 4711) holds the lease"

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Gather sees what a check sees of the control plane and of the lease, and what holds the drains. What cannot be seen is
+// Gather sees what a check sees of the control plane and of the lease, and what blocks the drains. What cannot be seen is
 // said in the facts; without AWS there are none.
 func Gather(ctx context.Context, s checkup.Sources, c desired.Cluster) (f Facts, err error) {
 	others := slices.DeleteFunc(checkup.Checks(), func(name string) bool { return name == "control-plane" || name == "lease" })

@@ -54,11 +54,11 @@ func TestAFullSharedSubnetIsFoundBeforeInstancesCome(t *testing.T) {
 		want      []string
 	}{
 		"enough":                  {1, []topology.Subnet{full}, nil},
-		"one too many":            {2, []topology.Subnet{full}, []string{"subnet/subnet-full: the subnet has 1 free address, and autoscaling-group/g needs 2; free some, or use a larger subnet"}},
+		"one too many":            {2, []topology.Subnet{full}, []string{"subnet/subnet-full: the subnet has 1 free address, and autoscaling-group/g needs 2; free some addresses, or use a larger subnet"}},
 		"an even share fits":      {3, []topology.Subnet{full, roomy}, nil},
-		"an even share is much":   {4, []topology.Subnet{full, roomy}, []string{"subnet/subnet-full: the subnet has 1 free address, and autoscaling-group/g needs 2; free some, or use a larger subnet"}},
+		"an even share is much":   {4, []topology.Subnet{full, roomy}, []string{"subnet/subnet-full: the subnet has 1 free address, and autoscaling-group/g needs 2; free some addresses, or use a larger subnet"}},
 		"AWS keeps five":          {11, []topology.Subnet{tiny}, nil},
-		"a new subnet can be too": {12, []topology.Subnet{tiny}, []string{"subnet/tiny: the subnet has 11 free addresses, and autoscaling-group/g needs 12; free some, or use a larger subnet"}},
+		"a new subnet can be too": {12, []topology.Subnet{tiny}, []string{"subnet/tiny: the subnet has 11 free addresses, and autoscaling-group/g needs 12; free some addresses, or use a larger subnet"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			resources := []topology.Resource{vpc}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 
@@ -31,8 +30,7 @@ func checkIssuer(ctx context.Context, c Clients, in Input, f *Findings) error {
 			return err
 		}
 		there := func(o *s3.Options) { o.Region = region }
-		policy, err := c.S3.GetBucketPolicyStatus(ctx, &s3.GetBucketPolicyStatusInput{Bucket: &bucket}, there)
-		if awsapi.Code(err) != "NoSuchBucketPolicy" && (err != nil || policy.PolicyStatus != nil && aws.ToBool(policy.PolicyStatus.IsPublic)) {
+		if public, err := awsapi.PublicPolicy(c.S3.GetBucketPolicyStatus(ctx, &s3.GetBucketPolicyStatusInput{Bucket: &bucket}, there)); public || err != nil {
 			return err
 		}
 		owner, err := c.S3.GetBucketOwnershipControls(ctx, &s3.GetBucketOwnershipControlsInput{Bucket: &bucket}, there)

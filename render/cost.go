@@ -120,7 +120,7 @@ func markdownCost(b *strings.Builder, p Plan) {
 	}
 	fmt.Fprintf(b, "\n<details><summary>%s</summary>\n\n| now | after | resource | what | note |\n| ---: | ---: | --- | --- | --- |\n", cell(line))
 	for _, r := range p.Cost.Rows() {
-		fmt.Fprintf(b, "| %s | %s | `%s` | %s | %s |\n", side(p.Cost, r.Now), side(p.Cost, r.After), code(owner(r.Ref)), cell(r.What), cell(r.Note))
+		fmt.Fprintf(b, "| %s | %s | `%s` | %s | %s |\n", side(p.Cost, r.Now), side(p.Cost, r.After), Code(owner(r.Ref)), cell(r.What), cell(r.Note))
 	}
 	b.WriteString("\n</details>\n")
 }

@@ -15,7 +15,7 @@ func TestForeignTextStaysTextInMarkdown(t *testing.T) {
 		if strings.ContainsAny(got, "\r\n<`") || regexp.MustCompile(`@\w|#\w|://|&#|&lt;b>`).MatchString(got) {
 			t.Errorf("cell(%q) = %q", foreign, got)
 		}
-		for _, text := range []string{got, code(foreign)} {
+		for _, text := range []string{got, Code(foreign)} {
 			if strings.ContainsAny(text, "\n`") || unescaped(text, '|') {
 				t.Errorf("%q becomes %q", foreign, text)
 			}

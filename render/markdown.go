@@ -20,17 +20,17 @@ func Markdown(w io.Writer, p Plan) error {
 		b.WriteString("\n| # | effect | resource | change | why |\n| --- | --- | --- | --- | --- |\n")
 	}
 	for i, l := range p.Lines {
-		fmt.Fprintf(b, "| %d | %s | `%s` | %s | %s |\n", i+1, l.Change.Effect, code(l.Change.Ref.String()), fieldCells(l.Change.Fields), cell(l.reason()))
+		fmt.Fprintf(b, "| %d | %s | `%s` | %s | %s |\n", i+1, l.Change.Effect, Code(l.Change.Ref.String()), fieldCells(l.Change.Fields), cell(l.reason()))
 	}
 	markdownRollout(b, p.Rollout)
 	for _, k := range p.Kept {
-		fmt.Fprintf(b, "\n`%s` stays: %s\n", code(k.Ref.String()), cell(k.Reason))
+		fmt.Fprintf(b, "\n`%s` stays: %s\n", Code(k.Ref.String()), cell(k.Reason))
 	}
 	for _, n := range p.Notes {
-		fmt.Fprintf(b, "\n`%s`: %s\n", code(n.Ref.String()), cell(n.Text))
+		fmt.Fprintf(b, "\n`%s`: %s\n", Code(n.Ref.String()), cell(n.Text))
 	}
 	for _, m := range p.Instances {
-		fmt.Fprintf(b, "\nInstance %s ends.\n", cell(instance(m)))
+		fmt.Fprintf(b, "\nInstance %s is terminated.\n", cell(instance(m)))
 	}
 	for _, l := range p.aged() {
 		fmt.Fprintf(b, "\n%s\n", cell(l.String()))
@@ -48,7 +48,7 @@ func fieldCells(fields []diff.FieldChange) string {
 			continue
 		}
 		have, want := shown(f.Have, f.Want)
-		lines = append(lines, fmt.Sprintf("`%s`: `%s` → `%s`", code(f.Path), code(have), code(want)))
+		lines = append(lines, fmt.Sprintf("`%s`: `%s` → `%s`", Code(f.Path), Code(have), Code(want)))
 	}
 	return strings.Join(lines, "<br>")
 }
@@ -64,4 +64,5 @@ func cell(text string) string { return escapes.Replace(printable.Line(text)) }
 // codeEscapes keep a backslash away from the pipe behind it: the pair would end the cell.
 var codeEscapes = strings.NewReplacer(`\|`, `\ \|`, "|", `\|`, "\n", " ", "\r", " ", "`", "'")
 
-func code(text string) string { return codeEscapes.Replace(printable.Keep(text)) }
+// Code is a text for the inside of a span of code, also in a table.
+func Code(text string) string { return codeEscapes.Replace(printable.Keep(text)) }

@@ -90,18 +90,18 @@ type Pace struct {
 
 func (p Pace) String() string {
 	if p.SurgeOnly {
-		return fmt.Sprintf("%d at a time leave their group and run on, for drainAndTerminate is false: you end them", p.Surge)
+		return fmt.Sprintf("%d at a time leave their group and keep running; drainAndTerminate is false, so you terminate them", p.Surge)
 	}
 	var parts []string
 	if p.Surge > 0 {
-		parts = append(parts, fmt.Sprintf("%d beside the others", p.Surge))
+		parts = append(parts, printable.Count(p.Surge, "extra instance"))
 	}
 	if p.Unavailable > 0 {
-		parts = append(parts, fmt.Sprintf("%d missing", p.Unavailable))
+		parts = append(parts, printable.Count(p.Unavailable, "instance")+" out of service")
 	}
 	text := strings.Join(parts, " and ") + " at a time, " + printable.Count(p.Batches, "batch", "batches")
 	if p.Canary {
-		text += ", the first instance alone"
+		text += ", beginning with one instance alone"
 	}
 	return text
 }
@@ -215,7 +215,7 @@ func markdownRollout(b *strings.Builder, r Rollout) {
 		if s.Now != "" {
 			gate += "<br>now: " + cell(s.Now)
 		}
-		fmt.Fprintf(b, "| %d | `%s`<br>%s | %s | %s | %s | %s |\n", i+1, code(s.Group.String()), cell(strings.Join(s.Zones, ", ")),
+		fmt.Fprintf(b, "| %d | `%s`<br>%s | %s | %s | %s | %s |\n", i+1, Code(s.Group.String()), cell(strings.Join(s.Zones, ", ")),
 			strings.Join(going, "<br>"), gate, strings.Join(pace, "<br>"), s.takes())
 	}
 	if r.Members != "" {

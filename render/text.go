@@ -40,7 +40,7 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 		fmt.Fprintf(b, "  i %s: %s\n", n.Ref, printable.Line(n.Text))
 	}
 	for _, m := range p.Instances {
-		fmt.Fprintf(b, "  %s\n", paint(diff.Delete, "- ends     instance "+instance(m)))
+		fmt.Fprintf(b, "  %s\n", paint(diff.Delete, "- terminate instance "+instance(m)))
 	}
 	for _, l := range p.aged() {
 		fmt.Fprintf(b, "  ? %s\n", printable.Line(l.String()))

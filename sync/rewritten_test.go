@@ -60,7 +60,7 @@ func TestARewriteWhileNoServiceWatchedIsSaidAndRecordedOnce(t *testing.T) {
 			stop()
 			synctest.Wait()
 			for _, r := range clerk.records {
-				if r.Result == audit.Noticed {
+				if r.Result == audit.Noticed && r.Code == "BranchRewritten" {
 					noticed++
 				}
 			}

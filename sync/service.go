@@ -209,7 +209,7 @@ func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reas
 	if state == commitstatus.Error { // a status may have no room for all of it
 		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
 	}
-	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", commit, "reason", reason, "state", state,
+	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", commit, "trigger", reason, "state", state,
 		"changes", len(result.Planned.Plan.Changes), "text", text, "code", result.Why().Code)
 	if s.cfg.OnResult != nil {
 		s.cfg.OnResult(reason, want, result)

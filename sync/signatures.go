@@ -39,7 +39,7 @@ func (s *Service) admit(ctx context.Context, head gitrepo.Commit) (gitrepo.Commi
 	}
 	s.cfg.Log.Error("the push is not applied", "head", head.Hash, "commit", a.Verdict.Commit, "reason", a.Verdict.Reason.Cause())
 	s.fail(ctx, head.Hash, "quorate/signatures", commitstatus.Failure, a.Verdict.Reason.Prefix("not applied: "))
-	s.note(ctx, head, audit.Refused, a.Verdict.Reason.Cause())
+	s.note(ctx, head, audit.Refused, a.Verdict.Reason)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refused = head.Hash
@@ -67,22 +67,16 @@ func (s *Service) tellRewritten(ctx context.Context, head gitrepo.Commit, was st
 	s.cfg.Log.Warn("the branch was rewritten", "was", was, "is", head.Hash)
 	why := condition.Of(condition.BranchRewritten, "commit", fmt.Sprintf("%.10s", was))
 	s.fail(ctx, head.Hash, "quorate/history", commitstatus.Failure, why)
-	s.note(ctx, head, audit.Noticed, why.String())
+	s.note(ctx, head, audit.Noticed, why)
 }
 
 // note puts on record what became of a push, whatever clusters it is about.
-func (s *Service) note(ctx context.Context, head gitrepo.Commit, result audit.Result, reason string) {
-	if s.cfg.Auditor == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
-	defer cancel()
+func (s *Service) note(ctx context.Context, head gitrepo.Commit, result audit.Result, why condition.Condition) {
 	now := time.Now()
-	err := s.cfg.Auditor.Record(ctx, audit.Record{
-		Cluster: repositoryTrail, Commit: head.Hash, Author: head.Author, Trigger: string(schedule.Poll),
-		Result: result, Reason: reason, Began: now, Ended: now,
+	s.writeTrail(context.WithoutCancel(ctx), repositoryTrail, func(ctx context.Context) error {
+		return s.cfg.Auditor.Record(ctx, audit.Record{
+			Cluster: repositoryTrail, Commit: head.Hash, Author: head.Author, Trigger: string(schedule.Poll),
+			Result: result, Reason: why.Cause(), Code: string(why.Code), Began: now, Ended: now,
+		})
 	})
-	if err != nil {
-		s.cfg.Log.Warn("audit trail not pushed yet", "error", err)
-	}
 }

@@ -31,25 +31,29 @@ func Begin(trail audit.Recorder, author func(commit string) (string, error)) fun
 
 // audit ends the trail of a reconcile: with a record if it changed or refused anything.
 func (s *Service) audit(ctx context.Context, commit gitrepo.Commit, reason schedule.Reason, want desired.Cluster, r reconcile.Result, began time.Time) {
+	s.writeTrail(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
+		record, tells := recordOf(r)
+		switch {
+		case r.Err != nil:
+			return s.cfg.Auditor.Interrupt(ctx, want.Name, r.Reason())
+		case !tells:
+			return s.cfg.Auditor.Forget(want.Name)
+		}
+		about(r, &record, want, commit.Hash, reason)
+		record.Author, record.Began, record.Ended = commit.Author, began, time.Now()
+		return s.cfg.Auditor.Record(ctx, record)
+	})
+}
+
+// writeTrail bounds the time of a write, if there is a trail. What is not pushed now is pushed later.
+func (s *Service) writeTrail(ctx context.Context, cluster string, write func(context.Context) error) {
 	if s.cfg.Auditor == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
+	limited, cancel := context.WithTimeout(ctx, postLimit)
 	defer cancel()
-	record, tells := recordOf(r)
-	var err error
-	switch {
-	case r.Err != nil:
-		err = s.cfg.Auditor.Interrupt(ctx, want.Name, apply.Explain(r.Err))
-	case !tells:
-		err = s.cfg.Auditor.Forget(want.Name)
-	default:
-		about(r, &record, want, commit.Hash, reason)
-		record.Author, record.Began, record.Ended = commit.Author, began, time.Now()
-		err = s.cfg.Auditor.Record(ctx, record)
-	}
-	if err != nil {
-		s.cfg.Log.Warn("audit trail not pushed yet", "cluster", want.Name, "error", err)
+	if err := write(limited); err != nil && ctx.Err() == nil {
+		s.cfg.Log.Warn("audit trail not pushed yet", "cluster", cluster, "error", err)
 	}
 }
 
@@ -79,15 +83,8 @@ func homeOf(p reconcile.Planned) *audit.Home {
 
 // flushTrail pushes what could not be pushed before, in the background.
 func (s *Service) flushTrail(ctx context.Context) {
-	if s.cfg.Auditor == nil {
-		return
-	}
 	s.tasks.Go(func() {
-		ctx, cancel := context.WithTimeout(ctx, postLimit)
-		defer cancel()
-		if err := s.cfg.Auditor.Flush(ctx); err != nil && ctx.Err() == nil {
-			s.cfg.Log.Warn("audit trail not pushed yet", "error", err)
-		}
+		s.writeTrail(ctx, repositoryTrail, func(ctx context.Context) error { return s.cfg.Auditor.Flush(ctx) })
 	})
 }
 

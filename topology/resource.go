@@ -105,7 +105,6 @@ const (
 	TagGroup        = "kops.k8s.io/instancegroup"
 	TagEtcdPrefix   = "k8s.io/etcd/"
 	TagRolePrefix   = "k8s.io/role/"
-	TagRouteRole    = "kubernetes.io/kops/role"
 	tagOwnedPrefix  = "kubernetes.io/cluster/"
 	TagSubnetType   = "SubnetType"
 	TagRoleMaster   = TagRolePrefix + "master"

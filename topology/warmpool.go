@@ -13,7 +13,7 @@ type WarmPool struct {
 	MaxPrepared int `json:"maxPrepared"`
 	// Reuse returns instances to the pool when the group shrinks.
 	Reuse bool `json:"reuse,omitzero"`
-	// Removing is only ever found: AWS is ending the pool's instances, and then the pool.
+	// Removing is only ever found: AWS is terminating the pool's instances, and then the pool.
 	Removing bool `json:"removing,omitzero"`
 }
 

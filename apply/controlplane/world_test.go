@@ -85,7 +85,7 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// launch is what a group does when its instance has ended.
+// launch is what a group does when its instance is terminated.
 func (w *world) launch(letter string) {
 	w.made++
 	s := w.sites[letter]

@@ -28,9 +28,9 @@ func ending(changes []diff.Change) []Step {
 			workers = append(workers, c)
 		}
 	}
-	steps := removing(attached, nil, "nothing is drained any more, for the cluster ends")
-	steps = append(steps, behind(workers, steps, "the cluster ends, and the workers first")...)
-	steps = append(steps, behind(control, steps, "the cluster ends, and etcd with it: no quorum has to stand")...)
+	steps := removing(attached, nil, "nothing is drained any more: the cluster is being deleted")
+	steps = append(steps, behind(workers, steps, "the cluster is being deleted, the workers first")...)
+	steps = append(steps, behind(control, steps, "the cluster is being deleted, and etcd needs no quorum any more")...)
 	steps = append(steps, removing(others, steps, "the instances must be gone first")...)
 	return append(steps, behind(volumes, steps, "etcd's data goes last, and a snapshot of it stays")...)
 }

@@ -52,13 +52,13 @@ func TestWhichInstanceGoesNext(t *testing.T) {
 	}{
 		"nothing is old": {3, "an bn cn", surge, ""},
 		"the first is a surge, of the one whose turn is last": {3, "ao bo co", surge, "detach 2"},
-		"nothing more until its successor is ready":           {3, "ao bo cod cn-", surge, "wait: the first instance made anew has to be ready before the others are touched"},
-		"nor before it is there":                              {3, "ao bo cod", surge, "wait: the first instance made anew has to be ready before the others are touched"},
+		"nothing more until its successor is ready":           {3, "ao bo cod cn-", surge, "wait: the first new instance must be ready before the others are replaced"},
+		"nor before it is there":                              {3, "ao bo cod", surge, "wait: the first new instance must be ready before the others are replaced"},
 		"then the others go one by one":                       {3, "ao bo cod cn", surge, "replace 0"},
 		"what was begun goes on":                              {3, "aoe bo cod cn", surge, "replace 0"},
 		"and its successor is waited for":                     {3, "aol bo cod cn", surge, "wait: 3 instances of 3 work, and 0 may be missing; the next one goes when more are ready"},
 		"the surge goes last":                                 {3, "cod cn an bn", surge, "replace 0"},
-		"AWS is waited for at the end":                        {3, "codl cn an bn", surge, "wait: AWS is ending 1 instances"},
+		"AWS is waited for at the end":                        {3, "codl cn an bn", surge, "wait: AWS is terminating 1 instances"},
 		"without a surge the first one goes alone":            {4, "ao|ao|bo|co", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 2}}, "replace 0"},
 		"and after that as many as may be missing":            {4, "ao|ao|bo|cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 2}}, "replace 0, replace 1"},
 		"the zone with most of them comes first":              {4, "ao|bo|bo|cn", oneMissing, "replace 1"},
@@ -268,9 +268,9 @@ func TestInstancesThatAreTooManyLeaveAtTheGroupsPace(t *testing.T) {
 	}{
 		"one at a time":                    {"ao bo cn", surge, "end 0"},
 		"the one that is being drained":    {"ao boe cn", surge, "end 1"},
-		"the next when the last has ended": {"aol bo cn", surge, "wait: AWS is ending 1 instances"},
+		"the next when the last has ended": {"aol bo cn", surge, "wait: AWS is terminating 1 instances"},
 		"two where two may be missing":     {"ao bo co cn", two, "end 0, end 1"},
-		"none where others end them":       {"ao bo cn", topology.RollingUpdate{SurgeOnly: true}, "wait: drainAndTerminate is false and maxSurge is 0, so no instance may be replaced; change one of them"},
+		"none where others end them":       {"ao bo cn", topology.RollingUpdate{SurgeOnly: true}, "wait: drainAndTerminate is false and maxSurge is 0, so no instance may be replaced; set drainAndTerminate to true, or raise maxSurge"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := told(Retire(Group{Desired: 3, Instances: parse(c.instances), Settings: c.settings})); got != c.want {

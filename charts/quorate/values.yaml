@@ -83,7 +83,7 @@ web:
     secret: "" # a Secret that is there already, whose key client-secret holds that of the client
     groupsClaim: groups
     viewers: [] # groups that may see the pages; "*" is all who can sign in
-    operators: [] # groups that may also ask for a check
+    operators: [] # groups that may also press Check now
 
 # Where the Git host tells of pushes; needs credentials.keys.webhookSecret. May be reached by strangers.
 webhook:

@@ -28,11 +28,10 @@ func applyCommand() *cobra.Command {
 		Short: "Bring AWS to what manifests say: reconcile until converged, or stuck",
 		Example: `  quorate apply clusters/ha.example.com
   quorate apply clusters --cluster ha.example.com --yes`,
-		Long: `Plan, ask, and apply, again and again, until AWS is what the manifest says and works. When a
-reconcile has to wait (for AWS to settle, for a zone to recover, for etcd to catch up) it
-says why. Exits 0 when converged, and 1 when something failed, is forbidden, or has not
-moved for --stuck. Stopping it at any point loses nothing: run it again. Of several clusters, the next one
-begins when the one before has converged.`,
+		Long: `Plan, ask, and apply until AWS is what the manifest says and works, one cluster
+after another. When a reconcile waits (for AWS, a zone or etcd), it says why.
+Stopping it at any point loses nothing: run it again. Exits 0 when converged,
+and 1 when something failed, is forbidden, or has not moved for --stuck.`,
 	}
 	chosen.flags(c)
 	c.Flags().BoolVarP(&a.yes, "yes", "y", false, "do not ask before the first change")

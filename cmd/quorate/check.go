@@ -27,16 +27,15 @@ func checkCommand() *cobra.Command {
 		Use:     "check [PATH…]",
 		Short:   "Say whether clusters are healthy, and what to do if not",
 		Example: "  quorate check clusters --cluster ha.example.com --wait 10m",
-		Long: `Check the health of a cluster: what kops validate cluster checks (instances,
-nodes, the pods of the system, the API's name), and what it does not (the members of both
-etcd clusters, volumes, targets, template versions, failed launches, version skew, the age
-of backups, the ends of certificates). Nothing is changed.
+		Long: `Check what kops validate cluster checks (instances, nodes, system pods, the
+API's name), and also etcd members, volumes, targets, template versions, failed
+launches, version skew, backups and certificates. Nothing is changed.
 
-Every finding is ok, a warning, a failure or unknown, with what to do. Unknown is never ok:
-what you cannot or do not want to give access to is left out with --without.
+Every finding is ok, a warning, a failure or unknown, with what to do. Unknown
+is never ok: use --without to leave out a check that you give no access to.
 
-Exits 0 if nothing failed and nothing is unknown, 1 if something did or is, and 2 if the
-command line or the manifest is wrong. With --wait it asks again until all is well.`,
+Exits 0 if nothing failed and nothing is unknown, 1 otherwise, and 2 if the
+command line or the manifest is wrong. With --wait it asks until all is well.`,
 	}
 	f := c.Flags()
 	f.DurationVar(&x.wait, "wait", 0, "ask again until the cluster is healthy, for at most so long, e.g. 10m")
@@ -139,17 +138,12 @@ func (x *checking) print(c *cobra.Command, report checkup.Report) error {
 	if x.output == "json" {
 		return writeJSON(c.OutOrStdout(), report)
 	}
-	if colored(c) {
-		return checkup.Text(c.OutOrStdout(), report, paintSeverity)
-	}
-	return checkup.Text(c.OutOrStdout(), report, checkup.Plain)
+	return checkup.Text(c.OutOrStdout(), report, func(s checkup.Severity, text string) string { return ink(c, severityColors[s], text) })
 }
 
 var severityColors = map[checkup.Severity]color.Attribute{
 	checkup.OK: color.FgGreen, checkup.Warning: color.FgYellow, checkup.Failure: color.FgRed, checkup.Unknown: color.FgMagenta,
 }
-
-func paintSeverity(s checkup.Severity, text string) string { return inColor(severityColors[s], text) }
 
 // connection is a cluster as it is asked and changed.
 type connection struct {

@@ -23,10 +23,9 @@ func demoCommand() *cobra.Command {
 		Use:     "demo",
 		Short:   "Play the whole story on a simulated AWS region with real etcd members",
 		Example: "  quorate demo --exit",
-		Long: `Start a simulated AWS region, a Git repository and the service, and play the main job:
-commit a cluster and build it, roll its control-plane nodes while a client writes to etcd, drift it by
-hand and correct it. Then everything stays up for you to try, until Ctrl-C; with --exit the
-command ends with the story, and exits 0 only if every check succeeded.`,
+		Long: `Start a simulated AWS region, a Git repository and the service. Then commit a
+cluster and build it, roll its control plane while a client writes to etcd, and
+correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`,
 		Args: cobra.NoArgs,
 	}
 	c.Flags().BoolVar(&exit, "exit", false, "end with the story; exit 0 only if every check succeeded")

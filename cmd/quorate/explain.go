@@ -18,13 +18,12 @@ func explainCommand() *cobra.Command {
 		Use:     "explain [PATH…]",
 		Short:   "Say what clusters are waiting for, since when, and who can unblock them",
 		Example: "  quorate explain clusters --cluster ha.example.com",
-		Long: `Say in sentences what keeps a cluster from being what its manifest says, and
-working: a pause, a change that is not allowed, a control-plane node that is not ready, a drain that a
-PodDisruptionBudget blocks, instances that are still to be replaced; since when, until when
-no action is needed, and who can unblock it. Nothing is changed.
+		Long: `Say what keeps a cluster from matching its manifest and working: a pause, a
+forbidden change, a control-plane node that is not ready, a blocked drain, or a
+roll. Nothing is changed. To judge a cluster's health, run quorate check.
 
-Exits 0 whatever it waits for, 1 if the cluster or a part of it could not be observed, and 2 if the command line or the
-manifest is wrong. To judge whether a cluster is healthy: quorate check.`,
+Exits 0 whatever it waits for, 1 if the cluster or a part of it could not be
+observed, and 2 if the command line or the manifest is wrong.`,
 	}
 	x.clusterFlags(c)
 	outputFlag(c, &x.output, "text", "json")
@@ -39,11 +38,7 @@ type explaining struct {
 }
 
 func (x *explaining) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
-	sources, err := x.r.sources(ctx, cluster)
-	if err != nil {
-		return err
-	}
-	facts, err := explain.Gather(ctx, sources, cluster)
+	facts, err := x.r.facts(ctx, cluster)
 	if err != nil {
 		return explained(err)
 	}
@@ -61,9 +56,14 @@ func (x *explaining) print(c *cobra.Command, report explain.Report) error {
 	if x.output == "json" {
 		return writeJSON(c.OutOrStdout(), report)
 	}
-	paint := explain.Plain
-	if colored(c) {
-		paint = func(text string) string { return inColor(color.Bold, text) }
+	return explain.Text(c.OutOrStdout(), report, func(text string) string { return ink(c, color.Bold, text) })
+}
+
+// facts are what explain and status go by.
+func (r *reach) facts(ctx context.Context, cluster desired.Cluster) (explain.Facts, error) {
+	sources, err := r.sources(ctx, cluster)
+	if err != nil {
+		return explain.Facts{}, err
 	}
-	return explain.Text(c.OutOrStdout(), report, paint)
+	return explain.Gather(ctx, sources, cluster)
 }

@@ -85,12 +85,14 @@ func historyCommand() *cobra.Command {
 		Use:     "history [CLUSTER]",
 		Short:   "Show what was done to a cluster, when, and because of which commit",
 		Example: "  quorate history ha.example.com --since 36h --steps",
-		Long: `Show the audit trail that the service keeps in the notes of the repository: every reconcile
-that changed or refused something. It needs a clone and nothing else; whether the trail can
-be trusted is what quorate audit verify finds out.`,
+		Long: `Show the audit trail that the service keeps in the repository's notes: every
+reconcile that changed or refused something. It needs only a clone. To find out
+whether the trail can be trusted, run quorate audit verify.`,
 		Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
-			if trail, _, err := readTrail(repo); err == nil && len(args) == 0 {
+			if len(args) == 0 {
+				trail, _, _ := readTrail(repo) // a clone without notes has its manifests
+				clusters = names([]string{repo})
 				for _, r := range trail.Records() {
 					clusters = append(clusters, r.Cluster)
 				}
@@ -167,7 +169,7 @@ func tell(w io.Writer, r audit.Record, steps bool) {
 func stepLine(s audit.Step) string {
 	parts := []string{fmt.Sprintf("    %s %s: %s", s.Effect, s.Ref, s.State)}
 	if s.Reason != "" {
-		parts[0] += ", " + s.Reason
+		parts[0] += ", " + coded(s.Reason, s.Code)
 	}
 	if q := s.Quorum; q != nil {
 		parts = append(parts, fmt.Sprintf("etcd-%s: %s, %d of %d healthy, %d after, %d needed", q.Cluster, q.Answer, q.HealthyNow, q.Voters, q.HealthyAfter, q.Majority))
@@ -177,6 +179,9 @@ func stepLine(s audit.Step) string {
 	}
 	return strings.Join(parts, "; ")
 }
+
+// coded ends a sentence with its code, as a commit status does.
+func coded(reason, code string) string { return strings.TrimSuffix(reason+" ["+code+"]", " []") }
 
 // summary counts the steps by how they ended.
 func summary(r audit.Record) string {
@@ -191,10 +196,10 @@ func summary(r audit.Record) string {
 		}
 	}
 	if r.Behind > 0 {
-		parts = append(parts, fmt.Sprintf("%d behind them", r.Behind))
+		parts = append(parts, fmt.Sprintf("%d not started", r.Behind))
 	}
 	if r.Reason != "" {
-		parts = append(parts, r.Reason)
+		parts = append(parts, coded(r.Reason, r.Code))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -211,10 +216,9 @@ func verifyCommand() *cobra.Command {
 		Use:     "verify",
 		Short:   "Find any edited, dropped or reordered record of the audit trail",
 		Example: "  quorate audit verify --repo clusters",
-		Long: `Check the whole audit trail of a clone, offline: every record, the chain of every cluster,
-the chain through all of them, the lines in the notes of commits, and the history of the
-notes. Prints one sentence for each finding and exits 1 if there is any. What it can and
-cannot find is in docs/audit.md.`,
+		Long: `Check the audit trail of a clone, offline: every record, the chain of each
+cluster and of all, the lines in the notes of commits, and the notes' history.
+Prints each finding and exits 1 if there is any. docs/audit.md has its limits.`,
 		Args: cobra.NoArgs,
 	}
 	c.Flags().StringVar(&repo, "repo", ".", cloneFlag)

@@ -10,35 +10,33 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/permissions"
 	"github.com/quorate/quorate/topology"
 )
 
 // policyRequest is what the iam-policy command is asked for.
 type policyRequest struct {
-	plan, apply             bool
-	paths                   []string
-	store, dir              string
-	account, cluster, where string
+	selection
+	plan, apply                  bool
+	dir, account, cluster, where string
 }
 
 func iamPolicyCommand() *cobra.Command {
-	var r policyRequest
+	r := policyRequest{selection: selection{sketched: true}}
 	var files *[]string
 	c := &cobra.Command{
 		Use:     "iam-policy --plan | --apply [PATH…]",
 		Short:   "Print the least IAM policy that a role of Quorate needs",
 		Example: "  quorate iam-policy --apply clusters --account 123456789012 --dir policies",
-		Long: `Print the least IAM policy that a role needs to plan, or to apply plans, as JSON. It is made
-from the calls that this program makes, and no call is made for it.
+		Long: `Print the least IAM policy that a role needs to plan, or to apply plans, as
+JSON. It lists the calls that this program makes; it needs no access to AWS.
 
-With paths it is narrowed to the clusters of these manifests and to what they name; where there
-are none yet, --cluster, --region and --state-store do that. Without any of them it is for every
-cluster that the account has or will have.
+Paths narrow it to the clusters of these manifests and to what they name.
+Without manifests, --cluster, --region and --state-store do that. Without any of
+them it is for every cluster that the account has or will have.
 
-IAM takes 6,144 characters in a managed policy, so that applying needs several: they come one after
-another, or with --dir each in a file of its own.`,
+A managed policy has at most 6,144 characters, so applying needs several. They
+are printed one after another, or with --dir each into a file of its own.`,
 		RunE: func(c *cobra.Command, paths []string) error {
 			if r.paths = append(paths, *files...); len(r.paths) > 0 && r.cluster != "" {
 				return errors.New("--cluster is for where there is no manifest yet; leave it out, or the paths")
@@ -105,24 +103,7 @@ func (r policyRequest) scope(c *cobra.Command) (permissions.Scope, error) {
 		}
 		return scope, nil
 	}
-	files, err := readManifests(r.paths...)
-	if err != nil {
-		return scope, err
-	}
-	files, _ = checkRules(files)
-	clusters, problems, err := built(c.Context(), stateStore(r.store, r.paths[0]), files, true)
-	if err != nil {
-		return scope, err
-	}
-	for _, p := range problems {
-		if p.Severity == desired.Error {
-			fmt.Fprintln(c.ErrOrStderr(), p)
-			err = errProblems
-		}
-	}
-	if err == nil && len(clusters) == 0 {
-		err = noCluster(r.paths...)
-	}
+	clusters, _, err := r.clusters(c.Context(), c.ErrOrStderr())
 	for _, c := range clusters {
 		cluster := permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, Elsewhere: c.Elsewhere(), DiscoveryStore: c.DiscoveryStore(), Images: c.Images(), Topology: c.Topology}
 		for _, v := range topology.EtcdVolumes(c.Topology) {

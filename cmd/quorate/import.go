@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -26,35 +27,35 @@ type importing struct {
 }
 
 func importCommand() *cobra.Command {
-	var i importing
+	i := importing{reach: &reach{}}
 	c := &cobra.Command{
-		Use:     "import --state s3://BUCKET/PREFIX --name CLUSTER",
+		Use:     "import --state-store s3://BUCKET/PREFIX --cluster NAME",
 		Short:   "Write the manifests of a cluster that kops made",
-		Example: "  quorate import --state s3://state.example.com --name ha.example.com --dir clusters",
-		Long: `Read a kops state store and write a cluster's manifests as their user wrote them, into a
-folder named after the cluster. Nothing of the store or of AWS is changed, and keys and
-secrets are not opened. Without --name the clusters of the store are listed.
+		Example: "  quorate import --state-store s3://state.example.com --cluster ha.example.com --dir clusters",
+		Long: `Write the manifests of a cluster in a kops state store, as their user wrote
+them, into a folder named after the cluster. Nothing in the store or in AWS is
+changed, and keys and secrets are not opened.
 
-Exits 1 if something in the manifests has to be corrected first; the files are written all
-the same.`,
+Exits 1 if the manifests need a correction; the files are written all the same.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return i.run(c.Context(), c) },
 	}
 	f := c.Flags()
-	f.StringVar(&i.state, "state", "", "state store: s3://bucket/prefix, or a folder with a copy of one")
-	f.StringVar(&i.name, "name", "", "cluster to import (default: list them)")
+	f.StringVar(&i.state, "state-store", "", "state store: s3://bucket/prefix, or a folder with a copy of one")
+	f.StringVar(&i.name, "cluster", "", "cluster to import (default: list them)")
 	f.StringVar(&i.dir, "dir", ".", "folder to make the cluster's folder in")
-	f.StringVar(&i.dir, "output", ".", "")
-	cobra.CheckErr(f.MarkDeprecated("output", "use --dir"))
 	f.StringVar(&i.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"), "region to ask first where the bucket is")
 	f.BoolVar(&i.force, "force", false, "write over files that differ")
-	i.reach = reachFlags(c, false)
+	f.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		return pflag.NormalizedName(cmp.Or(map[string]string{"state": "state-store", "name": "cluster"}[name], name))
+	})
+	f.StringVar(&i.reach.role, "role-arn", "", "IAM role to assume for the state store's account")
 	return c
 }
 
 func (i importing) run(ctx context.Context, c *cobra.Command) error {
 	if i.state == "" {
-		return errors.New("--state is required: s3://bucket/prefix, or a folder")
+		return errors.New("--state-store is required: s3://bucket/prefix, or a folder")
 	}
 	store, err := kopsstore.Open(ctx, i.state, i.region, func(ctx context.Context, region string) (awsapi.Clients, error) {
 		return awsapi.Load(ctx, i.reach.options(i.name, region))

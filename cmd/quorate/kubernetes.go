@@ -19,6 +19,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
@@ -64,9 +65,9 @@ func (r *reach) noKeys(err error) error {
 		return nil
 	}
 	if awsapi.BadCredentials(err) {
-		return explained(err)
+		return condition.Fail(awsapi.Reason(err))
 	}
-	return fmt.Errorf("--keys-from-state: %w", explained(err))
+	return condition.Fail(awsapi.Reason(err).Prefix("--keys-from-state: "))
 }
 
 // kubeconfigOf reads the file anew each time, for secrets change under those who mount them. A file has a

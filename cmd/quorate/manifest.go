@@ -60,7 +60,7 @@ func manifestsBelow(root string) ([]string, error) {
 			return err
 		case entry.IsDir() && path != root && strings.HasPrefix(entry.Name(), "."):
 			return filepath.SkipDir
-		case !entry.IsDir() && (path == root || isYAML(path)):
+		case !entry.IsDir() && (path == root || gitrepo.IsYAML(path)):
 			names = append(names, path)
 		}
 		return nil
@@ -69,11 +69,6 @@ func manifestsBelow(root string) ([]string, error) {
 		err = fmt.Errorf("no YAML file in %s", root)
 	}
 	return names, err
-}
-
-func isYAML(path string) bool {
-	ext := strings.ToLower(filepath.Ext(path))
-	return ext == ".yaml" || ext == ".yml"
 }
 
 // errProblems ends a command whose problems are printed already.

@@ -44,18 +44,14 @@ func terminal(c *cobra.Command) bool {
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
-// painter colours effects on a terminal.
-func painter(c *cobra.Command) render.Painter {
-	if colored(c) {
-		return paint
+// ink colours a text, if the output is to have colours. NO_COLOR is honoured (https://no-color.org).
+func ink(c *cobra.Command, a color.Attribute, text string) string {
+	if when := c.Flag("color").Value.String(); when == "never" || when == "auto" && (!terminal(c) || os.Getenv("NO_COLOR") != "") {
+		return text
 	}
-	return render.Plain
-}
-
-// colored reports whether the output is to have colours. NO_COLOR is honoured (https://no-color.org).
-func colored(c *cobra.Command) bool {
-	when := c.Flag("color").Value.String()
-	return when == "always" || when == "auto" && terminal(c) && os.Getenv("NO_COLOR") == ""
+	pen := color.New(a)
+	pen.EnableColor()
+	return pen.Sprint(text)
 }
 
 var colors = map[diff.Effect]color.Attribute{
@@ -63,10 +59,7 @@ var colors = map[diff.Effect]color.Attribute{
 	diff.Replace: color.FgMagenta, diff.Delete: color.FgRed, diff.Retire: color.FgRed, diff.Forbid: color.FgHiRed,
 }
 
-func paint(effect diff.Effect, text string) string { return inColor(colors[effect], text) }
-
-func inColor(a color.Attribute, text string) string {
-	c := color.New(a)
-	c.EnableColor()
-	return c.Sprint(text)
+// painter colours effects.
+func painter(c *cobra.Command) render.Painter {
+	return func(effect diff.Effect, text string) string { return ink(c, colors[effect], text) }
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -27,9 +26,9 @@ func planCommand() *cobra.Command {
 		Short: "Compare manifests with AWS and print what would change, in order",
 		Example: `  quorate plan clusters/ha.example.com
   quorate plan clusters --cluster ha.example.com --cost`,
-		Long: `Compare manifests (those below the present folder, if none are named) with what AWS has and print every change in the order it would
-happen. Only describing calls are made, and dry runs of new instances. Exits 0 if nothing would change, 2 if something
-would, and 1 on an error or if a change is forbidden.
+		Long: `Compare manifests (by default those below the current folder) with AWS, and
+print every change in order. It makes only describing calls and dry runs. Exits
+0 without changes, 2 with changes, and 1 on an error or a forbidden change.
 
 AWS access is the SDK's default chain: environment, shared files, IAM roles, and
 AWS_ENDPOINT_URL for another endpoint.`,
@@ -138,7 +137,7 @@ func printPlan(c *cobra.Command, output string, p render.Plan) error {
 }
 
 // explained turns an error of AWS into the sentence that helps.
-func explained(err error) error { return errors.New(apply.Explain(err)) }
+func explained(err error) error { return errors.New(awsapi.Explain(err)) }
 
 // reconciler changes a cluster, as long as the lease is held. This is the one place where what plans meets what applies.
 func (r *reach) reconciler(ctx context.Context, cluster desired.Cluster, commit string, held *lease.Lease) (reconcile.Reconciler, error) {

@@ -52,15 +52,15 @@ func pricesCommand() *cobra.Command {
 		Use:     "refresh --region REGION",
 		Short:   "Fetch list prices from AWS's pricing API, for plans to use in place of the bundled ones",
 		Example: "  quorate prices refresh --region eu-central-1",
-		Long: `Fetch the list prices of one or more regions from AWS's pricing API, and keep them in
-quorate/prices.json of the user's configuration. Regions that are not asked for stay as they
-are. The credentials need pricing:GetProducts.`,
+		Long: `Fetch the list prices of regions from AWS's pricing API, and keep them in
+quorate/prices.json of the user's configuration. Other regions stay as they are.
+The credentials need pricing:GetProducts.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return refreshPrices(c, regions) },
 	}
 	refresh.Flags().StringSliceVar(&regions, "region", nil, "region to fetch; may be repeated")
 	cobra.CheckErr(refresh.MarkFlagRequired("region"))
-	c := &cobra.Command{Use: "prices", Short: "Maintain the prices that plans are reckoned with", Example: refresh.Example}
+	c := &cobra.Command{Use: "prices", Short: "Manage the prices that plans use", Example: refresh.Example}
 	c.AddCommand(refresh)
 	return c
 }

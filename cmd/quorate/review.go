@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/explain"
 	"github.com/quorate/quorate/internal/prices"
@@ -155,16 +156,20 @@ func (w *watched) recordOrder(ctx context.Context, o review.Order) error {
 	return err
 }
 
+// blocked is what kept the last reconcile from applying the manifests of that digest.
+type blocked struct {
+	digest string
+	by     []condition.Condition
+}
+
 // explain says what a cluster of the branch waits for.
 func (w *watched) explain(ctx context.Context, c desired.Cluster) (string, error) {
-	c = w.orders.Obey(c)
-	sources, err := w.service.reach.sources(ctx, c)
+	facts, err := w.service.reach.facts(ctx, w.orders.Obey(c))
 	if err != nil {
 		return "", err
 	}
-	facts, err := explain.Gather(ctx, sources, c)
-	if err != nil {
-		return "", err
+	if kept, is := w.blocked.Load(c.Name); is && kept.(blocked).digest == c.Digest {
+		facts.Blockers = kept.(blocked).by
 	}
 	var text strings.Builder
 	err = explain.Text(&text, explain.Of(facts), explain.Plain)

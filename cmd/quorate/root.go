@@ -45,6 +45,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 		}
 	}
 	root.AddCommand(versionCommand(), manCommand())
+	root.InitDefaultCompletionCmd()
 	refuseAlike(root)
 	return root
 }

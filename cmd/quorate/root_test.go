@@ -2,17 +2,22 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
 )
 
-// runnable are the commands at or below c that help lists and that do something.
+// runnable are the commands at or below c that help lists and that do something. Cobra documents its completion itself.
 func runnable(c *cobra.Command) (all []*cobra.Command) {
-	if c.Runnable() && !c.Hidden {
+	if c.Name() == "completion" {
+		return nil
+	}
+	if !c.HasSubCommands() && !c.Hidden {
 		all = append(all, c)
 	}
 	for _, below := range c.Commands() {
@@ -27,6 +32,33 @@ func TestEveryCommandHasAnExampleWithFlagsThatItKnows(t *testing.T) {
 			args, own := strings.CutPrefix(line, "  "+c.CommandPath())
 			if err := c.ParseFlags(strings.Fields(args)); !own || err != nil {
 				t.Errorf("%s has the example %q: %v", c.CommandPath(), line, err)
+			}
+		}
+	}
+}
+
+func TestHelpFitsEightyColumns(t *testing.T) {
+	root := rootCommand()
+	for _, c := range append(runnable(root), root) {
+		for line := range strings.SplitSeq(c.Long, "\n") {
+			if example := strings.HasPrefix(line, "  "); !example && utf8.RuneCountInString(line) > 80 {
+				t.Errorf("the help of %s has the line %q", c.CommandPath(), line)
+			}
+		}
+	}
+}
+
+func TestAnUnknownSubcommandFails(t *testing.T) {
+	for _, group := range rootCommand().Commands() {
+		if !group.HasSubCommands() {
+			continue
+		}
+		for args, want := range map[string]string{group.Name(): "<nil>", group.Name() + " verfy": `unknown command "verfy"`} {
+			root := rootCommand()
+			root.SetOut(io.Discard)
+			root.SetArgs(strings.Fields(args))
+			if err := root.Execute(); !strings.HasPrefix(fmt.Sprint(err), want) {
+				t.Errorf("quorate %s: %v, want %s", args, err, want)
 			}
 		}
 	}

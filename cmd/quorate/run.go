@@ -50,22 +50,22 @@ func runCommand() *cobra.Command {
 	var s serving
 	c := &cobra.Command{
 		Use:     "run --repo URL | --repositories FILE",
-		Short:   "Watch Git repositories and keep their clusters true",
+		Short:   "Watch Git repositories and reconcile their clusters",
 		Example: "  quorate run --plan-only --repo https://github.com/acme/clusters.git --listen 127.0.0.1:8081",
-		Long: `Watch a branch or tag of a Git repository and keep every cluster below --path equal to its
-manifests: a push is applied, drift is corrected on a schedule, and what became of each
-commit is posted as commit statuses on the Git host, or as Git notes where there is none
-(read them with: git log --notes=quorate).
+		Long: `Watch a branch or tag of a Git repository and keep every cluster below --path
+equal to its manifests: a push is applied, and drift is corrected on a schedule.
+Results are posted as commit statuses, or without a Git host as Git notes (read
+them with: git log --notes=quorate).
 
-With --plan-only it changes nothing, and posts what it would do: it makes no call that could change
-anything in AWS, and a role with the policy of quorate iam-policy --plan is enough.
+With --plan-only it changes nothing, and posts what it would do. A role with the
+policy of quorate iam-policy --plan is then enough.
 
-A SIGTERM lets the AWS calls in progress finish, posts, and exits. A kill at any point
-loses nothing: the next start reads Git and AWS, and continues.
+A SIGTERM lets the AWS calls in progress finish, posts, and exits. A kill at any
+point loses nothing: the next start reads Git and AWS, and continues.
 
-An https token is read from $QUORATE_GIT_TOKEN, a file, or is that of the Git host; ssh uses
-the agent or --ssh-key, and known_hosts. Several repositories are listed in a file, each with
-its own credentials.`,
+An https token comes from $QUORATE_GIT_TOKEN, a file, or the Git host's
+credential; ssh uses the agent or --ssh-key, and known_hosts. Several
+repositories are listed in a file, each with its own credentials.`,
 		Args: cobra.NoArgs,
 	}
 	s.only.flags(c)
@@ -85,7 +85,7 @@ its own credentials.`,
 	s.reach.proxyFlag(c)
 	refuse(c, func() error {
 		if (s.only.git.URL == "") == (s.list == "") {
-			return errors.New("--repo or --repositories is required, and one of them")
+			return errors.New("give either --repo or --repositories")
 		}
 		return nil
 	})

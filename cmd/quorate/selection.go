@@ -17,10 +17,13 @@ import (
 type selection struct {
 	store, name string
 	paths       []string
+	// sketched gives the clusters what kops makes of them, without AWS.
+	sketched bool
 }
 
-// flags makes the arguments of the command paths of manifests.
-func (s *selection) flags(c *cobra.Command) {
+// pathFlags makes the arguments of the command paths of manifests.
+func (s *selection) pathFlags(c *cobra.Command) {
+	stateStoreFlag(c, &s.store)
 	files := fileFlag(c)
 	c.Args = func(_ *cobra.Command, args []string) error {
 		if s.paths = append(args, *files...); len(s.paths) == 0 {
@@ -28,6 +31,11 @@ func (s *selection) flags(c *cobra.Command) {
 		}
 		return nil
 	}
+}
+
+// flags also let the user choose one cluster.
+func (s *selection) flags(c *cobra.Command) {
+	s.pathFlags(c)
 	c.Flags().StringVar(&s.name, "cluster", "", "select this cluster, and ignore problems in the others")
 	cobra.CheckErr(c.RegisterFlagCompletionFunc("cluster", func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		if len(args) == 0 {
@@ -35,7 +43,6 @@ func (s *selection) flags(c *cobra.Command) {
 		}
 		return names(args), cobra.ShellCompDirectiveNoFileComp
 	}))
-	stateStoreFlag(c, &s.store)
 }
 
 // fileFlag takes manifests as kops and kubectl do, besides the arguments: scripts say it so.
@@ -61,7 +68,7 @@ func (s *selection) clusters(ctx context.Context, w io.Writer) (found []desired.
 		return nil, nil, err
 	}
 	files, _ = checkRules(files)
-	found, problems, err := built(ctx, stateStore(s.store, s.paths[0]), files, false)
+	found, problems, err := built(ctx, stateStore(s.store, s.paths[0]), files, s.sketched)
 	if err != nil {
 		return nil, nil, err
 	}

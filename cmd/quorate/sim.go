@@ -12,20 +12,20 @@ func simCommand() *cobra.Command {
 		Use:     "sim",
 		Short:   "Serve a simulated AWS region over HTTP, alone",
 		Example: "  quorate sim --speed 50 --latency 30ms",
-		Long: `Serve a simulated AWS region in AWS's own wire protocols, for the SDKs, the aws command
-and any other client:
+		Long: `Serve a simulated AWS region in AWS's own wire protocols, for the SDKs, the aws
+command and any other client:
 
   AWS_ENDPOINT_URL=http://127.0.0.1:4566 AWS_ACCESS_KEY_ID=x AWS_SECRET_ACCESS_KEY=x \
     aws --region us-east-1 ec2 describe-vpcs
 
-Its instances boot from what kops writes for them, and those of the control plane run real
-etcd members on loopback addresses. Their simulated addresses are reached through the SOCKS5
-proxy, as those of a private cluster through ssh -D:
+Its instances boot from what kops writes for them, and those of the control
+plane run real etcd members. You reach their simulated addresses through the
+SOCKS5 proxy, as those of a private cluster through ssh -D:
 
   quorate apply examples/ha.example.com --proxy socks5://127.0.0.1:4567
 
-What goes wrong in the region is set by flags, or later by putting all faults there are to
-be; a zone that is not named comes up again:
+Flags set the region's faults. A PUT replaces all of them later, so a zone that
+it does not name comes up again:
 
   curl -X PUT -d '{"zonesDown": ["us-east-1b"], "throttle": 5}' http://127.0.0.1:4566/_faults`,
 		Args: cobra.NoArgs,

@@ -54,7 +54,7 @@ func (s *site) flags(c *cobra.Command) {
 	f.StringVar(&s.secretFile, "oidc-client-secret-file", "", "file with its secret there")
 	f.StringVar(&s.signIn.GroupsClaim, "oidc-groups-claim", "groups", "claim that lists a user's groups")
 	f.StringSliceVar(&s.signIn.Viewers, "viewers", nil, "groups that may see the pages; \"*\" is all who can sign in")
-	f.StringSliceVar(&s.signIn.Operators, "operators", nil, "groups that may also ask for a check")
+	f.StringSliceVar(&s.signIn.Operators, "operators", nil, "groups that may also press Check now")
 	f.StringSliceVar(&s.names, "listen-name", nil, "further name that browsers may ask --listen by, besides localhost, addresses and that of --public-url")
 	refuse(c, func() error {
 		_, wrong := publicURL(s.public)
@@ -280,8 +280,8 @@ func (w *watched) follows(commit gitrepo.Commit, units map[string]manifests.Unit
 	}
 }
 
-// passed hears how a reconcile ended.
-func (s site) passed(cluster string, commit web.Commit, r reconcile.Result, took time.Duration, due time.Time) {
+// reconciled hears how a reconcile ended.
+func (s site) reconciled(cluster string, commit web.Commit, r reconcile.Result, took time.Duration, due time.Time) {
 	if s.board == nil {
 		return
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/explain"
@@ -34,12 +35,12 @@ func statusCommand() *cobra.Command {
 	var patience time.Duration
 	c := &cobra.Command{
 		Use:     "status [PATH…]",
-		Short:   "Show all clusters in one table: what each waits for, and who can end that",
+		Short:   "Show all clusters in one table: what each waits for, and who can unblock it",
 		Example: "  quorate status clusters\n  quorate status clusters --wait 1h\n  quorate status --server https://quorate.example.com --token-file token",
-		Long: `Show all clusters in one table, those first that wait for a person: version, commit, healthy members of etcd,
-state, what each waits for and who can end that. It reads the manifests and asks AWS, etcd and Kubernetes. With --server it asks
-a running service instead. It changes nothing, and exits 1 if a cluster could not be observed, or is not ready after --wait.
-For all that a cluster waits for: quorate explain.`,
+		Long: `Show each cluster's version, commit, healthy etcd members and state, those first
+that wait for a person. It asks AWS, etcd and Kubernetes, or with --server a
+running service, and changes nothing. quorate explain says more. Exits 1 if a
+cluster could not be observed, or is not ready after --wait.`,
 	}
 	x.clusterFlags(c)
 	outputFlag(c, &output, "text", "json")
@@ -88,9 +89,8 @@ type clusterStatus struct {
 	Waiting any    `json:"waiting"`
 	Error   string `json:"error,omitempty"`
 
-	why         condition.Condition
-	long, short string // why, as a sentence and for the table
-	unseen      bool
+	why    condition.Condition
+	unseen bool
 }
 
 // parallel is how many clusters are observed at once: as many as the service does unless it is told.
@@ -125,10 +125,11 @@ func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, 
 		for _, s := range all {
 			if now := fmt.Sprint(s.State, s.why.Code); s.State != condition.Ready && now != told[s.Cluster] {
 				told[s.Cluster] = now
+				why := s.why.String()
 				if s.State == condition.InProgress { // every roll has dial errors, and they need no action
-					s.long = printable.Shorten(s.long, 2*reasonWidth)
+					why = printable.Shorten(why, 2*reasonWidth)
 				}
-				fmt.Fprintf(w, "%s is %s: %s\n", s.Cluster, s.State, cmp.Or(s.Error, s.long))
+				fmt.Fprintf(w, "%s is %s: %s\n", s.Cluster, s.State, why)
 			}
 		}
 		if all[0].State == condition.Ready || time.Now().After(end) { // the most urgent comes first
@@ -146,27 +147,32 @@ func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, 
 
 func (x *chosen) status(ctx context.Context, c desired.Cluster) clusterStatus {
 	s := clusterStatus{Cluster: c.Name, Region: c.Region, Kubernetes: strings.TrimPrefix(c.KubernetesVersion, "v"), Commit: gitrepo.CheckedOut(filepath.Dir(c.File))}
-	var facts explain.Facts
-	sources, err := x.r.sources(ctx, c)
-	if err == nil {
-		facts, err = explain.Gather(ctx, sources, c)
-	}
+	facts, err := x.r.facts(ctx, c)
 	if err != nil {
-		s.State, s.Waiting, s.Error, s.unseen = condition.Unknown, []condition.Condition{}, explained(err).Error(), true
+		s.why = apply.ReasonOf(err)
+		s.State, s.Waiting, s.Error, s.unseen = condition.Unknown, []condition.Condition{s.why}, s.why.String(), true
 		return s
 	}
 	waiting := explain.Of(facts).Waiting
 	s.Etcd, s.Waiting, s.unseen = web.EtcdOf(facts.Control.Value.Status.Quorum()), waiting, slices.ContainsFunc(waiting, condition.Condition.Unseen)
 	s.State, s.why = condition.Foremost(waiting)
-	s.long, s.short = s.why.String(), s.why.Within(reasonWidth)
-	if s.why.Unseen() { // what was tried is long, and what to do is not part of it
-		s.short = cmp.Or(s.why.Remedy(), s.short)
-	}
 	return s
 }
 
 // reasonWidth is what a reason has of a line; quorate explain says it whole.
 const reasonWidth = 80
+
+// brief is a reason for the table. What a person has to do is never cut off.
+func brief(why condition.Condition) string {
+	width := reasonWidth
+	switch {
+	case why.Unseen() && why.Remedy() != "": // what was tried is long, and what to do is not part of it
+		return printable.Line(why.Remedy())
+	case why.Who.Person():
+		width = max(width, len(why.Before+why.Remedy())+reasonWidth/2)
+	}
+	return printable.Shorten(why.Within(reasonWidth), width)
+}
 
 func printStatuses(w io.Writer, all []clusterStatus) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
@@ -177,8 +183,7 @@ func printStatuses(w io.Writer, all []clusterStatus) error {
 			worst := slices.MinFunc(s.Etcd, func(a, b web.Etcd) int { return cmp.Compare(a.Healthy-a.Majority, b.Healthy-b.Majority) })
 			health = fmt.Sprintf("%d/%d", worst.Healthy, worst.Voters)
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%.7s\t%s\t%s\t%s\t%s\n", s.Cluster, s.Region, s.Kubernetes, cmp.Or(s.Commit, "-"), health, s.State, s.why.Who,
-			printable.Shorten(cmp.Or(s.Error, s.short), reasonWidth))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%.7s\t%s\t%s\t%s\t%s\n", s.Cluster, s.Region, s.Kubernetes, cmp.Or(s.Commit, "-"), health, s.State, s.why.Who, brief(s.why))
 	}
 	return table.Flush()
 }
@@ -205,8 +210,8 @@ func (r remote) statuses(ctx context.Context, problems io.Writer) (all []cluster
 		}
 		s := clusterStatus{Cluster: c.Name, Region: c.Region, Kubernetes: c.Kubernetes, Commit: c.Commit.Hash, State: c.State, Waiting: append([]json.RawMessage{}, c.Waiting...)}
 		s.unseen = c.State == condition.Unknown || slices.ContainsFunc(waiting, condition.Condition.Unseen)
-		if _, s.why = condition.Foremost(waiting); c.State != condition.Ready {
-			s.long, s.short = c.Text, c.Text
+		if _, why := condition.Foremost(waiting); c.State != condition.Ready {
+			s.why = why.Worded(c.Text)
 		}
 		if c.Fresh() {
 			s.Etcd = c.Etcd

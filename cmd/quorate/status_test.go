@@ -39,6 +39,7 @@ func threeClusters(w http.ResponseWriter, r *http.Request) {
 		cluster("shop", 3, condition.Of(condition.Paused, "why", "sale")),
 		cluster("edge", 2, condition.Of(condition.InstanceGoes, "instance", "i-0b").Prefix("control plane 1/3: ")),
 		cluster("dev", 3),
+		cluster("lab", 2, condition.Of(condition.NodeHangsAgain, "zone", "eu-west-1a", "before", "i-0a", "instance", "i-0b", "why", "its member is down")),
 	}})
 }
 
@@ -53,7 +54,8 @@ func TestStatusAsksARunningService(t *testing.T) {
 		token, args, want string
 		fails             bool
 	}{
-		"all clusters":            {"hush", "/", `shop +eu-west-1 +1.34.2 +9f2c41d +3/3 +blocked +author +paused: sale\nedge .* 2/3 +in progress .*i-0b.*\ndev .* ready +\n`, false},
+		"all clusters":            {"hush", "/", `shop +eu-west-1 +1.34.2 +9f2c41d +3/3 +blocked +author +paused: sale; remove quorate.dev/paused .*\nedge .* 2/3 +in progress .*i-0b.*\ndev .* ready +\n`, false},
+		"the remedy first":        {"hush", "/ --cluster lab", `operator +commit a fix, or terminate the instance: two instances`, false},
 		"one cluster":             {"hush", "/ --cluster dev --wait 1h", `WHY\ndev `, false},
 		"not ready in time":       {"hush", "/ --wait 1ns", `shop is blocked: paused: sale`, true},
 		"whole sentences in JSON": {"hush", "/ -o json", `"what": "control plane 1/3: `, false},

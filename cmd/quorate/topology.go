@@ -22,10 +22,10 @@ func topologyCommand() *cobra.Command {
 		Use:     "topology [PATH…]",
 		Short:   "Print the AWS resources that a manifest asks for, without AWS",
 		Example: "  quorate topology clusters/ha.example.com --output terraform",
-		Long: `Print the AWS resources that a manifest asks for, without AWS.
+		Long: `Print the AWS resources that a manifest asks for, without AWS. A manifest does
+not name its account; AWS_ACCOUNT_ID in the environment does.
 
-A manifest does not say which account it is for; AWS_ACCOUNT_ID in the environment
-does. Terraform's form is kops's own, without what instances boot from: that takes
+--output terraform omits user data; for that, run
 kops update cluster --target terraform.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cluster, warnings, err := chosen.cluster(c.Context(), c.ErrOrStderr())

@@ -24,6 +24,9 @@ func refuse(c *cobra.Command, wrong func() error) {
 
 // refuseAlike adds to a command and all below it what is wrong with any.
 func refuseAlike(c *cobra.Command) {
+	if c.HasParent() && !c.Runnable() { // below the root, cobra answers an unknown command with help and success
+		c.Args, c.RunE = cobra.NoArgs, func(c *cobra.Command, _ []string) error { return c.Help() }
+	}
 	refuse(c, func() error {
 		var wrong error
 		if when := c.Flag("color").Value.String(); !slices.Contains([]string{"auto", "always", "never"}, when) {

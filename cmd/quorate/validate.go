@@ -10,32 +10,32 @@ import (
 )
 
 func validateCommand() *cobra.Command {
-	var output, store string
+	var output string
+	var chosen selection
 	c := &cobra.Command{
-		Use:     "validate PATH…",
+		Use:     "validate [PATH…]",
 		Short:   "Check manifests, without AWS, and print every problem",
 		Example: "  quorate validate clusters",
-		Long: `Check kops manifests and print every problem at once, each with its file, line, column
-and YAML path: also those that kops finds, and those in quorate.yaml.
-No AWS access is needed. Exits 1 if there is any error; warnings alone exit 0.`,
-		Args: cobra.MinimumNArgs(1),
-		RunE: func(c *cobra.Command, paths []string) error {
-			files, err := readManifests(paths...)
+		Long: `Check manifests (by default those below the current folder) and quorate.yaml,
+without AWS. Print every problem at once, also those that kops finds, with file,
+line, column and YAML path. Exits 1 on an error; warnings alone exit 0.`,
+		RunE: func(c *cobra.Command, _ []string) error {
+			files, err := readManifests(chosen.paths...)
 			if err != nil {
 				return err
 			}
 			manifests, wrong := checkRules(files)
-			clusters, problems, err := built(c.Context(), stateStore(store, paths[0]), manifests, true)
+			clusters, problems, err := built(c.Context(), stateStore(chosen.store, chosen.paths[0]), manifests, true)
 			if err != nil {
 				return err
 			}
 			if problems = append(wrong, problems...); len(clusters) == 0 && len(problems) == 0 && len(manifests) == len(files) {
-				return noCluster(paths...)
+				return noCluster(chosen.paths...)
 			}
 			return printProblems(c, output, clusters, problems)
 		},
 	}
-	stateStoreFlag(c, &store)
+	chosen.pathFlags(c)
 	outputFlag(c, &output, "text", "json")
 	return c
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	gosync "sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -105,11 +106,12 @@ type watched struct {
 
 	reviews *review.Service
 	orders  *review.Orders
+	blocked *gosync.Map // by the name of the cluster
 }
 
 // watch opens a repository, without asking for anything on the network.
 func (s serving) watch(of repository, slots sync.Slots) (*watched, error) {
-	w := &watched{repository: of, service: s, dir: s.state, log: s.log, slots: slots}
+	w := &watched{repository: of, service: s, dir: s.state, log: s.log, slots: slots, blocked: &gosync.Map{}}
 	if w.name != "" {
 		w.dir, w.log = filepath.Join(s.state, "repositories", w.name), s.log.With("repository", w.name)
 	}
@@ -236,7 +238,10 @@ func (w *watched) plan(ctx context.Context, c desired.Cluster) (reconcile.Planne
 func (w *watched) reconcileAndTell(ctx context.Context, c desired.Cluster, commit string) reconcile.Result {
 	began := time.Now()
 	r := w.reconcile(ctx, c, commit)
-	w.service.site.passed(c.Name, w.about(commit), r, time.Since(began), w.stream.Due(c.Name))
+	if r.Err == nil {
+		w.blocked.Store(c.Name, blocked{c.Digest, r.Blockers()})
+	}
+	w.service.site.reconciled(c.Name, w.about(commit), r, time.Since(began), w.stream.Due(c.Name))
 	if notifier := w.service.notifying.notifier; notifier != nil {
 		notifier.Reconciled(c.Name, commit, r)
 	}

@@ -90,11 +90,15 @@ func madeBy(n ast.Node) (code string, names []string) {
 
 // mayRead are the files that may read a sentence, each with its reason.
 var mayRead = map[string]string{
+	"actual/apiendpoint.go":              "only its description says which load balancer a network interface belongs to",
+	"actual/leftovers.go":                "only its description says which load balancer a network interface belongs to",
+	"apply/balancers.go":                 "a Classic load balancer has no state for an instance that it drains",
 	"apply/autoscalinggroup.go":          "Auto Scaling has one code for all refusals",
 	"apply/controlplane/health/reach.go": "proxies report a refused connection as text",
 	"apply/kube/forward.go":              "client-go reports a refused upgrade as text",
 	"apply/kube/readyz.go":               "the API server lists its checks as text",
 	"apply/repairer.go":                  "Auto Scaling has one code for all refusals",
+	"checkup/groups.go":                  "it quotes an activity of Auto Scaling without its full stop",
 	"cmd/quorate/check.go":               "it does not print the same line twice",
 	"internal/awsapi/errors.go":          "it classifies AWS's errors",
 	"internal/awsapi/explain.go":         "it renders AWS's errors",
@@ -162,11 +166,11 @@ func (s sentences) has(e ast.Expr) bool {
 	case *ast.BinaryExpr:
 		return e.Op == token.ADD && (s.has(e.X) || s.has(e.Y))
 	case *ast.SelectorExpr:
-		return slices.Contains([]string{"Cause", "Reason", "Remedy", "Sentence", "Trouble", "Why"}, e.Sel.Name) || e.Sel.Name == "String" && s.has(e.X)
+		return slices.Contains([]string{"Cause", "Description", "Reason", "Remedy", "Sentence", "Trouble", "Why"}, e.Sel.Name) || e.Sel.Name == "String" && s.has(e.X)
 	case *ast.CallExpr:
 		f, is := e.Fun.(*ast.SelectorExpr)
 		return is && (s.has(f) || slices.Contains([]string{"Error", "Explain", "Within"}, f.Sel.Name) ||
-			slices.Contains([]string{"fmt", "printable", "strings"}, types.ExprString(f.X)) && slices.ContainsFunc(e.Args, s.has))
+			slices.Contains([]string{"aws", "fmt", "printable", "strings"}, types.ExprString(f.X)) && slices.ContainsFunc(e.Args, s.has))
 	}
 	return false
 }
@@ -206,6 +210,7 @@ func TestAReasonThatIsReadWouldBeFound(t *testing.T) {
 		`strings.HasPrefix(c.Within(9), "x")`:        true,
 		`strings.ToLower(err.Error()) == "x"`:        true,
 		`switch o.Reason.String() {}`:                true,
+		`aws.ToString(s.Description) == draining`:    true,
 		`switch o.Reason.Code {}`:                    false,
 		`r.Reason() != ""`:                           false,
 		`o.Reason.Code == condition.Paused`:          false,

@@ -35,7 +35,7 @@ var table = map[string]row{
 	},
 
 	"apply": {
-		[]string{"apply/controlplane/...", "apply/kube", "apply/order", "apply/pace", "condition", "diff", "internal/awsapi", "internal/kopskeys", "topology"},
+		[]string{"apply/controlplane/...", "apply/kube", "apply/order", "apply/pace", "condition", "diff", "internal/awsapi", "internal/kopskeys", "internal/printable", "topology"},
 		"apply runs a plan, so it reads diff; every other stage stays unknown to it. Of the keysets that it writes it publishes the half that is no secret",
 	},
 	"apply/controlplane": {

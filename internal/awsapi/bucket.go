@@ -21,3 +21,11 @@ func BucketRegion(ctx context.Context, api *s3.Client, bucket string) (string, e
 	}
 	return cmp.Or(string(where.LocationConstraint), "us-east-1"), nil
 }
+
+// PublicPolicy reads S3's answer to whether a bucket's policy is public. A bucket without a policy has no public one.
+func PublicPolicy(out *s3.GetBucketPolicyStatusOutput, err error) (bool, error) {
+	if Code(err) == "NoSuchBucketPolicy" {
+		return false, nil
+	}
+	return err == nil && out.PolicyStatus != nil && aws.ToBool(out.PolicyStatus.IsPublic), err
+}

@@ -149,7 +149,7 @@ func (r Region) rate(name Rate) float64 { return priceOf(r.Rates.Prices, string(
 // hourly is a rate by the hour, for a month.
 func (r Region) hourly(name Rate) float64 { return HoursPerMonth * r.rate(name) }
 
-// priceOf is no number if the price is unknown, and so is whatever is reckoned with it.
+// priceOf is no number if the price is unknown, and so is whatever is calculated from it.
 func priceOf(prices map[string]float64, key string) float64 {
 	if price, known := prices[key]; known {
 		return price

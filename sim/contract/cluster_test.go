@@ -198,7 +198,7 @@ func (c *cluster) untag() {
 	tables := topology.Of[topology.RouteTable](state.Topology)
 	slices.SortFunc(tables, func(a, b topology.RouteTable) int { return strings.Compare(a.Name, b.Name) })
 	if _, err := c.clients.EC2.DeleteTags(c.Context(), &ec2.DeleteTagsInput{
-		Resources: []string{state.Bindings[tables[0].Ref()]}, Tags: []ec2types.Tag{{Key: aws.String(topology.TagRouteRole)}},
+		Resources: []string{state.Bindings[tables[0].Ref()]}, Tags: []ec2types.Tag{{Key: aws.String("kubernetes.io/kops/role")}},
 	}); err != nil {
 		c.Fatal(err)
 	}

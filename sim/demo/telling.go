@@ -106,7 +106,7 @@ func (s *story) stay(ctx context.Context) {
 		case r := <-s.results:
 			switch {
 			case r.Err != nil:
-				s.wait(apply.Explain(r.Err))
+				s.wait(r.Reason())
 			case r.Converged():
 				s.done()
 			default:

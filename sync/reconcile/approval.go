@@ -59,7 +59,7 @@ func (r Result) carriedOut() bool {
 func (r Result) trouble() (why string, transient bool) {
 	switch {
 	case r.Err != nil:
-		return "unknown: " + apply.Explain(r.Err), true
+		return "unknown: " + r.Reason(), true
 	case len(r.Planned.Plan.Forbidden()) > 0:
 		return "refused: " + r.Planned.Plan.Forbidden()[0].Reason.String(), false
 	case r.BlockedByRules() && r.Report.State() != apply.Failed:

@@ -38,7 +38,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.terminate(instance)
 			},
 			within: 30 * time.Minute,
-			says:   "volume/b.etcd-main.ha.example.com…hangs on instance i-…which is terminated: it is detached by force, for its successor i-…waits for it",
+			says:   "volume/b.etcd-main.ha.example.com…is still attached to instance i-…which is terminated: it is detached by force, because the new instance i-…needs it",
 		},
 		{
 			name: "a zone without room for the type is told, and comes back",
@@ -47,7 +47,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.terminate(n.instanceOf(masterIn("c")))
 			},
 			within: 10 * time.Minute,
-			says:   "autoscaling-group/master-us-east-1c…cannot make instances since…InsufficientInstanceCapacity: AWS has no t3.medium in us-east-1c now…mixedInstancesPolicy",
+			says:   "autoscaling-group/master-us-east-1c…has failed to launch instances for…InsufficientInstanceCapacity: AWS has no t3.medium in us-east-1c now…mixedInstancesPolicy",
 			mend:   func(n *scenario) { n.sim.region.SetLaunches(nil) },
 		},
 		{
@@ -87,7 +87,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 			name:   "a control-plane node that hangs is ended, and its group makes another",
 			breaks: func(n *scenario) { n.sim.region.KillInstance(n.instanceOf(masterIn("b"))) },
 			within: 40 * time.Minute,
-			says:   "the control-plane node i-…in us-east-1b is not well…and has been so for more than 15 min; it is ended, and autoscaling-group/master-us-east-1b",
+			says:   "the control-plane node i-…in us-east-1b is not well…and has been so for more than 15 min; it is terminated, and autoscaling-group/master-us-east-1b",
 		},
 		{
 			name: "a control-plane node that AWS cannot reach any more is ended even if its group may not",
@@ -96,7 +96,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.sim.region.KillInstance(n.instanceOf(masterIn("b")))
 			},
 			within: 40 * time.Minute,
-			says:   "it is ended, and",
+			says:   "it is terminated, and",
 		},
 		{
 			name: "a second instance in a row that hangs is left to people",
@@ -105,7 +105,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.sim.region.KillInstance(n.instanceOf(masterIn("b")))
 			},
 			within: 90 * time.Minute,
-			says:   "two instances in us-east-1b did not recover one after the other, i-…and now i-…until a commit changes the cluster, or you end the instance",
+			says:   "two instances in a row did not recover in us-east-1b, i-…and now i-…Quorate has stopped replacing them: commit a fix, or terminate the instance",
 			mend: func(n *scenario) {
 				second := n.instanceOf(masterIn("b"))
 				for range 60 {
@@ -132,7 +132,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.sim.region.SetLaunches(nil)
 			},
 			within: 40 * time.Minute,
-			says:   "which is running and may write to it: end that instance, or detach the volume by hand",
+			says:   "which is running and may write to it: terminate that instance, or detach the volume by hand",
 			mend: func(n *scenario) {
 				for range 60 {
 					n.minute()
@@ -151,7 +151,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.terminate(n.instanceOf(workers))
 			},
 			within: 60 * time.Minute,
-			says:   "instance i-…of autoscaling-group/nodes.ha.example.com did not join within 15 min (has no node in Kubernetes); it is ended, and the group makes another",
+			says:   "instance i-…of autoscaling-group/nodes.ha.example.com did not join within 15 min (has no node in Kubernetes); it is terminated, and the group makes another",
 			mend:   func(*scenario) {},
 		},
 		{
@@ -161,7 +161,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.terminate(n.instanceOf(workers))
 			},
 			within: 120 * time.Minute,
-			says:   "never joined (has no node in Kubernetes), as 3 before it that were ended for that; nothing more is done about it",
+			says:   "never joined (has no node in Kubernetes), nor did 3 before it; Quorate has stopped replacing them",
 			mend: func(n *scenario) {
 				n.sim.region.SetBoots(nil)
 				for _, id := range n.strays() {
@@ -272,7 +272,7 @@ func TestNoControlPlaneNodeIsEndedWhileAnotherOneIsAway(t *testing.T) {
 	if nowA, nowB := n.instanceOf(masterIn("a")), n.instanceOf(masterIn("b")); nowA != a || nowB != b {
 		t.Errorf("%s and %s were ended while both were away", a, b)
 	}
-	n.wantHeard("a repair waits for that: …it is ended, and")
+	n.wantHeard("a repair waits for that: …it is terminated, and")
 	n.sim.region.RebootInstance(b)
 	n.until("the other one is repaired", time.Hour, n.well)
 	if n.instanceOf(masterIn("a")) == a || n.instanceOf(masterIn("b")) != b {

@@ -70,7 +70,7 @@ func (p Planner) rehearse(ctx context.Context, planned Planned, n nodes) []strin
 	}
 	if len(undrained) > 0 {
 		notes = append(notes, "no access to Kubernetes: whether the instances of "+strings.Join(undrained, ", ")+
-			" can be drained is unknown, and without it they are ended undrained; give --keys-from-state or --kubeconfig")
+			" can be drained is unknown, and without it they are terminated undrained; give --keys-from-state or --kubeconfig")
 	}
 	return notes
 }

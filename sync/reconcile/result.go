@@ -93,6 +93,17 @@ func (r Result) Why() condition.Condition {
 	return condition.Of(condition.LeftoversInTheWay, "leftovers", printable.Some(blocks, 3, "; "), "then", why)
 }
 
+// Blockers keep changes from being made, and only a service knows them: its rules, and drift that waits for a decision.
+func (r Result) Blockers() (all []condition.Condition) {
+	if r.BlockedByRules() {
+		all = append(all, r.whyBlocked())
+	}
+	if d := r.Planned.Drift; d != nil && len(d.Blocked) > 0 && r.Err == nil {
+		all = append(all, d.Why(r.Planned.Cluster.Name).Begun(d.Oldest()))
+	}
+	return all
+}
+
 // Reason is the sentence of [Result.Why].
 func (r Result) Reason() string { return r.Why().String() }
 

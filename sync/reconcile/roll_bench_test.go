@@ -79,7 +79,7 @@ func phaseOf(reason string) string {
 		{"AWS takes a snapshot", "first snapshot of etcd"},
 		{"are being drained", "control-plane nodes: connections end"},
 		{"control plane", "control-plane nodes: one ends, another boots"},
-		{"the first instance made anew", "workers: the first boots"},
+		{"the first new instance", "workers: the first boots"},
 		{"is detached", "workers: the first boots"},
 	} {
 		if strings.Contains(reason, known.words) {

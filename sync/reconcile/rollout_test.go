@@ -85,7 +85,7 @@ func TestThePlanTellsTheWholeRollout(t *testing.T) {
 	master := brief{Role: topology.ControlPlane, Instances: 1, Each: 360, Seconds: 360, Learned: 2, Margins: full}
 	want := []brief{master, master, master, {
 		Role: topology.Worker, Instances: 6, Each: 120, Seconds: 720, Learned: 3,
-		Pace: "1 beside the others at a time, 6 batches, the first instance alone",
+		Pace: "1 extra instance at a time, 6 batches, beginning with one instance alone",
 	}}
 	if diff := cmp.Diff(want, briefs(got)); diff != "" {
 		t.Error(diff)

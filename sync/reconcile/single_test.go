@@ -40,7 +40,7 @@ func TestAnOnlyControlPlaneNodeIsReplacedOnlyWhereDowntimeIsAllowed(t *testing.T
 		n.reconcile()
 		n.minute()
 	}
-	if n.last.Report.State() != apply.Failed || !strings.Contains(n.last.Report.Reason(), "It is the only control-plane node: with quorate.dev/allow-downtime") {
+	if n.last.Report.State() != apply.Failed || !strings.Contains(n.last.Report.Reason(), "It is the only control-plane node: set quorate.dev/allow-downtime") {
 		t.Errorf("it is not refused: %s", n.last.Report.Reason())
 	}
 	if n.instanceOf(masterIn("a")) != first || n.tagsOf(first)[topology.TagLeaving] != "" {

@@ -194,7 +194,7 @@ func TestADeletionTakenBackBuildsTheClusterOnItsOldVolumes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, change := range planned.Plan.Changes {
-		if change.Ref.Kind == topology.KindVolume && !strings.Contains(change.Reason.String(), "was taken back") {
+		if change.Ref.Kind == topology.KindVolume && !strings.Contains(change.Reason.String(), "was cancelled") {
 			t.Errorf("%s %s is not explained: %q", change.Effect, change.Ref, change.Reason)
 		}
 	}

@@ -86,7 +86,7 @@ func TestADayCutOffFromAControlPlaneNodeEndsNoInstance(t *testing.T) {
 		{"its load balancer vouches for it", small, true, "b", "the control-plane node i-…in us-east-1b may not be well…no route to host…but it is healthy at target-group/…Nothing is done on the word of one witness"},
 		{"its node does", behindDNS, false, "b", "may not be well…but its node is ready"},
 		{"nobody does", behindDNS, true, "b", "may not be well…no other witness confirms it"},
-		{"it is the only one, and may be away", whereDowntimeIsAllowed(single(behindDNS)), true, "a", "how the control plane is cannot be seen…no route to host"},
+		{"it is the only one, and may be away", whereDowntimeIsAllowed(single(behindDNS)), true, "a", "the control plane cannot be observed…no route to host"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -191,7 +191,7 @@ func TestAWorkerThatJoinsAfterItWasJudgedStays(t *testing.T) {
 		return body
 	}
 	n.reconcile()
-	n.wantHeard("no longer known to be broken")
+	n.wantHeard("no longer seems broken")
 	if zones := n.zones(); len(zones) != 3 {
 		t.Errorf("in service: %v", zones)
 	}

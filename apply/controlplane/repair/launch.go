@@ -46,11 +46,11 @@ var refusals = []refusal{
 		return "AWS has no spot capacity for it now, and goes on trying; more types (mixedInstancesPolicy) or on-demand instances would do"
 	}, condition.AWS},
 	{"VcpuLimitExceeded", regexp.MustCompile(`current vCPU limit of (\d+)`), func(m Made, named []string) string {
-		return fmt.Sprintf("the account may run %s vCPUs of instances like %s in this region, and they are in use: ask for more in Service Quotas (%s), or end others",
+		return fmt.Sprintf("the account may run %s vCPUs of instances like %s in this region, and they are in use: ask for more in Service Quotas (%s), or terminate other instances",
 			named[1], m.InstanceType, vcpuQuota(m.InstanceType))
 	}, condition.Operator},
 	{"MaxSpotInstanceCountExceeded", regexp.MustCompile(`Max spot instance count exceeded`), func(Made, []string) string {
-		return "the account's quota of spot instances is used up: ask for more in Service Quotas, or end others"
+		return "the account's quota of spot instances is used up: ask for more in Service Quotas, or terminate other instances"
 	}, condition.Operator},
 	{"SpotMaxPriceTooLow", regexp.MustCompile(`lower than the minimum required Spot request fulfillment price of ([0-9.]+)`), func(m Made, named []string) string {
 		return fmt.Sprintf("spot instances cost %s now, more than the maxPrice of InstanceGroup %s", named[1], m.InstanceGroup)
@@ -69,7 +69,7 @@ var refusals = []refusal{
 			m.InstanceType, named[1], m.Image, named[2], m.InstanceGroup)
 	}, condition.Author},
 	{"InsufficientFreeAddressesInSubnet", regexp.MustCompile(`not enough free addresses in (?:the )?subnet(?: '(subnet-[0-9a-f]+)')?`), func(m Made, named []string) string {
-		return fmt.Sprintf("its subnet %shas no free addresses left: end what is not needed there, or give InstanceGroup %s more subnets", spaced(named[1]), m.InstanceGroup)
+		return fmt.Sprintf("its subnet %shas no free addresses left: terminate what is not needed there, or give InstanceGroup %s more subnets", spaced(named[1]), m.InstanceGroup)
 	}, condition.Operator},
 	{"InvalidKeyPair.NotFound", regexp.MustCompile(`key pair '([^']+)' does not exist`), func(_ Made, named []string) string {
 		return fmt.Sprintf("the key pair %s does not exist any more; the next reconcile makes it again if it is the cluster's own", named[1])

@@ -157,9 +157,9 @@ func (n Node) lost() Advice {
 	case len(n.Instances) == 1:
 		return Advice{}
 	case n.Desired == 0:
-		a.Reason = condition.Of(condition.GroupWantsNone, "group", n.Ref)
+		a.Reason = condition.Of(condition.GroupWantsNone, "group", n.Ref, "name", n.Ref.Name)
 	case n.Suspended:
-		a.Reason = condition.Of(condition.GroupSuspended, "group", n.Ref)
+		a.Reason = condition.Of(condition.GroupSuspended, "group", n.Ref, "name", n.Ref.Name)
 	case n.Launch.Failure != "":
 		return n.launchFails(n.Zone)
 	case n.Rolls || n.Marks.From.Set():

@@ -115,7 +115,7 @@ func (w *walk) folder(hash plumbing.Hash, dir string, depth int) error {
 // misnamed sets aside what may hold instance groups as part of its cluster, which must not be planned without.
 func (w *walk) misnamed(e object.TreeEntry, at string) {
 	const reason = "its name is not one a file can have here"
-	if e.Mode == filemode.Dir || isYAML(e.Name) {
+	if e.Mode == filemode.Dir || IsYAML(e.Name) {
 		w.manifests = append(w.manifests, manifest{path: at, hash: e.Hash, refused: reason})
 		return
 	}
@@ -137,14 +137,14 @@ func (w *walk) entry(e object.TreeEntry, at string, depth int) error {
 		w.refuse(at, "submodules are not read")
 		return nil
 	case filemode.Symlink:
-		if isYAML(at) {
+		if IsYAML(at) {
 			w.manifests = append(w.manifests, manifest{path: at, hash: e.Hash, refused: "symbolic links are not followed"})
 			return nil
 		}
 		w.refuse(at, "symbolic links are not followed")
 		return nil
 	}
-	if !isYAML(at) {
+	if !IsYAML(at) {
 		return nil
 	}
 	return w.file(e.Hash, at)
@@ -258,7 +258,8 @@ func quoted(name string) string {
 	return strings.ReplaceAll(strconv.QuoteToASCII(name), "/", `\x2f`)
 }
 
-func isYAML(name string) bool {
+// IsYAML reports that a file of this name may be a manifest.
+func IsYAML(name string) bool {
 	ext := path.Ext(name)
 	return strings.EqualFold(ext, ".yaml") || strings.EqualFold(ext, ".yml")
 }

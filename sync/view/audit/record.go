@@ -81,7 +81,7 @@ type Record struct {
 	Code   string    `json:"code,omitempty"`   // of the reason: docs/conditions.md has them
 	Began  time.Time `json:"began"`
 	Ended  time.Time `json:"ended"`
-	// Steps are those that began. Behind counts the ones that stood behind them, and Omitted those
+	// Steps are those that began. Behind counts the later ones that did not, and Omitted those
 	// beyond the 500th.
 	Steps   []Step `json:"steps,omitempty"`
 	Behind  int    `json:"stepsBehind,omitempty"`

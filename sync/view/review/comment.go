@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -127,7 +128,7 @@ func (f finding) ruled(b *strings.Builder) {
 func (r row) fold(b *strings.Builder, room int) {
 	fmt.Fprintf(b, "\n<details><summary><code>%s</code>: %s</summary>\n", element(r.name), element(r.why.String()))
 	for _, note := range r.notes {
-		fmt.Fprintf(b, "\n> `%s`\n", code(printable.Shorten(note, maxNote)))
+		fmt.Fprintf(b, "\n> `%s`\n", render.Code(printable.Shorten(note, maxNote)))
 	}
 	if r.body != "" {
 		b.WriteString("\n" + host.Cut(r.body, room, func(kept, lines int) string {
@@ -153,7 +154,7 @@ func (r row) rest() string {
 // footer says what the findings are bound to.
 func (f finding) footer(b *strings.Builder) {
 	fmt.Fprintf(b, "\nOf commit `%.12s`, to be merged into `%s` at `%.12s`; %s. A new commit, here or there, is planned again.\n",
-		f.pr.Head, code(clip(f.pr.Base)), f.pr.BaseCommit, clock(f.at))
+		f.pr.Head, render.Code(clip(f.pr.Base)), f.pr.BaseCommit, clock(f.at))
 	b.WriteString("\n<sub>Say `/quorate plan`, `explain`, `pause REASON`, `resume`, `roll GROUP` or `approve`.</sub>\n")
 }
 
@@ -164,16 +165,11 @@ func span(text string) string {
 	if text = clip(text); text == "" {
 		return "–"
 	}
-	return "`" + code(text) + "`"
+	return "`" + render.Code(text) + "`"
 }
 
 // clip makes one printable line of what a user wrote.
 func clip(text string) string { return printable.Shorten(text, maxSpan) }
-
-// code is for the inside of a span of code, in a table too: a backslash before a pipe would end the cell.
-func code(text string) string {
-	return strings.NewReplacer("`", "'", `\|`, `\ \|`, "|", `\|`).Replace(text)
-}
 
 // element is for the inside of an HTML element.
 func element(text string) string {

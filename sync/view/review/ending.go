@@ -16,7 +16,7 @@ func inventory(p reconcile.Planned) []string {
 	for _, c := range p.Plan.Changes {
 		dies[c.Ref.Kind]++
 	}
-	all := []string{fmt.Sprintf("The cluster ends. What dies with it, all listed below: %s.", tally(dies, len(p.Plan.Instances)))}
+	all := []string{fmt.Sprintf("The cluster will be deleted. What goes with it, all listed below: %s.", tally(dies, len(p.Plan.Instances)))}
 	if n := dies[topology.KindVolume]; n > 0 {
 		all = append(all, fmt.Sprintf("A snapshot of each of its %d etcd volumes is made first, and kept.", n))
 	}

@@ -148,7 +148,7 @@ func (s *Service) explain(ctx context.Context, h hearing, _ host.Comment, _ comm
 		}
 		text, err := s.cfg.Explain(ctx, was)
 		if err != nil {
-			text = apply.Explain(err)
+			text = apply.ReasonOf(err).String()
 		}
 		b.WriteString("\n" + block(text))
 	}

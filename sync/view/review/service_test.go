@@ -197,7 +197,7 @@ func TestRemovedFoldersAndDeletionsShowWhatTheyMean(t *testing.T) {
 		contains(t, "gone", d.status("b", "quorate/plan/one.example.com"), "failure: removing the folder destroys nothing")
 		contains(t, "ends", d.status("b", "quorate/plan/two.example.com"), "success: destructive: ")
 		contains(t, "comment", d.remark(7, "plan"), "| `one.example.com` | left alone | nothing |", "first commit the annotation quorate.dev/deletion",
-			"| `two.example.com` | planned | destructive |", "What dies with it, all listed below: ", " 1 vpc, ", " 6 volume, ", ", 0 instances.",
+			"| `two.example.com` | planned | destructive |", "What goes with it, all listed below: ", " 1 vpc, ", " 6 volume, ", ", 0 instances.",
 			"A snapshot of each of its 6 etcd volumes is made first, and kept.", "Blocks the deletion; remove it yourself: network-interface eni-1.",
 			"The folder goes in a second pull request", "`vpc/two.example.com`")
 		id := d.say(7, "ada", "/quorate approve")

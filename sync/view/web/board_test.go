@@ -160,7 +160,7 @@ func TestAReconcileIsShownWhileItGoesOnAndAfterIt(t *testing.T) {
 		"3 of 3 healthy, 2 after, 2 needed", "2026-03-01 12:00:00 UTC")
 
 	must(t, trail.Record(t.Context(), ended(audit.Changed, "")))
-	page := shows(t, b, of, "Ada &lt;ada@example.com&gt;", "changed", "1 more stood behind them", "42 s", "it leads no etcd cluster")
+	page := shows(t, b, of, "Ada &lt;ada@example.com&gt;", "changed", "1 later step did not start", "42 s", "it leads no etcd cluster")
 	if strings.Contains(page, "goes on") {
 		t.Error("it is shown as going on")
 	}
@@ -168,6 +168,13 @@ func TestAReconcileIsShownWhileItGoesOnAndAfterIt(t *testing.T) {
 	shows(t, b, of+"/"+paper.records[0].ID, "changed", commit)
 	shows(t, b, "/clusters/"+ha, of+"/"+paper.records[0].ID, "Raise Kubernetes to 1.36")
 	shows(t, b, "/", "/clusters/"+ha)
+}
+
+func TestThePageOfAReconcileHasTheCodesOfItsReasons(t *testing.T) {
+	b, r := board(t), ended(audit.Refused, "it may not")
+	r.Code, r.Steps[0].Code = "DirectPush", "BehindStep"
+	must(t, b.heardBy(&paper{}).Record(t.Context(), r))
+	shows(t, b, "/runs/"+ha+"/"+commit, ">DirectPush</code>", ">BehindStep</code>")
 }
 
 func because(text string) condition.Condition {

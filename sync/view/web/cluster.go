@@ -164,10 +164,7 @@ func reasons(r reconcile.Result) []condition.Condition {
 	for _, c := range r.Planned.Plan.Forbidden() {
 		all = append(all, c.Reason.On(c.Ref).Prefix(c.Ref.String()+": "))
 	}
-	all = append(all, r.Report.Waits()...)
-	if d := r.Planned.Drift; d != nil && len(d.Blocked) > 0 && r.Err == nil {
-		all = append(all, d.Why(r.Planned.Cluster.Name).Begun(d.Oldest()))
-	}
+	all = slices.Concat(all, r.Report.Waits(), r.Blockers())
 	var told []condition.Condition
 	for _, c := range all {
 		if c.Code != "" && !slices.ContainsFunc(told, c.Same) {

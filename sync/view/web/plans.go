@@ -95,13 +95,10 @@ func byAge(files []string) []string {
 	return files
 }
 
-func (s *Plans) read(head, cluster string) (review.Page, bool) {
+func (s *Plans) read(head, cluster string) (p review.Page, found bool) {
 	file, err := s.file(head, cluster)
-	if err != nil {
-		return review.Page{}, false
-	}
-	p, err := readJSON[review.Page](file)
-	return p, err == nil && p.Head == head && p.Cluster == cluster
+	found = err == nil && durable.ReadJSON(file, &p) == nil && p.Head == head && p.Cluster == cluster
+	return p, found
 }
 
 // of are the plans of a commit, by cluster.
@@ -127,8 +124,7 @@ func (s *Plans) about(cluster string) []review.Page {
 	files, _ := filepath.Glob(filepath.Join(s.dir, "*", cluster+".json")) // the pattern is a good one
 	var all []review.Page
 	for _, file := range slices.Backward(byAge(files)) {
-		p, err := readJSON[review.Page](file)
-		if err == nil && !slices.ContainsFunc(all, func(newer review.Page) bool { return newer.Pull == p.Pull }) {
+		if p, found := s.read(filepath.Base(filepath.Dir(file)), cluster); found && !slices.ContainsFunc(all, func(newer review.Page) bool { return newer.Pull == p.Pull }) {
 			p.Plan = "" // which is long
 			all = append(all, p)
 		}

@@ -2,7 +2,6 @@ package web
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -92,19 +91,12 @@ func (s shelf) runs(cluster string, most int) []Run {
 		if len(runs) == most {
 			break
 		}
-		if run, err := readJSON[Run](file); err == nil && !run.Running() {
+		var run Run
+		if durable.ReadJSON(file, &run) == nil && !run.Running() {
 			runs = append(runs, run)
 		}
 	}
 	return runs
-}
-
-func readJSON[T any](file string) (value T, err error) {
-	data, err := os.ReadFile(file)
-	if err == nil {
-		err = json.Unmarshal(data, &value)
-	}
-	return value, err
 }
 
 // open tidies the shelf. A file that is no run is taken away: pages are for reading, and the audit trail has all of it.
@@ -114,7 +106,8 @@ func (s shelf) open() error {
 	}
 	files := s.files("*")
 	for i, file := range files {
-		run, err := readJSON[Run](file)
+		var run Run
+		err := durable.ReadJSON(file, &run)
 		want, errName := s.file(run)
 		switch {
 		case err != nil || errName != nil || want != file || i < len(files)-inAll:

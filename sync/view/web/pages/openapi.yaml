@@ -201,7 +201,7 @@ components:
         what: {type: string}
         code: {type: string, description: "docs/conditions.md has them"}
         about: {type: string}
-        who: {type: string, description: "Who can end it: AWS, quorate, author, reviewer, operator, or an owner in the cluster"}
+        who: {type: string, description: "Who can unblock it: AWS, quorate, author, reviewer, operator, or an owner in the cluster"}
         since: {type: string, format: date-time}
         until: {type: string, format: date-time}
         args: {type: object}
