@@ -258,7 +258,7 @@ func quoted(name string) string {
 	return strings.ReplaceAll(strconv.QuoteToASCII(name), "/", `\x2f`)
 }
 
-// IsYAML tells by its name whether a file may have manifests.
+// IsYAML reports that a file of this name may be a manifest.
 func IsYAML(name string) bool {
 	ext := path.Ext(name)
 	return strings.EqualFold(ext, ".yaml") || strings.EqualFold(ext, ".yml")
