@@ -293,7 +293,7 @@ func (d *day) podVolume() (end func()) {
 	d.must(err)
 	d.minute()
 	d.did(d.EC2.CreateSnapshot(d.Context(), &ec2.CreateSnapshotInput{VolumeId: made.VolumeId, TagSpecifications: tagging(ec2types.ResourceTypeSnapshot, tags)}))
-	if _, err := d.EC2.AttachVolume(d.Context(), &ec2.AttachVolumeInput{VolumeId: made.VolumeId, InstanceId: &workers[0], Device: aws.String("/dev/xvdb" + string(rune('a'+d.count%26)))}); err != nil && !strings.Contains(err.Error(), "IncorrectState") {
+	if _, err := d.EC2.AttachVolume(d.Context(), &ec2.AttachVolumeInput{VolumeId: made.VolumeId, InstanceId: &workers[0], Device: aws.String(fmt.Sprintf("/dev/xvd%c%c", 'b'+d.count/26%24, 'a'+d.count%26))}); err != nil && !strings.Contains(err.Error(), "IncorrectState") {
 		d.Fatal(err) // but that the instance may be gone by now
 	}
 	return func() {

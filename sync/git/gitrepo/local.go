@@ -121,8 +121,8 @@ func (s localReceive) ReceivePack(_ context.Context, req *packp.ReferenceUpdateR
 const (
 	lockSuffix = ".lock"
 	// staleLock is the age from which a lock file is taken for the remains of a killed process;
-	// git holds one for the time of one small write.
-	staleLock = 10 * time.Minute
+	// git holds one for the time of one small write. It is over before a standby takes the place of a killed leader.
+	staleLock = 10 * time.Second
 )
 
 // update compares and swaps one ref under git's own lock file, so it excludes other processes

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/go-git/go-git/v5/plumbing"
 )
@@ -178,7 +179,8 @@ func TestARefLockedByGitIsNotWritten(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commit(someFiles)
 	lock := filepath.Join(o.dir, "refs", "notes", "quorate.lock")
-	if err := errors.Join(os.MkdirAll(filepath.Dir(lock), 0o700), os.WriteFile(lock, nil, 0o600)); err != nil {
+	fresh := time.Now().Add(time.Hour) // however slow the test is
+	if err := errors.Join(os.MkdirAll(filepath.Dir(lock), 0o700), os.WriteFile(lock, nil, 0o600), os.Chtimes(lock, fresh, fresh)); err != nil {
 		t.Fatal(err)
 	}
 	r := open(t, o.dir)
@@ -186,7 +188,7 @@ func TestARefLockedByGitIsNotWritten(t *testing.T) {
 	if err := r.EditNotes(t.Context(), notesRef, edit); err == nil || !strings.Contains(err.Error(), "lock refs/notes/quorate") {
 		t.Errorf("error = %v", err)
 	}
-	old := modTime(t, lock).Add(-2 * staleLock)
+	old := time.Now().Add(-2 * staleLock)
 	if err := os.Chtimes(lock, old, old); err != nil {
 		t.Fatal(err)
 	}

@@ -210,12 +210,3 @@ func head(t *testing.T, r *Repo) Commit {
 	}
 	return c
 }
-
-func modTime(t *testing.T, file string) time.Time {
-	t.Helper()
-	info, err := os.Stat(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return info.ModTime()
-}
