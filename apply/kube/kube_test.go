@@ -354,7 +354,8 @@ func deadKubelet(t *testing.T, k8s *kubetest.ControlPlane) {
 		s.must(err)
 		return progress.Empty()
 	}
-	if drained(-time.Hour, corev1.ConditionUnknown) || drained(-time.Hour, corev1.ConditionUnknown) {
+	drained(-time.Hour, corev1.ConditionUnknown) // which evicts the pod
+	if drained(-time.Hour, corev1.ConditionUnknown) {
 		t.Error("the pod got no time to end")
 	}
 	if drained(time.Hour, corev1.ConditionTrue) {
