@@ -20,7 +20,6 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/topology"
@@ -197,37 +196,10 @@ func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, r *renderin
 			r.Store[o.Key] = string(text)
 		}
 	}
-	if r.Digests, err = digestsIn(ctx, store, objects); err != nil {
+	if r.Digests, err = actual.ImageDigests(ctx, store, objects); err != nil {
 		return nil, err
 	}
 	return f.addPublic(ctx, c, objects, config, r.Store)
-}
-
-// pinned finds container images with their digests.
-var pinned = regexp.MustCompile(`([a-z0-9][\w./:-]*:[\w.-]+)@(sha256:[0-9a-f]{64})`)
-
-// digestsIn finds what kops pinned images to, as it does by default. Of two digests of one tag the later counts: kops removes
-// no file. It costs a list, and a read of each file that this process has not read as it is now.
-func digestsIn(ctx context.Context, store kopsstore.Store, others []kopsstore.Object) (map[string]string, error) {
-	files, err := store.Objects(ctx, "addons/", "")
-	if err != nil {
-		return nil, err
-	}
-	for _, o := range others {
-		if strings.HasPrefix(o.Key, "igconfig/") || strings.HasPrefix(o.Key, "manifests/") || o.Key == "cluster-completed.spec" {
-			files = append(files, o)
-		}
-	}
-	slices.SortStableFunc(files, func(a, b kopsstore.Object) int { return a.Changed.Compare(b.Changed) })
-	found, err := awsapi.Each(ctx, files, func(ctx context.Context, o kopsstore.Object) ([][]string, error) {
-		text, err := store.Read(ctx, o.Key)
-		return pinned.FindAllStringSubmatch(string(text), -1), err
-	})
-	digests := map[string]string{}
-	for _, match := range slices.Concat(found...) {
-		digests[match[1]] = match[2]
-	}
-	return digests, err
 }
 
 // nodeupConfig is that of the first control-plane group that still exists. A deleted group's stays in the store, with old certificates.
