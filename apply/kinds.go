@@ -15,8 +15,7 @@ type env struct {
 	cluster string
 	// commit goes into the client tokens; see token.go.
 	commit string
-	// now is the time; nil means time.Now.
-	now func() time.Time
+	now    func() time.Time
 	// keys makes what is in the secrets of the state store.
 	keys *keyring
 }

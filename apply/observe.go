@@ -22,17 +22,15 @@ import (
 type reader struct {
 	autoScalingGroups
 	repairer
-	cluster   string
 	ec2       *ec2.Client
 	balancers balancers
-	ids       func() topology.Bindings
 }
 
 // observer sees the control plane of a cluster as its gate does. The ids are asked for anew each time, as a run learns more.
 func (e env) observer(etcd controlplane.Etcd, nodes controlplane.Nodes, rolling map[topology.Ref]topology.RollingUpdate, ids func() topology.Bindings) controlplane.Observer {
 	return controlplane.Observer{
 		Cluster: e.cluster, Etcd: etcd, Nodes: nodes, Rolling: rolling, Now: e.now,
-		Reader: reader{newGroupWriter(e), repairer{e.clients.EC2, ids}, e.cluster, e.clients.EC2, e.balancersBy(ids), ids},
+		Reader: reader{newGroupWriter(e), repairer{e.clients.EC2, ids}, e.clients.EC2, e.balancersBy(ids)},
 	}
 }
 

@@ -44,9 +44,6 @@ const (
 	readLag = 15 * time.Second
 )
 
-// tokenLength is EC2's limit, and what a SHA-256 has in hexadecimal.
-const tokenLength = 64
-
 // tokens makes the client tokens of one cluster at one commit.
 type tokens struct {
 	cluster, commit string
@@ -75,12 +72,7 @@ func (t tokens) window(ctx context.Context) (int64, error) {
 	return window.Unix(), nil
 }
 
-func (e env) tokens() tokens {
-	if e.now == nil {
-		e.now = time.Now
-	}
-	return tokens{e.cluster, e.commit, e.now}
-}
+func (e env) tokens() tokens { return tokens{e.cluster, e.commit, e.now} }
 
 // token derives the token for the call that makes ref. What are the call's
 // parameters without the token, and whatever else tells this making from others.
@@ -94,7 +86,7 @@ func (t tokens) token(ctx context.Context, ref topology.Ref, what ...any) (strin
 		return "", fmt.Errorf("derive a client token: %w", err)
 	}
 	sum := sha256.Sum256(content)
-	return hex.EncodeToString(sum[:])[:tokenLength], nil
+	return hex.EncodeToString(sum[:]), nil // 64 characters, which is EC2's limit
 }
 
 // life is what AWS shows of an id that a creating call answered with.

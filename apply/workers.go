@@ -155,13 +155,10 @@ func (r *run) act(ctx context.Context, group topology.AutoScalingGroup, w worker
 	if verb == pace.End {
 		reason = condition.Of(condition.InstanceRetired, "instance", w.ID, "zone", w.Zone, "group", group.Ref())
 	}
-	switch {
-	case w.Detached:
+	if w.Detached {
 		return reason, groups.end(ctx, w.ID)
-	case verb == pace.End:
-		return reason, groups.take(ctx, w.ID, true)
 	}
-	return reason, groups.Terminate(ctx, w.ID)
+	return reason, groups.take(ctx, w.ID, verb == pace.End)
 }
 
 // workers checks the instances of a group. Nodes that are being drained are taken a step further, which is how it is known

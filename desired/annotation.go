@@ -233,9 +233,6 @@ func unknownAnnotation(name string, known map[string]annotation) string {
 	if meant, ok := kopsspec.Nearest(name, maps.Keys(known)); ok {
 		return "there is no such annotation; did you mean " + annotationPrefix + meant + "?"
 	}
-	if len(known) == 0 {
-		return "there is no such annotation on this kind of document; remove it"
-	}
 	names := slices.Sorted(maps.Keys(known))
 	return "there is no such annotation; write one of " + annotationPrefix + strings.Join(names, ", "+annotationPrefix)
 }

@@ -115,11 +115,11 @@ func BuildIn(store string, files []File, judge Judge) ([]Cluster, []Problem) {
 	var r report
 	var clusters []Cluster
 	for _, m := range assemble(store, files, &r) {
-		before := r.errors
+		before := len(r.problems)
 		for _, rule := range rules {
 			rule.check(m, &r)
 		}
-		c, refused := m.cluster(), r.errors > before || m.broken
+		c, refused := m.cluster(), slices.ContainsFunc(r.problems[before:], isError) || m.broken
 		if judge != nil && m.Spec.CloudProvider == aws {
 			var more []Problem
 			c, more = judge(c, refused)
@@ -180,15 +180,12 @@ func (c Cluster) HasEtcd(name string) bool {
 }
 
 // report collects problems.
-type report struct {
-	problems []Problem
-	errors   int
-}
+type report struct{ problems []Problem }
 
 // unread reports that a document of the folder could not be read, so that the rest of it is unknown.
 func (r *report) unread(folder string) bool {
 	return slices.ContainsFunc(r.problems, func(p Problem) bool {
-		return p.Severity == Error && p.Path == "" && path.Dir(p.File) == folder
+		return isError(p) && p.Path == "" && path.Dir(p.File) == folder
 	})
 }
 
@@ -209,14 +206,9 @@ func (r *report) addElsewhere(ps []Problem) {
 	}
 }
 
-func (r *report) add(ps ...Problem) {
-	for _, p := range ps {
-		if p.Severity == Error {
-			r.errors++
-		}
-	}
-	r.problems = append(r.problems, ps...)
-}
+func (r *report) add(ps ...Problem) { r.problems = append(r.problems, ps...) }
+
+func isError(p Problem) bool { return p.Severity == Error }
 
 // Brief says in one sentence why files cannot be used; empty without a problem. The short form gives up the YAML path,
 // because the line says where it is.

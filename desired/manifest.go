@@ -31,7 +31,7 @@ func assemble(store string, files []File, r *report) []manifest {
 	broken := map[string]bool{}
 	for _, f := range files {
 		d, problems := kopsspec.Decode(f.Name, f.Data)
-		broken[f.Name] = slices.ContainsFunc(problems, func(p Problem) bool { return p.Severity == Error })
+		broken[f.Name] = slices.ContainsFunc(problems, isError)
 		r.add(problems...)
 		docs.Clusters = append(docs.Clusters, d.Clusters...)
 		docs.InstanceGroups = append(docs.InstanceGroups, d.InstanceGroups...)

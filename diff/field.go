@@ -116,8 +116,6 @@ func text(v any) string {
 		return v
 	case fmt.Stringer:
 		return v.String()
-	case int, bool:
-		return fmt.Sprint(v)
 	}
 	b, err := json.Marshal(v)
 	if err != nil {

@@ -17,10 +17,7 @@ func CanonicalPolicy(document string) (string, error) {
 		return "", fmt.Errorf("policy is not JSON: %w", err)
 	}
 	canonical, err := json.Marshal(canonicalValue(policy, ""))
-	if err != nil {
-		return "", err
-	}
-	return string(canonical), nil
+	return string(canonical), err
 }
 
 func canonicalValue(v any, key string) any {

@@ -1,7 +1,5 @@
 package pace
 
-import "slices"
-
 // Retire decides about instances that nothing takes the place of: as many at a time are drained and ended as the
 // settings let be replaced side by side.
 func Retire(g Group) Decision {
@@ -23,7 +21,7 @@ func Retire(g Group) Decision {
 			d.Actions = append(d.Actions, Action{End, m.ID})
 		}
 	}
-	if len(d.Actions) == 0 && slices.ContainsFunc(g.Instances, func(m Instance) bool { return m.Leaving }) {
+	if len(d.Actions) == 0 {
 		d.Wait = v.ending()
 	}
 	return d

@@ -40,10 +40,7 @@ func parse(text string) (offer, error) {
 	first := -1.0
 	for _, term := range o.Terms.OnDemand {
 		for _, d := range term.Dimensions {
-			begin, err := strconv.ParseFloat(d.Begin, 64)
-			if err != nil {
-				begin = 0 // AWS leaves it out where there are no steps
-			}
+			begin, _ := strconv.ParseFloat(d.Begin, 64) // zero: AWS leaves it out where there are no steps
 			for currency, value := range d.Price {
 				price, err := strconv.ParseFloat(value, 64)
 				if err != nil {
