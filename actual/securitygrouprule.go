@@ -1,6 +1,7 @@
 package actual
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -58,10 +59,7 @@ func convertSecurityGroupRules(o *observation) {
 // protocol is AWS's word for the protocols that have one.
 func protocol(number string) string {
 	names := map[string]string{"1": "icmp", "6": "tcp", "17": "udp", "58": "icmpv6"}
-	if name, ok := names[number]; ok {
-		return name
-	}
-	return number
+	return cmp.Or(names[number], number)
 }
 
 // ports are -1 where the protocol has none, whatever was sent when the rule was made.

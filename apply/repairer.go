@@ -1,7 +1,9 @@
 package apply
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,12 +64,9 @@ func (m repairer) ZoneDown(ctx context.Context, zone string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	for _, z := range out.AvailabilityZones {
-		if z.State != "" && z.State != ec2types.AvailabilityZoneStateAvailable {
-			return true, nil
-		}
-	}
-	return false, nil
+	return slices.ContainsFunc(out.AvailabilityZones, func(z ec2types.AvailabilityZone) bool {
+		return z.State != "" && z.State != ec2types.AvailabilityZoneStateAvailable
+	}), nil
 }
 
 // launchesRead is how many activities of a group are read: more than an hour of failures.
@@ -89,9 +88,7 @@ func (g autoScalingGroups) LastLaunch(ctx context.Context, group string) (repair
 		if a.StatusCode != asgtypes.ScalingActivityStatusCodeFailed {
 			break
 		}
-		if last.Failure == "" {
-			last.Failure = aws.ToString(a.StatusMessage)
-		}
+		last.Failure = cmp.Or(last.Failure, aws.ToString(a.StatusMessage))
 		last.Since = aws.ToTime(a.StartTime)
 	}
 	return last, nil

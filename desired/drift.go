@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -47,12 +48,7 @@ type DriftPolicy string
 // well-formed policy leaves to its one word without a class, is fixed if there is no such word.
 func (p DriftPolicy) Mode(class string) DriftMode {
 	modes, _ := parseDrift(string(p))
-	for _, c := range []string{class, ""} {
-		if mode, named := modes[c]; named {
-			return mode
-		}
-	}
-	return FixDrift
+	return cmp.Or(modes[class], modes[""], FixDrift)
 }
 
 func isDriftPolicy(_ manifest, value string) string {

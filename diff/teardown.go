@@ -1,6 +1,8 @@
 package diff
 
 import (
+	"slices"
+
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -41,10 +43,7 @@ func (p *Plan) leavesStore(ref topology.Ref) bool {
 // explainTakenBack says what becomes of etcd's data when a volume shows that a deletion
 // had begun.
 func (p *Plan) explainTakenBack(have topology.Topology) {
-	begun := false
-	for _, v := range topology.Of[topology.Volume](have) {
-		begun = begun || v.Tags[topology.TagRetired] != ""
-	}
+	begun := slices.ContainsFunc(topology.Of[topology.Volume](have), func(v topology.Volume) bool { return v.Tags[topology.TagRetired] != "" })
 	for i := range p.Changes {
 		c := &p.Changes[i]
 		switch {

@@ -26,12 +26,7 @@ func (c Change) creates() bool { return c.Have == nil && c.Want != nil }
 func (c Change) removes() bool { return c.Want == nil }
 
 // either is the wanted side, or the other one where nothing is wanted any more.
-func (c Change) either() topology.Resource {
-	if c.Want == nil {
-		return c.Have
-	}
-	return c.Want
-}
+func (c Change) either() topology.Resource { return cmp.Or(c.Want, c.Have) }
 
 // has reports whether the change creates the resource, or touches a field whose path begins so.
 func (c Change) has(path string) bool {

@@ -20,22 +20,14 @@ import (
 type class struct{ families, onDemand, spot string }
 
 // classes are told by the letters before a family's generation.
-var classes = func() map[string]class {
-	all := map[string]class{}
-	for _, c := range []class{
-		{"a c d h i im is m r t z", "L-1216C47A", "L-34B43A08"},
-		{"f", "L-74FC7D96", "L-88CF9481"},
-		{"g gr vt", "L-DB2E81BA", "L-3819A6DF"},
-		{"inf", "L-1945791B", "L-B5D1601B"},
-		{"p", "L-417A185B", "L-7212CCBC"},
-		{"x", "L-7295265B", "L-E3A00192"},
-	} {
-		for letters := range strings.FieldsSeq(c.families) {
-			all[letters] = c
-		}
-	}
-	return all
-}()
+var classes = []class{
+	{"a c d h i im is m r t z", "L-1216C47A", "L-34B43A08"},
+	{"f", "L-74FC7D96", "L-88CF9481"},
+	{"g gr vt", "L-DB2E81BA", "L-3819A6DF"},
+	{"inf", "L-1945791B", "L-B5D1601B"},
+	{"p", "L-417A185B", "L-7212CCBC"},
+	{"x", "L-7295265B", "L-E3A00192"},
+}
 
 // bucket is what counts against one quota of vCPUs.
 type bucket struct {
@@ -55,8 +47,11 @@ func (b bucket) quota() quota {
 func bucketOf(name string, spot bool) (b bucket, vcpus int, ok bool) {
 	t, known := instancetype.Find(name)
 	letters := name[:max(0, strings.IndexAny(name, "0123456789-"))]
-	c, limited := classes[letters]
-	return bucket{c, spot}, t.VCPUs, known && limited
+	i := slices.IndexFunc(classes, func(c class) bool { return slices.Contains(strings.Fields(c.families), letters) })
+	if i < 0 {
+		return bucket{}, 0, false
+	}
+	return bucket{classes[i], spot}, t.VCPUs, known
 }
 
 // computeDemands count the vCPUs of the instances to come. They share one check of the instances that run.

@@ -14,6 +14,7 @@
 package order
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -165,10 +166,7 @@ var attachedKinds = map[topology.Kind]bool{
 // until they say that they are ready. It may only be there while they know of it: it
 // comes after the instances were replaced, and goes before.
 func holdsNewInstances(c diff.Change) bool {
-	hook, ok := c.Want.(topology.LifecycleHook)
-	if !ok {
-		hook, ok = c.Have.(topology.LifecycleHook)
-	}
+	hook, ok := cmp.Or(c.Want, c.Have).(topology.LifecycleHook)
 	return ok && hook.Transition == topology.Launching
 }
 
@@ -304,12 +302,8 @@ func last(steps []Step) []topology.Ref {
 
 // roleOf is that of the group that is wanted, or else of the one that goes.
 func roleOf(c diff.Change) topology.Role {
-	for _, r := range []topology.Resource{c.Want, c.Have} {
-		if group, ok := r.(topology.AutoScalingGroup); ok {
-			return group.Role
-		}
-	}
-	return ""
+	group, _ := cmp.Or(c.Want, c.Have).(topology.AutoScalingGroup)
+	return group.Role
 }
 
 func zoneOf(c diff.Change) string {

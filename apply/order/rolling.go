@@ -68,10 +68,7 @@ var followers = map[topology.Role]string{
 func rolling(rolls []diff.Change, earlier []Step, now Status) []Step {
 	byRole := map[topology.Role][]diff.Change{}
 	for _, c := range rolls {
-		role := roleOf(c)
-		if role == "" { // the role of its instances is unknown, or they are Karpenter's
-			role = topology.Worker
-		}
+		role := cmp.Or(roleOf(c), topology.Worker) // the role of its instances may be unknown, or they are Karpenter's
 		byRole[role] = append(byRole[role], c)
 	}
 	steps := chained(byRole[topology.ControlPlane], earlier, now)

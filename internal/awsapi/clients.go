@@ -1,6 +1,7 @@
 package awsapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -133,12 +134,6 @@ func pathStyle(o *s3.Options) { o.UsePathStyle = o.BaseEndpoint != nil }
 
 func (o Options) retryer() aws.Retryer {
 	return retry.NewStandard(func(s *retry.StandardOptions) {
-		s.MaxAttempts, s.MaxBackoff = 6, 20*time.Second
-		if o.MaxAttempts > 0 {
-			s.MaxAttempts = o.MaxAttempts
-		}
-		if o.MaxBackoff > 0 {
-			s.MaxBackoff = o.MaxBackoff
-		}
+		s.MaxAttempts, s.MaxBackoff = cmp.Or(o.MaxAttempts, 6), cmp.Or(o.MaxBackoff, 20*time.Second)
 	})
 }

@@ -61,8 +61,7 @@ func collect(ctx context.Context, operation string, metadata middleware.Metadata
 		return
 	}
 	id, _ := awsmiddleware.GetRequestIDMetadata(metadata)
-	var answer *awshttp.ResponseError
-	if errors.As(err, &answer) && id == "" {
+	if answer, ok := errors.AsType[*awshttp.ResponseError](err); ok && id == "" {
 		id = answer.ServiceRequestID()
 	}
 	r.add(Request{Operation: operation, ID: id, Failed: err != nil})
