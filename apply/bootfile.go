@@ -166,10 +166,8 @@ func (r *run) correct(ctx context.Context, c diff.Change) error {
 	if err != nil {
 		return err
 	}
-	if spec := awsapi.TemplateOf(live); spec != nil {
-		if err := r.applier.boot.keep(ctx, r.known(), want, aws.ToString(spec.Version)); err != nil {
-			return err
-		}
+	if err := r.applier.boot.keep(ctx, r.known(), want, groupOf(live).Pinned); err != nil {
+		return err
 	}
 	return r.applier.boot.write(ctx, r.known(), want.BootFiles)
 }

@@ -25,15 +25,12 @@ func (e env) classicELBs() row {
 	return handled(handler[topology.ClassicELB]{
 		make: l.make, takeUp: l.takeUp, tag: l.tag,
 		fields: []field[topology.ClassicELB]{
-			{"securityGroups", func(ctx context.Context, t task[topology.ClassicELB]) error {
-				_, err := l.api.ApplySecurityGroupsToLoadBalancer(ctx, &classicelb.ApplySecurityGroupsToLoadBalancerInput{LoadBalancerName: &t.id, SecurityGroups: t.idsOf(t.want.SecurityGroups)})
-				return err
-			}, later},
-			{"subnets", func(ctx context.Context, t task[topology.ClassicELB]) error { // diff refuses to give a zone up
-				add := t.idsOf(missing(t.want.Subnets, t.have.Subnets))
-				_, err := l.api.AttachLoadBalancerToSubnets(ctx, &classicelb.AttachLoadBalancerToSubnetsInput{LoadBalancerName: &t.id, Subnets: add})
-				return err
-			}, later},
+			{"securityGroups", calling(l.api.ApplySecurityGroupsToLoadBalancer, func(t task[topology.ClassicELB], in *classicelb.ApplySecurityGroupsToLoadBalancerInput) {
+				in.LoadBalancerName, in.SecurityGroups = &t.id, t.idsOf(t.want.SecurityGroups)
+			}), later},
+			{"subnets", calling(l.api.AttachLoadBalancerToSubnets, func(t task[topology.ClassicELB], in *classicelb.AttachLoadBalancerToSubnetsInput) {
+				in.LoadBalancerName, in.Subnets = &t.id, t.idsOf(missing(t.want.Subnets, t.have.Subnets)) // diff refuses to give a zone up
+			}), later},
 			{"listeners", l.setListeners, later},
 			{"healthCheck", l.setHealthCheck, always},
 			{"crossZone idleTimeout drainingTimeout accessLog", l.setAttributes, always},

@@ -18,10 +18,9 @@ func (e env) lifecycleHooks() row {
 			DefaultResult: &t.want.DefaultResult, HeartbeatTimeout: aws.Int32(int32(t.want.Heartbeat)),
 		})
 		return err
-	}, func(ctx context.Context, t task[topology.LifecycleHook]) error { // and lets the instances go that wait for it
-		_, err := api.DeleteLifecycleHook(ctx, &autoscaling.DeleteLifecycleHookInput{AutoScalingGroupName: &t.have.Group.Name, LifecycleHookName: &t.have.Name})
-		return err
-	}))
+	}, calling(api.DeleteLifecycleHook, func(t task[topology.LifecycleHook], in *autoscaling.DeleteLifecycleHookInput) { // and lets the instances go that wait for it
+		in.AutoScalingGroupName, in.LifecycleHookName = &t.have.Group.Name, &t.have.Name
+	})))
 }
 
 // putting handles what is put on an Auto Scaling group. It has no AWS id, and is bound to its own reference's name. One

@@ -30,18 +30,15 @@ func (e env) loadBalancers() row {
 		tag: e.tagELB,
 		// Subnets are added before the address type changes, which all of them must support.
 		fields: []field[topology.LoadBalancer]{
-			{"subnets", func(ctx context.Context, t task[topology.LoadBalancer]) error {
-				_, err := e.clients.ELB.SetSubnets(ctx, &elb.SetSubnetsInput{LoadBalancerArn: &t.id, SubnetMappings: mappingsOf(t)})
-				return err
-			}, later},
-			{"securityGroups", func(ctx context.Context, t task[topology.LoadBalancer]) error {
-				_, err := e.clients.ELB.SetSecurityGroups(ctx, &elb.SetSecurityGroupsInput{LoadBalancerArn: &t.id, SecurityGroups: t.idsOf(t.want.SecurityGroups)})
-				return err
-			}, later},
-			{"addressType", func(ctx context.Context, t task[topology.LoadBalancer]) error {
-				_, err := e.clients.ELB.SetIpAddressType(ctx, &elb.SetIpAddressTypeInput{LoadBalancerArn: &t.id, IpAddressType: elbtypes.IpAddressType(t.want.AddressType)})
-				return err
-			}, later},
+			{"subnets", calling(e.clients.ELB.SetSubnets, func(t task[topology.LoadBalancer], in *elb.SetSubnetsInput) {
+				in.LoadBalancerArn, in.SubnetMappings = &t.id, mappingsOf(t)
+			}), later},
+			{"securityGroups", calling(e.clients.ELB.SetSecurityGroups, func(t task[topology.LoadBalancer], in *elb.SetSecurityGroupsInput) {
+				in.LoadBalancerArn, in.SecurityGroups = &t.id, t.idsOf(t.want.SecurityGroups)
+			}), later},
+			{"addressType", calling(e.clients.ELB.SetIpAddressType, func(t task[topology.LoadBalancer], in *elb.SetIpAddressTypeInput) {
+				in.LoadBalancerArn, in.IpAddressType = &t.id, elbtypes.IpAddressType(t.want.AddressType)
+			}), later},
 			{"crossZone accessLog", l.setAttributes, always},
 		},
 		remove: calling(e.clients.ELB.DeleteLoadBalancer, func(t task[topology.LoadBalancer], in *elb.DeleteLoadBalancerInput) { in.LoadBalancerArn = &t.id }),

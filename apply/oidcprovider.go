@@ -27,10 +27,9 @@ func (e env) oidcProviders() row {
 		},
 		takeUp: p.takeUp, tag: p.tag,
 		fields: []field[topology.OIDCProvider]{
-			{"thumbprints", func(ctx context.Context, t task[topology.OIDCProvider]) error {
-				_, err := p.api.UpdateOpenIDConnectProviderThumbprint(ctx, &iam.UpdateOpenIDConnectProviderThumbprintInput{OpenIDConnectProviderArn: &t.id, ThumbprintList: t.want.Thumbprints})
-				return err
-			}, later},
+			{"thumbprints", calling(p.api.UpdateOpenIDConnectProviderThumbprint, func(t task[topology.OIDCProvider], in *iam.UpdateOpenIDConnectProviderThumbprintInput) {
+				in.OpenIDConnectProviderArn, in.ThumbprintList = &t.id, t.want.Thumbprints
+			}), later},
 			{"clientIDs", p.setClients, later},
 		},
 		remove: calling(p.api.DeleteOpenIDConnectProvider, func(t task[topology.OIDCProvider], in *iam.DeleteOpenIDConnectProviderInput) {

@@ -23,8 +23,7 @@ func (e env) scalingPolicies() row {
 			},
 		})
 		return err
-	}, func(ctx context.Context, t task[topology.ScalingPolicy]) error { // the group keeps the capacity that it has
-		_, err := api.DeletePolicy(ctx, &autoscaling.DeletePolicyInput{AutoScalingGroupName: &t.have.Group.Name, PolicyName: &t.have.Name})
-		return err
-	}))
+	}, calling(api.DeletePolicy, func(t task[topology.ScalingPolicy], in *autoscaling.DeletePolicyInput) { // the group keeps the capacity that it has
+		in.AutoScalingGroupName, in.PolicyName = &t.have.Group.Name, &t.have.Name
+	})))
 }

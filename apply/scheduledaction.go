@@ -32,9 +32,8 @@ func (e env) scheduledActions() row {
 		}
 		_, err := api.PutScheduledUpdateGroupAction(ctx, in)
 		return err
-	}, func(ctx context.Context, t task[topology.ScheduledAction]) error {
+	}, calling(api.DeleteScheduledAction, func(t task[topology.ScheduledAction], in *autoscaling.DeleteScheduledActionInput) {
 		// The group keeps the bounds that it has; if those are the action's, the next reconcile sees them drift from the manifest.
-		_, err := api.DeleteScheduledAction(ctx, &autoscaling.DeleteScheduledActionInput{AutoScalingGroupName: &t.have.Group.Name, ScheduledActionName: &t.have.Name})
-		return err
-	}))
+		in.AutoScalingGroupName, in.ScheduledActionName = &t.have.Group.Name, &t.have.Name
+	})))
 }

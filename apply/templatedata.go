@@ -30,12 +30,10 @@ func templateData(t task[topology.LaunchTemplate], region string) (*ec2types.Req
 		MetadataOptions:     metadataOptions(want),
 		Monitoring:          &ec2types.LaunchTemplatesMonitoringRequest{Enabled: aws.Bool(want.Monitoring)},
 		TagSpecifications:   instanceTags(want.Tags),
+		UserData:            awsapi.Present(base64.StdEncoding.EncodeToString([]byte(want.UserData))),
 	}
 	if want.EBSOptimized {
 		data.EbsOptimized = aws.Bool(true) // kops, too, says nothing else
-	}
-	if want.UserData != "" {
-		data.UserData = aws.String(base64.StdEncoding.EncodeToString([]byte(want.UserData)))
 	}
 	if want.CPUCredits != "" {
 		data.CreditSpecification = &ec2types.CreditSpecificationRequest{CpuCredits: aws.String(want.CPUCredits)}

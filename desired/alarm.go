@@ -29,10 +29,8 @@ func (m manifest) alarms(made topology.Topology) []topology.Alarm {
 		return nil
 	}
 	var alarms []topology.Alarm
-	for _, g := range topology.Of[topology.AutoScalingGroup](made) {
-		if g.Role == topology.ControlPlane {
-			alarms = append(alarms, m.lostInstances(g))
-		}
+	for _, g := range topology.ControlPlaneGroups(made) {
+		alarms = append(alarms, m.lostInstances(g))
 	}
 	for _, l := range topology.Of[topology.Listener](made) {
 		// With a certificate there are two: one ends TLS, the other reconciles it on.

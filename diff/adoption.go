@@ -13,15 +13,10 @@ func followChange(want, have topology.AutoScalingGroup) []FieldChange {
 
 // noteFollowers tells of the groups that follow a word and not a number.
 func (p *Plan) noteFollowers(have topology.Topology) {
-	changed := map[topology.Ref]Effect{}
-	for _, c := range p.Changes {
-		changed[c.Ref] = c.Effect
-	}
 	for _, group := range topology.Of[topology.AutoScalingGroup](have) {
-		effect, listed := changed[group.Ref()]
-		switch {
-		case group.Follows == "" || listed && (effect == Delete || effect == Forbid):
-		case changed[group.LaunchTemplate] == InPlace:
+		switch effect := p.Change(group.Ref()).Effect; {
+		case group.Follows == "" || effect == Delete || effect == Forbid:
+		case p.Change(group.LaunchTemplate).Effect == InPlace:
 			p.note(group.Ref(), "it follows "+group.Follows+" of its launch template, and is pinned to the version of now before the new one is made")
 		case effect != Roll:
 			p.note(group.Ref(), "it follows "+group.Follows+" of its launch template, which is no difference; it is pinned to a version by number when the template first changes or the group first rolls")

@@ -43,9 +43,7 @@ func (c *Change) suspend(process string) {
 	const path = "suspendedProcesses"
 	c.Want = want
 	c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool { return f.Path == path })
-	if is, was := text(want.SuspendedProcesses), text(have.SuspendedProcesses); is != was {
-		c.Fields = append(c.Fields, FieldChange{Path: path, Effect: InPlace, Have: was, Want: is})
-	}
+	c.Fields = append(c.Fields, on(InPlace, path)(want, have)...)
 }
 
 // excess are the instances to end: first those that do no work, then those that would be replaced anyway, then from the

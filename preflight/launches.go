@@ -121,13 +121,11 @@ func (l launch) request(ids topology.Bindings, subnet string) *ec2.RunInstancesI
 		DryRun: dry, MinCount: aws.Int32(1), MaxCount: aws.Int32(1), ImageId: aws.String(ids[topology.Ref{Kind: topology.KindImage, Name: t.Image}]),
 		InstanceType: ec2types.InstanceType(t.InstanceType), NetworkInterfaces: []ec2types.InstanceNetworkInterfaceSpecification{card},
 		BlockDeviceMappings: disks(t.BlockDevices, ids[topology.Ref{Kind: topology.KindRootDevice, Name: t.Image}]),
+		UserData:            awsapi.Present(base64.StdEncoding.EncodeToString([]byte(t.UserData))),
 		TagSpecifications:   slices.Concat(awsapi.Tagged(ec2types.ResourceTypeInstance, t.Tags), awsapi.Tagged(ec2types.ResourceTypeVolume, t.Tags), awsapi.Tagged(ec2types.ResourceTypeNetworkInterface, t.Tags)),
 	}
 	if types := typesOf(l.group, t); len(types) > 0 {
 		in.InstanceType = ec2types.InstanceType(types[0])
-	}
-	if t.UserData != "" {
-		in.UserData = aws.String(base64.StdEncoding.EncodeToString([]byte(t.UserData)))
 	}
 	if t.Tenancy != "" {
 		in.Placement = &ec2types.Placement{Tenancy: ec2types.Tenancy(t.Tenancy)}

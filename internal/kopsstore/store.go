@@ -23,6 +23,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/quorate/quorate/internal/awsapi"
 )
@@ -256,16 +257,14 @@ func (b bucket) Objects(ctx context.Context, prefix, after string) ([]Object, er
 	if after != "" {
 		in.StartAfter = aws.String(b.key(after))
 	}
+	listed, err := awsapi.All(ctx, s3.NewListObjectsV2Paginator(b.client, in), func(p *s3.ListObjectsV2Output) []s3types.Object { return p.Contents })
+	if err != nil {
+		return nil, b.failed("list", prefix, err)
+	}
 	var found []Object
-	for pages := s3.NewListObjectsV2Paginator(b.client, in); pages.HasMorePages(); {
-		page, err := pages.NextPage(ctx)
-		if err != nil {
-			return nil, b.failed("list", prefix, err)
-		}
-		for _, o := range page.Contents {
-			key := strings.TrimPrefix(strings.TrimPrefix(aws.ToString(o.Key), b.prefix), "/")
-			found = append(found, Object{key, strings.Trim(aws.ToString(o.ETag), `"`), aws.ToTime(o.LastModified)})
-		}
+	for _, o := range listed {
+		key := strings.TrimPrefix(strings.TrimPrefix(aws.ToString(o.Key), b.prefix), "/")
+		found = append(found, Object{key, strings.Trim(aws.ToString(o.ETag), `"`), aws.ToTime(o.LastModified)})
 	}
 	return found, nil
 }
