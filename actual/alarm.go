@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
 	cwtypes "github.com/aws/aws-sdk-go-v2/service/cloudwatch/types"
 
@@ -24,11 +23,7 @@ type alarmAnswers struct {
 // searched by tag; and only if a group is marked to have some, or the cluster ends, whose
 // groups go first. The alarms that AWS makes for scaling policies have other names.
 func observeAlarms(ctx context.Context, o *observation) error {
-	marked := slices.ContainsFunc(o.groups.found, func(g asgtypes.AutoScalingGroup) bool {
-		_, marked := groupTags(g.Tags)[topology.TagAlarms]
-		return marked
-	})
-	if !marked && !o.scope.Ends {
+	if len(o.groupsWith(topology.TagAlarms)) == 0 && !o.scope.Ends {
 		return nil
 	}
 	pages := cloudwatch.NewDescribeAlarmsPaginator(o.clients.CloudWatch, &cloudwatch.DescribeAlarmsInput{

@@ -107,6 +107,17 @@ func groupTags(list []asgtypes.TagDescription) topology.Tags {
 	return tagsFrom(list, func(t asgtypes.TagDescription) (*string, *string) { return t.Key, t.Value })
 }
 
+// groupsWith are the names of the groups that have a tag.
+func (o *observation) groupsWith(tag string) []*string {
+	var names []*string
+	for _, g := range o.groups.found {
+		if _, has := groupTags(g.Tags)[tag]; has {
+			names = append(names, g.AutoScalingGroupName)
+		}
+	}
+	return names
+}
+
 // marks are the tags that are no part of a topology, of the groups of either kind that have any.
 func (o *observation) marks() map[topology.Ref]topology.Tags {
 	marks := map[topology.Ref]topology.Tags{}

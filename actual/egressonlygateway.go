@@ -57,11 +57,7 @@ func (o *observation) observeEgressOnly(ctx context.Context, filters []ec2types.
 func convertEgressOnlyGateways(o *observation) {
 	for _, g := range o.egressOnly.found {
 		id, tags, vpc := aws.ToString(g.EgressOnlyInternetGatewayId), ec2Tags(g.Tags), attachment(g.Attachments)
-		who, ok := identity{aws.ToString(vpc), topology.Shared}, true
-		if !o.isShared(topology.KindEgressOnlyGateway, who.name) {
-			who, ok = o.identify(candidate{kind: topology.KindEgressOnlyGateway, id: id, tags: tags})
-		}
-		if ok {
+		if who, ok := o.identifyBy(vpc, candidate{kind: topology.KindEgressOnlyGateway, id: id, tags: tags}); ok {
 			o.add(id, topology.EgressOnlyGateway{Name: who.name, VPC: o.ref(vpc), Tags: tags, Ownership: who.owner})
 		}
 	}

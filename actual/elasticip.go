@@ -36,11 +36,7 @@ func observeElasticIPs(ctx context.Context, o *observation) (err error) {
 func convertElasticIPs(o *observation) {
 	for _, a := range o.elasticIPs {
 		id, tags := aws.ToString(a.AllocationId), ec2Tags(a.Tags)
-		if given := aws.ToString(a.PublicIp); o.isShared(topology.KindElasticIP, given) {
-			o.add(id, topology.ElasticIP{Name: given, Tags: tags, Ownership: topology.Shared})
-			continue
-		}
-		if who, ok := o.identify(candidate{kind: topology.KindElasticIP, id: id, tags: tags}); ok {
+		if who, ok := o.identifyBy(a.PublicIp, candidate{kind: topology.KindElasticIP, id: id, tags: tags}); ok {
 			o.add(id, topology.ElasticIP{Name: who.name, Tags: tags, Ownership: who.owner})
 		}
 	}

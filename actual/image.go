@@ -110,11 +110,7 @@ func rootSize(image ec2types.Image) int {
 // observeStrayImages asks for the images of templates that the manifest no longer names,
 // because only the image knows which of the disks is the root device.
 func observeStrayImages(ctx context.Context, o *observation) error {
-	known := map[string]bool{}
-	for _, image := range o.images.byName {
-		known[aws.ToString(image.ImageId)] = true
-	}
-	ids := slices.DeleteFunc(o.templateImages(), func(id string) bool { return known[id] })
+	ids := slices.DeleteFunc(o.templateImages(), func(id string) bool { return o.images.withID(id).ImageId != nil })
 	strays, err := awsapi.Each(ctx, ids, awsapi.IfThere(o.image))
 	o.images.strays = existing(strays)
 	return err
@@ -153,12 +149,12 @@ func (o *observation) imageName(template, ami string) string {
 	return ami
 }
 
-// rootDevice is the name of an AMI's root device; empty if the AMI is gone.
-func (o *observation) rootDevice(ami string) string {
-	for _, image := range o.images.known() {
+// withID is the known image of an AMI id; zero if the AMI is gone, or was not asked for yet.
+func (a imageAnswers) withID(ami string) ec2types.Image {
+	for _, image := range a.known() {
 		if aws.ToString(image.ImageId) == ami {
-			return aws.ToString(image.RootDeviceName)
+			return image
 		}
 	}
-	return ""
+	return ec2types.Image{}
 }

@@ -19,14 +19,7 @@ import (
 // observeInstances leaves out terminated instances, which AWS shows for another hour.
 func observeInstances(ctx context.Context, o *observation) (err error) {
 	alive := awsapi.Filter("instance-state-name", "pending", "running", "shutting-down", "stopping", "stopped")
-	pages := ec2.NewDescribeInstancesPaginator(o.clients.EC2, &ec2.DescribeInstancesInput{Filters: append(o.ours(), alive), MaxResults: page1000})
-	o.described, err = awsapi.All(ctx, pages, func(p *ec2.DescribeInstancesOutput) []ec2types.Instance {
-		var described []ec2types.Instance
-		for _, r := range p.Reservations {
-			described = append(described, r.Instances...)
-		}
-		return described
-	})
+	o.described, err = awsapi.Instances(ctx, o.clients.EC2, &ec2.DescribeInstancesInput{Filters: append(o.ours(), alive), MaxResults: page1000})
 	return err
 }
 

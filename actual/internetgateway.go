@@ -22,12 +22,8 @@ func observeInternetGateways(ctx context.Context, o *observation) (err error) {
 func convertInternetGateways(o *observation) {
 	for _, g := range o.gateways {
 		id, tags, vpc := aws.ToString(g.InternetGatewayId), ec2Tags(g.Tags), attachment(g.Attachments)
-		who, ok := identity{aws.ToString(vpc), topology.Shared}, true
 		// A manifest knows the gateway of a shared VPC by the VPC: it has one at most.
-		if !o.isShared(topology.KindInternetGateway, who.name) {
-			who, ok = o.identify(candidate{kind: topology.KindInternetGateway, id: id, tags: tags})
-		}
-		if ok {
+		if who, ok := o.identifyBy(vpc, candidate{kind: topology.KindInternetGateway, id: id, tags: tags}); ok {
 			o.add(id, topology.InternetGateway{Name: who.name, VPC: o.ref(vpc), Tags: tags, Ownership: who.owner})
 		}
 	}

@@ -43,11 +43,8 @@ func observeRemains(ctx context.Context, o *observation) error {
 	if !o.scope.Ends {
 		return nil
 	}
-	snapshots := ec2.NewDescribeSnapshotsPaginator(o.clients.EC2, &ec2.DescribeSnapshotsInput{
-		OwnerIds: []string{"self"}, MaxResults: page1000, Filters: []ec2types.Filter{awsapi.Filter("tag:"+topology.TagCluster, o.scope.Cluster)},
-	})
 	var err error
-	o.remains.snapshots, err = awsapi.All(ctx, snapshots, func(p *ec2.DescribeSnapshotsOutput) []ec2types.Snapshot { return p.Snapshots })
+	o.remains.snapshots, err = awsapi.OwnSnapshots(ctx, o.clients.EC2, awsapi.Filter("tag:"+topology.TagCluster, o.scope.Cluster))
 	networks := o.networks()
 	if err != nil || len(networks) == 0 {
 		return err

@@ -3,6 +3,7 @@ package actual
 import (
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/condition"
@@ -66,6 +67,14 @@ func (o *observation) identify(c candidate) (who identity, ok bool) {
 		return identity{}, false
 	}
 	return identity{c.tags[topology.TagName], topology.Owned}, true
+}
+
+// identifyBy is [observation.identify] for what a manifest may give by something else than its id.
+func (o *observation) identifyBy(given *string, c candidate) (who identity, ok bool) {
+	if name := aws.ToString(given); o.isShared(c.kind, name) {
+		return identity{name, topology.Shared}, true
+	}
+	return o.identify(c)
 }
 
 // addLeftover notes something of ours that is no resource of the topology.

@@ -15,15 +15,7 @@ import (
 // scaledGroups are the names of the groups that have, or may have, policies and
 // scheduled actions of ours: AWS has no call for several groups at once, and most
 // groups have none.
-func (o *observation) scaledGroups() []*string {
-	var names []*string
-	for _, g := range o.groups.found {
-		if _, marked := groupTags(g.Tags)[topology.TagScaling]; marked {
-			names = append(names, g.AutoScalingGroupName)
-		}
-	}
-	return names
-}
+func (o *observation) scaledGroups() []*string { return o.groupsWith(topology.TagScaling) }
 
 func observeScalingPolicies(ctx context.Context, o *observation) error {
 	answers, err := awsapi.Each(ctx, o.scaledGroups(), awsapi.IfThere(func(ctx context.Context, group *string) ([]asgtypes.ScalingPolicy, error) {

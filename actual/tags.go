@@ -17,13 +17,10 @@ import (
 // tagsFrom collects tags without those that AWS writes itself and those by which the service remembers:
 // no manifest can want them.
 func tagsFrom[T any](list []T, pair func(T) (key, value *string)) topology.Tags {
-	tags := topology.Tags{}
-	for _, tag := range list {
-		key, value := pair(tag)
-		if !strings.HasPrefix(aws.ToString(key), topology.TagAWSReserved) && !topology.IsMark(aws.ToString(key)) {
-			tags[aws.ToString(key)] = aws.ToString(value)
-		}
-	}
+	tags := topology.Tags(attributesFrom(list, pair))
+	maps.DeleteFunc(tags, func(key, _ string) bool {
+		return strings.HasPrefix(key, topology.TagAWSReserved) || topology.IsMark(key)
+	})
 	return tags
 }
 

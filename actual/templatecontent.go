@@ -18,6 +18,7 @@ import (
 // no instance be replaced, because a user deleted a key pair.
 func (o *observation) templateContent(name string, v ec2types.LaunchTemplateVersion) topology.LaunchTemplate {
 	data := cmp.Or(v.LaunchTemplateData, &ec2types.ResponseLaunchTemplateData{})
+	image := o.images.withID(aws.ToString(data.ImageId))
 	card := networkInterface(data)
 	metadata := cmp.Or(data.MetadataOptions, &ec2types.LaunchTemplateInstanceMetadataOptions{})
 	content := topology.LaunchTemplate{
@@ -29,7 +30,7 @@ func (o *observation) templateContent(name string, v ec2types.LaunchTemplateVers
 		SecurityGroups:    o.refsOf(card.Groups),
 		AssociatePublicIP: aws.ToBool(card.AssociatePublicIpAddress),
 		IPv6Addresses:     int(aws.ToInt32(card.Ipv6AddressCount)),
-		BlockDevices:      blockDevices(data.BlockDeviceMappings, o.rootDevice(aws.ToString(data.ImageId))),
+		BlockDevices:      blockDevices(data.BlockDeviceMappings, aws.ToString(image.RootDeviceName)),
 		HTTPTokens:        string(cmp.Or(metadata.HttpTokens, ec2types.LaunchTemplateHttpTokensStateOptional)),
 		HTTPHopLimit:      int(cmp.Or(aws.ToInt32(metadata.HttpPutResponseHopLimit), 1)),
 		MetadataIPv6:      metadata.HttpProtocolIpv6 == ec2types.LaunchTemplateInstanceMetadataProtocolIpv6Enabled,

@@ -31,11 +31,7 @@ type backups struct {
 // Backups finds the snapshots of volumes, the newest first. The volumes are given by id, each with its etcd cluster: one of
 // a volume that the cluster has no longer is none.
 func (b backups) Backups(ctx context.Context, etcds map[string]string) (controlplane.Backups, error) {
-	pages := ec2.NewDescribeSnapshotsPaginator(b.api, &ec2.DescribeSnapshotsInput{
-		OwnerIds: []string{"self"}, MaxResults: aws.Int32(1000), // the most that AWS gives at once
-		Filters: []ec2types.Filter{awsapi.Filter("tag:"+topology.TagCluster, b.cluster), awsapi.Filter("tag-key", topology.TagBackup)},
-	})
-	snapshots, err := awsapi.All(ctx, pages, func(p *ec2.DescribeSnapshotsOutput) []ec2types.Snapshot { return p.Snapshots })
+	snapshots, err := awsapi.OwnSnapshots(ctx, b.api, awsapi.Filter("tag:"+topology.TagCluster, b.cluster), awsapi.Filter("tag-key", topology.TagBackup))
 	if err != nil {
 		return nil, fmt.Errorf("list snapshots of etcd: %w", err)
 	}

@@ -36,12 +36,7 @@ func (b balancers) Deregister(ctx context.Context, ref topology.Ref, instance st
 	case err != nil:
 		return err
 	case ref.Kind == topology.KindClassicELB:
-		_, err = b.classic.DeregisterInstancesFromLoadBalancer(ctx, &classicelb.DeregisterInstancesFromLoadBalancerInput{
-			LoadBalancerName: &id, Instances: []classictypes.Instance{{InstanceId: &instance}},
-		})
-		if awsapi.Code(err) == "InvalidInstance" {
-			return nil // it is registered no longer
-		}
+		err = leaveClassic(ctx, b.classic, id, classictypes.Instance{InstanceId: &instance})
 	default:
 		_, err = b.targets.DeregisterTargets(ctx, &elb.DeregisterTargetsInput{TargetGroupArn: &id, Targets: []elbtypes.TargetDescription{{Id: &instance}}})
 	}

@@ -185,8 +185,12 @@ func (l classicELBs) deregister(ctx context.Context, name string, left map[strin
 	if len(stay) == 0 {
 		return nil
 	}
-	_, err := l.api.DeregisterInstancesFromLoadBalancer(ctx, &classicelb.DeregisterInstancesFromLoadBalancerInput{LoadBalancerName: &name, Instances: stay})
-	if err != nil && awsapi.Code(err) == "InvalidInstance" {
+	return leaveClassic(ctx, l.api, name, stay...)
+}
+
+func leaveClassic(ctx context.Context, api *classicelb.Client, name string, instances ...classictypes.Instance) error {
+	_, err := api.DeregisterInstancesFromLoadBalancer(ctx, &classicelb.DeregisterInstancesFromLoadBalancerInput{LoadBalancerName: &name, Instances: instances})
+	if awsapi.Code(err) == "InvalidInstance" {
 		return nil // it has left meanwhile
 	}
 	return err

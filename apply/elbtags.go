@@ -1,8 +1,8 @@
 package apply
 
 import (
+	"cmp"
 	"context"
-	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
@@ -31,16 +31,27 @@ func (e env) tagELB(ctx context.Context, arn string, tags tagChange) error {
 // takeUpELB returns the ARN of what was in the way of a creating call, if its tags
 // say that it is ours.
 func (e env) takeUpELB(ctx context.Context, ref topology.Ref, arn *string, conflict error) (string, error) {
-	out, err := e.clients.ELB.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: []string{aws.ToString(arn)}})
+	owner, err := elbTag(ctx, e.clients.ELB, aws.ToString(arn), topology.OwnershipTag(e.cluster))
+	if owner != string(topology.Owned) {
+		return "", cmp.Or(err, strange(ref, conflict))
+	}
+	return aws.ToString(arn), nil
+}
+
+// elbTag reads the value of one tag; empty if there is none.
+func elbTag(ctx context.Context, api elbTagger, arn, key string) (string, error) {
+	out, err := api.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: []string{arn}})
 	if err != nil {
 		return "", settling(err, tagsLate)
 	}
 	for _, d := range out.TagDescriptions {
-		if slices.ContainsFunc(d.Tags, func(t elbtypes.Tag) bool { return owns(e.cluster, t.Key, t.Value) }) {
-			return aws.ToString(arn), nil
+		for _, tag := range d.Tags {
+			if aws.ToString(tag.Key) == key {
+				return aws.ToString(tag.Value), nil
+			}
 		}
 	}
-	return "", strange(ref, conflict)
+	return "", nil
 }
 
 func elbTags(tags topology.Tags) []elbtypes.Tag {

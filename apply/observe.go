@@ -76,16 +76,13 @@ func groupOf(g asgtypes.AutoScalingGroup) controlplane.Group {
 }
 
 func (r reader) instances(ctx context.Context) (map[string]controlplane.Instance, error) {
-	pages := ec2.NewDescribeInstancesPaginator(r.ec2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
+	instances, err := awsapi.Instances(ctx, r.ec2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
 		awsapi.Filter("tag:"+topology.TagCluster, r.cluster), awsapi.Filter("tag:"+topology.TagRoleControl, "1"),
 		awsapi.Filter("instance-state-name", "pending", "running"),
 	}})
-	reservations, err := awsapi.All(ctx, pages, func(p *ec2.DescribeInstancesOutput) []ec2types.Reservation { return p.Reservations })
 	found := map[string]controlplane.Instance{}
-	for _, r := range reservations {
-		for _, i := range r.Instances {
-			found[aws.ToString(i.InstanceId)] = instanceOf(i)
-		}
+	for _, i := range instances {
+		found[aws.ToString(i.InstanceId)] = instanceOf(i)
 	}
 	return found, err
 }

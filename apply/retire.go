@@ -150,11 +150,7 @@ func (r retirer) prove(ctx context.Context, volumes map[string]ec2types.Volume) 
 }
 
 func (r retirer) snapshots(ctx context.Context, volumes []string) ([]ec2types.Snapshot, error) {
-	pages := ec2.NewDescribeSnapshotsPaginator(r.api, &ec2.DescribeSnapshotsInput{
-		OwnerIds: []string{"self"}, MaxResults: aws.Int32(1000), // the most that AWS gives at once
-		Filters: []ec2types.Filter{awsapi.Filter("volume-id", volumes...), awsapi.Filter("tag-key", topology.TagRetired)},
-	})
-	return awsapi.All(ctx, pages, func(p *ec2.DescribeSnapshotsOutput) []ec2types.Snapshot { return p.Snapshots })
+	return awsapi.OwnSnapshots(ctx, r.api, awsapi.Filter("volume-id", volumes...), awsapi.Filter("tag-key", topology.TagRetired))
 }
 
 // snapshot checks the volume's snapshot of its mark, or takes one: CreateSnapshot knows

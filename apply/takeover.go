@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
@@ -152,7 +151,7 @@ func (t takeovers) healthy(ctx context.Context, h heir, ref topology.Ref, servin
 
 // grace waits until no client can still be sent to the old load balancer. The first time it notes the time.
 func (t takeovers) grace(ctx context.Context, h heir) error {
-	tag, err := t.tag(ctx, h)
+	tag, err := elbTag(ctx, t.api, h.arn, topology.TagReplaces)
 	if err != nil {
 		return err
 	}
@@ -174,24 +173,9 @@ func (t takeovers) forget(ctx context.Context, h heir) error {
 	if h.old == "" {
 		return nil
 	}
-	tag, err := t.tag(ctx, h)
+	tag, err := elbTag(ctx, t.api, h.arn, topology.TagReplaces)
 	if err != nil || tag == "" {
 		return err
 	}
 	return setELBTags(ctx, t.api, h.arn, tagChange{drop: []string{topology.TagReplaces}})
-}
-
-func (t takeovers) tag(ctx context.Context, h heir) (string, error) {
-	out, err := t.api.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: []string{h.arn}})
-	if err != nil {
-		return "", settling(err, tagsLate)
-	}
-	for _, d := range out.TagDescriptions {
-		for _, tag := range d.Tags {
-			if aws.ToString(tag.Key) == topology.TagReplaces {
-				return aws.ToString(tag.Value), nil
-			}
-		}
-	}
-	return "", nil
 }

@@ -62,7 +62,7 @@ func surplusOf(c diff.Change) []diff.OldInstance {
 
 // shrink drains and ends instances at the group's pace, and its desired capacity goes down with each.
 func (r *run) shrink(ctx context.Context, group topology.AutoScalingGroup, surplus []diff.OldInstance, out *Outcome) error {
-	all, workers, err := r.workers(ctx, group, func(m topology.Instance) bool { return among(surplus, m) })
+	all, workers, err := r.workers(ctx, group, func(m topology.Instance) bool { return diff.Among(surplus, m) })
 	if err != nil {
 		return err
 	}
@@ -214,11 +214,7 @@ func (r *run) observeWorkers(ctx context.Context, group topology.AutoScalingGrou
 
 // isOld reports whether the plan replaces an instance.
 func (r *run) isOld(m topology.Instance) bool {
-	return slices.ContainsFunc(r.in.Plan.Changes, func(c diff.Change) bool { return among(c.Old, m) })
-}
-
-func among(all []diff.OldInstance, m topology.Instance) bool {
-	return slices.ContainsFunc(all, func(old diff.OldInstance) bool { return old.ID == m.ID })
+	return slices.ContainsFunc(r.in.Plan.Changes, func(c diff.Change) bool { return diff.Among(c.Old, m) })
 }
 
 // asSeen joins what this reconcile saw of an instance with what its group says now.

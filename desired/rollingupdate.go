@@ -3,6 +3,7 @@ package desired
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,19 +89,22 @@ func isMoment(_ manifest, value string) string {
 	return ""
 }
 
-func isAge(_ manifest, value string) string {
-	if d, err := time.ParseDuration(value); err != nil || d < leastAge {
-		return strconv.Quote(value) + ` is no time of at least 24 hours; write hours, such as "720h" for 30 days`
+// unbounded is the longest time that there is.
+const unbounded time.Duration = math.MaxInt64
+
+// isDuration checks for a time within bounds. The complaint stands behind the value.
+func isDuration(least, most time.Duration, complaint string) func(manifest, string) string {
+	return func(_ manifest, value string) string {
+		if d, err := time.ParseDuration(value); err != nil || d < least || d > most {
+			return strconv.Quote(value) + " " + complaint
+		}
+		return ""
 	}
-	return ""
 }
 
-func isRecoveryTime(_ manifest, value string) string {
-	if d, err := time.ParseDuration(value); err != nil || d < leastBack {
-		return strconv.Quote(value) + ` is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`
-	}
-	return ""
-}
+var isAge = isDuration(leastAge, unbounded, `is no time of at least 24 hours; write hours, such as "720h" for 30 days`)
+
+var isRecoveryTime = isDuration(leastBack, unbounded, `is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
 
 // leastBack is about what an instance takes that boots well; a limit below it would halt every roll.
 const leastBack = 5 * time.Minute
@@ -125,12 +129,7 @@ const (
 	mostSnapshotAge  = 24 * time.Hour
 )
 
-func isSnapshotAge(_ manifest, value string) string {
-	if d, err := time.ParseDuration(value); err != nil || d < leastSnapshotAge || d > mostSnapshotAge {
-		return strconv.Quote(value) + ` is no time from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`
-	}
-	return ""
-}
+var isSnapshotAge = isDuration(leastSnapshotAge, mostSnapshotAge, `is no time from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`)
 
 // Annotations of an InstanceGroup for what kops decides alone: it deletes pods that nothing would make
 // again, and gives up after 15 minutes.
@@ -143,13 +142,7 @@ const (
 // be taken for blocked.
 const leastForce = 5 * time.Minute
 
-func isDrainTime(_ manifest, value string) string {
-	d, err := time.ParseDuration(value)
-	if err != nil || d < leastForce {
-		return strconv.Quote(value) + ` is no time of at least 5 minutes; write one such as "2h", or remove the annotation to wait for ever`
-	}
-	return ""
-}
+var isDrainTime = isDuration(leastForce, unbounded, `is no time of at least 5 minutes; write one such as "2h", or remove the annotation to wait for ever`)
 
 // count reads 3 or "25%".
 func count(value any) (c topology.Count, ok bool) {

@@ -22,6 +22,11 @@ type OldInstance struct {
 	Outdated bool
 }
 
+// Among reports whether an instance is one of the old ones.
+func Among(old []OldInstance, m topology.Instance) bool {
+	return slices.ContainsFunc(old, func(o OldInstance) bool { return o.ID == m.ID })
+}
+
 // InstancesField stands for the instances of a group, which are no field of it.
 const InstancesField = "instances"
 
@@ -91,8 +96,7 @@ func (p Policy) expired(c Change, instances []topology.Instance) []OldInstance {
 	limit := time.Duration(group.MaxInstanceLifetime) * time.Second
 	var old []OldInstance
 	for _, m := range topology.Members(group.Ref(), instances) {
-		known := slices.ContainsFunc(c.Old, func(o OldInstance) bool { return o.ID == m.ID })
-		if !known && p.Now.Sub(m.Launched) > limit {
+		if !Among(c.Old, m) && p.Now.Sub(m.Launched) > limit {
 			old = append(old, OldInstance{Instance: m, Why: "launched longer ago than the new maxInstanceLifetime of " + printable.Duration(limit)})
 		}
 	}

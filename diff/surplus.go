@@ -59,7 +59,7 @@ func excess(group topology.AutoScalingGroup, instances []topology.Instance, old 
 		goes := slices.MinFunc(stay, func(a, b topology.Instance) int {
 			return cmp.Or(
 				cmp.Compare(rank(a.InService()), rank(b.InService())),
-				cmp.Compare(rank(isOld(b, old)), rank(isOld(a, old))),
+				cmp.Compare(rank(Among(old, b)), rank(Among(old, a))),
 				cmp.Compare(perZone[b.Zone], perZone[a.Zone]),
 				byAge(a, b),
 			)
@@ -68,10 +68,6 @@ func excess(group topology.AutoScalingGroup, instances []topology.Instance, old 
 		surplus = append(surplus, OldInstance{Instance: goes, Why: fmt.Sprintf("one too many for maxSize %d", group.Max), Surplus: true})
 	}
 	return surplus
-}
-
-func isOld(m topology.Instance, old []OldInstance) bool {
-	return slices.ContainsFunc(old, func(o OldInstance) bool { return o.ID == m.ID })
 }
 
 func rank(b bool) int {

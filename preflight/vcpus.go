@@ -107,17 +107,14 @@ func smallest(types []string, spot bool) (b bucket, vcpus int, ok bool) {
 
 // usedVCPUs counts what runs in the region, ours or not.
 func usedVCPUs(ctx context.Context, api *ec2.Client) (map[bucket]int, error) {
-	pages := ec2.NewDescribeInstancesPaginator(api, &ec2.DescribeInstancesInput{
+	instances, err := awsapi.Instances(ctx, api, &ec2.DescribeInstancesInput{
 		MaxResults: aws.Int32(1000),
 		Filters:    []ec2types.Filter{awsapi.Filter("instance-state-name", "pending", "running")},
 	})
-	reservations, err := awsapi.All(ctx, pages, func(p *ec2.DescribeInstancesOutput) []ec2types.Reservation { return p.Reservations })
 	used := map[bucket]int{}
-	for _, r := range reservations {
-		for _, i := range r.Instances {
-			if b, vcpus, ok := bucketOf(string(i.InstanceType), i.InstanceLifecycle == ec2types.InstanceLifecycleTypeSpot); ok {
-				used[b] += vcpus
-			}
+	for _, i := range instances {
+		if b, vcpus, ok := bucketOf(string(i.InstanceType), i.InstanceLifecycle == ec2types.InstanceLifecycleTypeSpot); ok {
+			used[b] += vcpus
 		}
 	}
 	return used, err

@@ -16,7 +16,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
-	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -126,11 +125,7 @@ func Snapshots(ctx context.Context, api ec2.DescribeSnapshotsAPIClient, volumes 
 	if len(volumes) == 0 {
 		return nil, nil
 	}
-	pages := ec2.NewDescribeSnapshotsPaginator(api, &ec2.DescribeSnapshotsInput{
-		OwnerIds: []string{"self"}, MaxResults: aws.Int32(1000),
-		Filters: []ec2types.Filter{awsapi.Filter("volume-id", volumes...), awsapi.Filter("status", "completed")},
-	})
-	snapshots, err := awsapi.All(ctx, pages, func(p *ec2.DescribeSnapshotsOutput) []ec2types.Snapshot { return p.Snapshots })
+	snapshots, err := awsapi.OwnSnapshots(ctx, api, awsapi.Filter("volume-id", volumes...), awsapi.Filter("status", "completed"))
 	var found []Snapshot
 	for _, s := range snapshots {
 		found = append(found, Snapshot{ID: aws.ToString(s.SnapshotId), Volume: aws.ToString(s.VolumeId), Taken: aws.ToTime(s.StartTime)})

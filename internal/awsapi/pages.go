@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/condition"
 )
@@ -70,4 +72,20 @@ func Together(questions ...func() error) error {
 	}
 	all.Wait()
 	return errors.Join(failures...)
+}
+
+// Instances reads all instances that a question finds, out of their reservations.
+func Instances(ctx context.Context, api *ec2.Client, in *ec2.DescribeInstancesInput) ([]ec2types.Instance, error) {
+	return All(ctx, ec2.NewDescribeInstancesPaginator(api, in), func(p *ec2.DescribeInstancesOutput) (all []ec2types.Instance) {
+		for _, r := range p.Reservations {
+			all = append(all, r.Instances...)
+		}
+		return all
+	})
+}
+
+// OwnSnapshots reads the snapshots of the account that meet the filters, 1000 with a call: the most that AWS gives.
+func OwnSnapshots(ctx context.Context, api ec2.DescribeSnapshotsAPIClient, filters ...ec2types.Filter) ([]ec2types.Snapshot, error) {
+	pages := ec2.NewDescribeSnapshotsPaginator(api, &ec2.DescribeSnapshotsInput{OwnerIds: []string{"self"}, MaxResults: aws.Int32(1000), Filters: filters})
+	return All(ctx, pages, func(p *ec2.DescribeSnapshotsOutput) []ec2types.Snapshot { return p.Snapshots })
 }

@@ -20,12 +20,11 @@ import (
 // Mutating reports whether an operation can change anything: whatever does not say
 // in its name that it only reads.
 func Mutating(operation string) bool {
-	for _, prefix := range []string{"Describe", "Get", "Head", "List", "Lookup", "AssumeRole", "Simulate", dryRunPrefix} {
-		if strings.HasPrefix(operation, prefix) {
-			return false
-		}
-	}
-	return true
+	return !beginsWith(operation, "Describe", "Get", "Head", "List", "Lookup", "AssumeRole", "Simulate", dryRunPrefix)
+}
+
+func beginsWith(operation string, verbs ...string) bool {
+	return slices.ContainsFunc(verbs, func(verb string) bool { return strings.HasPrefix(operation, verb) })
 }
 
 // dryRunPrefix stands before the operations of dry runs where calls are counted.
@@ -64,7 +63,7 @@ func onceOnly(operation string) bool {
 
 // makes reports whether the call makes something, whose id is in the answer.
 func makes(operation string) bool {
-	return slices.ContainsFunc([]string{"Create", "Allocate", "Import", "Run"}, func(verb string) bool { return strings.HasPrefix(operation, verb) })
+	return beginsWith(operation, "Create", "Allocate", "Import", "Run")
 }
 
 // errReadOnly is what a client without a guard says to every mutating call.
