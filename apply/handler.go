@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -123,10 +122,13 @@ func (h handler[T]) create(ctx context.Context, want topology.Resource, known to
 // bring takes up what an earlier call has made whose answer was lost, or makes the resource.
 func (h handler[T]) bring(ctx context.Context, t task[T]) (string, error) {
 	if h.find != nil {
-		found, err := h.find(ctx, t)
-		if err != nil || len(found) > 0 {
-			id, twice := only(t.want.Ref(), found)
-			return id, cmp.Or(err, twice)
+		switch found, err := h.find(ctx, t); {
+		case err != nil:
+			return "", err
+		case len(found) == 1:
+			return found[0], nil
+		case len(found) > 1: // choosing one would be a guess
+			return "", fmt.Errorf("AWS has %d of %s with the cluster's tags (%s); remove all but one", len(found), t.want.Ref(), strings.Join(found, ", "))
 		}
 	}
 	id, err := h.make(ctx, t)

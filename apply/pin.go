@@ -82,28 +82,23 @@ func (g autoScalingGroups) pinFollowers(ctx context.Context, template string, me
 		return err
 	}
 	for _, group := range groups {
-		if err := g.pinFollower(ctx, group, template, meant); err != nil {
+		spec := awsapi.TemplateOf(group)
+		if spec == nil || aws.ToString(spec.LaunchTemplateId) != template || aws.ToString(group.Status) != "" {
+			continue
+		}
+		word := aws.ToString(spec.Version)
+		if word != topology.LatestVersion && word != topology.DefaultVersion && word != "" {
+			continue
+		}
+		version, err := meant(word)
+		if err != nil {
 			return err
+		}
+		if _, err := g.api.UpdateAutoScalingGroup(ctx, pinnedTo(group, version)); err != nil {
+			return settling(err, groupBusy)
 		}
 	}
 	return nil
-}
-
-func (g autoScalingGroups) pinFollower(ctx context.Context, group asgtypes.AutoScalingGroup, template string, meant func(word string) (string, error)) error {
-	spec := awsapi.TemplateOf(group)
-	if spec == nil || aws.ToString(spec.LaunchTemplateId) != template || aws.ToString(group.Status) != "" {
-		return nil
-	}
-	word := aws.ToString(spec.Version)
-	if word != topology.LatestVersion && word != topology.DefaultVersion && word != "" {
-		return nil
-	}
-	version, err := meant(word)
-	if err != nil {
-		return err
-	}
-	_, err = g.api.UpdateAutoScalingGroup(ctx, pinnedTo(group, version))
-	return settling(err, groupBusy)
 }
 
 // pinnedTo is what makes a group launch from a version of the template that it launches from already.

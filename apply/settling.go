@@ -2,7 +2,6 @@ package apply
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -61,18 +60,6 @@ func removed(err error, reason condition.Condition) error {
 		return nil
 	}
 	return settling(err, reason)
-}
-
-// only is the single id of those found for a reference, or empty. Two are an error:
-// choosing one would be a guess.
-func only(ref topology.Ref, found []string) (string, error) {
-	switch len(found) {
-	case 0:
-		return "", nil
-	case 1:
-		return found[0], nil
-	}
-	return "", fmt.Errorf("AWS has %d of %s with the cluster's tags (%s); remove all but one", len(found), ref, strings.Join(found, ", "))
 }
 
 // strange is the error for a name that is taken by something without the cluster's

@@ -24,11 +24,11 @@ const (
 )
 
 // alarms watch what a cluster cannot be without: the instances with the etcd members, and the API.
-func (m manifest) alarms(made topology.Topology) []topology.Alarm {
+func (m manifest) alarms(made topology.Topology) []topology.Resource {
 	if !m.wantsAlarms() {
 		return nil
 	}
-	var alarms []topology.Alarm
+	var alarms []topology.Resource
 	for _, g := range topology.ControlPlaneGroups(made) {
 		alarms = append(alarms, m.lostInstances(g))
 	}

@@ -25,11 +25,11 @@ func (m manifest) hostedZone() topology.HostedZone {
 
 // dnsRecords are the names under which the cluster is reached. kops writes both types for a load balancer, whatever
 // addresses it has; the others are for the dns-controller to fill.
-func (m manifest) dnsRecords(made topology.Topology) []topology.DNSRecord {
+func (m manifest) dnsRecords(made topology.Topology) []topology.Resource {
 	if !m.publishesDNS() {
 		return nil
 	}
-	var records []topology.DNSRecord
+	var records []topology.Resource
 	add := func(name string, to topology.Ref, types ...string) {
 		if !to.IsZero() {
 			types = []string{"A", "AAAA"}

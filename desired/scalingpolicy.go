@@ -10,8 +10,8 @@ import (
 // cpuTarget is the annotation that keeps the CPU of a group's instances, in percent, near a number.
 const cpuTarget = "scaling-cpu-target"
 
-func (m manifest) scalingPolicies() []topology.ScalingPolicy {
-	var policies []topology.ScalingPolicy
+func (m manifest) scalingPolicies() []topology.Resource {
+	var policies []topology.Resource
 	for _, g := range m.groups {
 		text, wanted := g.Metadata.Annotations[annotationPrefix+cpuTarget]
 		if !wanted {
@@ -26,16 +26,11 @@ func (m manifest) scalingPolicies() []topology.ScalingPolicy {
 	return policies
 }
 
-// scales reports whether a group has policies or scheduled actions.
-func scales(g kopsspec.InstanceGroup) bool {
-	_, target := g.Metadata.Annotations[annotationPrefix+cpuTarget]
-	_, schedule := g.Metadata.Annotations[annotationPrefix+scalingSchedule]
-	return target || schedule
-}
-
 // markScaled lets the group be found again by its policies and actions.
 func markScaled(g kopsspec.InstanceGroup, tags topology.Tags) topology.Tags {
-	if !scales(g) {
+	_, target := g.Metadata.Annotations[annotationPrefix+cpuTarget]
+	_, schedule := g.Metadata.Annotations[annotationPrefix+scalingSchedule]
+	if !target && !schedule {
 		return tags
 	}
 	return tags.With(topology.Tags{topology.TagScaling: "true"})

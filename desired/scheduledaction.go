@@ -22,8 +22,8 @@ const scalingSchedule = "scaling-schedule"
 // https://docs.aws.amazon.com/autoscaling/ec2/userguide/ec2-auto-scaling-quotas.html
 const maxScheduledActions = 125
 
-func (m manifest) scheduledActions() []topology.ScheduledAction {
-	var actions []topology.ScheduledAction
+func (m manifest) scheduledActions() []topology.Resource {
+	var actions []topology.Resource
 	for _, g := range m.groups {
 		times, _ := parseSchedule(g.Metadata.Annotations[annotationPrefix+scalingSchedule])
 		for _, t := range times {

@@ -3,6 +3,7 @@ package desired
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/topology"
 )
@@ -18,11 +19,7 @@ func (c Cluster) Want(made topology.Topology) (Cluster, error) {
 		}
 		resources = append(resources, m.dress(r))
 	}
-	resources = append(resources, plain(m.dnsRecords(made))...)
-	resources = append(resources, plain(m.zoneAssociations())...)
-	resources = append(resources, plain(m.scalingPolicies())...)
-	resources = append(resources, plain(m.scheduledActions())...)
-	resources = append(resources, plain(m.alarms(made))...)
+	resources = slices.Concat(resources, m.dnsRecords(made), m.zoneAssociations(), m.scalingPolicies(), m.scheduledActions(), m.alarms(made))
 	var err error
 	c.Topology, err = topology.New(resources...)
 	return c, err
@@ -52,13 +49,4 @@ func (m manifest) dress(r topology.Resource) topology.Resource {
 		return typed
 	}
 	return r
-}
-
-// plain forgets the type of resources.
-func plain[T topology.Resource](typed []T) []topology.Resource {
-	var resources []topology.Resource
-	for _, r := range typed {
-		resources = append(resources, r)
-	}
-	return resources
 }
