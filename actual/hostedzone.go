@@ -66,15 +66,10 @@ func (o *observation) observeZoneByID(ctx context.Context, id string) error {
 
 // enclosing lists the names of the zones that a name may be in, in Route 53's order.
 func enclosing(name string) []string {
-	names := []string{name}
-	for {
-		_, rest, more := strings.Cut(name, ".")
-		if !more {
-			slices.Reverse(names)
-			return names
-		}
-		name, names = rest, append(names, rest)
+	if _, parent, below := strings.Cut(name, "."); below {
+		return append(enclosing(parent), name)
 	}
+	return []string{name}
 }
 
 // zonesNamed lists all zones of some names, which stand in Route 53's order, and some

@@ -1,6 +1,8 @@
 package diff
 
 import (
+	"slices"
+
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -35,18 +37,10 @@ func unsetting[V comparable](none V) judge[V] {
 // be it one bound of one action and one of another, or bounds of an action that no manifest
 // wants any more, is drift.
 func setBySchedule(group topology.AutoScalingGroup, want, have topology.Topology) bool {
-	for _, wanted := range topology.Of[topology.ScheduledAction](want) {
-		if wanted.Group != group.Ref() {
-			continue
-		}
-		if holds(wanted, group) {
-			return true
-		}
-		if found, ok := topology.Find[topology.ScheduledAction](have, wanted.Ref()); ok && holds(found, group) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(topology.Of[topology.ScheduledAction](want), func(wanted topology.ScheduledAction) bool {
+		found, there := topology.Find[topology.ScheduledAction](have, wanted.Ref())
+		return wanted.Group == group.Ref() && (holds(wanted, group) || there && holds(found, group))
+	})
 }
 
 func holds(a topology.ScheduledAction, group topology.AutoScalingGroup) bool {
