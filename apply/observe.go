@@ -22,17 +22,15 @@ import (
 type reader struct {
 	autoScalingGroups
 	repairer
-	cluster   string
 	ec2       *ec2.Client
 	balancers balancers
-	ids       func() topology.Bindings
 }
 
 // observer sees the control plane of a cluster as its gate does. The ids are asked for anew each time, as a run learns more.
 func (e env) observer(etcd controlplane.Etcd, nodes controlplane.Nodes, rolling map[topology.Ref]topology.RollingUpdate, ids func() topology.Bindings) controlplane.Observer {
 	return controlplane.Observer{
 		Cluster: e.cluster, Etcd: etcd, Nodes: nodes, Rolling: rolling, Now: e.now,
-		Reader: reader{newGroupWriter(e), repairer{e.clients.EC2, ids}, e.cluster, e.clients.EC2, e.balancersBy(ids), ids},
+		Reader: reader{newGroupWriter(e), repairer{e.clients.EC2, ids}, e.clients.EC2, e.balancersBy(ids)},
 	}
 }
 
@@ -78,16 +76,13 @@ func groupOf(g asgtypes.AutoScalingGroup) controlplane.Group {
 }
 
 func (r reader) instances(ctx context.Context) (map[string]controlplane.Instance, error) {
-	pages := ec2.NewDescribeInstancesPaginator(r.ec2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
+	instances, err := awsapi.Instances(ctx, r.ec2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
 		awsapi.Filter("tag:"+topology.TagCluster, r.cluster), awsapi.Filter("tag:"+topology.TagRoleControl, "1"),
 		awsapi.Filter("instance-state-name", "pending", "running"),
 	}})
-	reservations, err := awsapi.All(ctx, pages, func(p *ec2.DescribeInstancesOutput) []ec2types.Reservation { return p.Reservations })
 	found := map[string]controlplane.Instance{}
-	for _, r := range reservations {
-		for _, i := range r.Instances {
-			found[aws.ToString(i.InstanceId)] = instanceOf(i)
-		}
+	for _, i := range instances {
+		found[aws.ToString(i.InstanceId)] = instanceOf(i)
 	}
 	return found, err
 }

@@ -62,7 +62,7 @@ func surplusOf(c diff.Change) []diff.OldInstance {
 
 // shrink drains and ends instances at the group's pace, and its desired capacity goes down with each.
 func (r *run) shrink(ctx context.Context, group topology.AutoScalingGroup, surplus []diff.OldInstance, out *Outcome) error {
-	all, workers, err := r.workers(ctx, group, func(m topology.Instance) bool { return among(surplus, m) })
+	all, workers, err := r.workers(ctx, group, func(m topology.Instance) bool { return diff.Among(surplus, m) })
 	if err != nil {
 		return err
 	}
@@ -155,13 +155,10 @@ func (r *run) act(ctx context.Context, group topology.AutoScalingGroup, w worker
 	if verb == pace.End {
 		reason = condition.Of(condition.InstanceRetired, "instance", w.ID, "zone", w.Zone, "group", group.Ref())
 	}
-	switch {
-	case w.Detached:
+	if w.Detached {
 		return reason, groups.end(ctx, w.ID)
-	case verb == pace.End:
-		return reason, groups.take(ctx, w.ID, true)
 	}
-	return reason, groups.Terminate(ctx, w.ID)
+	return reason, groups.take(ctx, w.ID, verb == pace.End)
 }
 
 // workers checks the instances of a group. Nodes that are being drained are taken a step further, which is how it is known
@@ -217,11 +214,7 @@ func (r *run) observeWorkers(ctx context.Context, group topology.AutoScalingGrou
 
 // isOld reports whether the plan replaces an instance.
 func (r *run) isOld(m topology.Instance) bool {
-	return slices.ContainsFunc(r.in.Plan.Changes, func(c diff.Change) bool { return among(c.Old, m) })
-}
-
-func among(all []diff.OldInstance, m topology.Instance) bool {
-	return slices.ContainsFunc(all, func(old diff.OldInstance) bool { return old.ID == m.ID })
+	return slices.ContainsFunc(r.in.Plan.Changes, func(c diff.Change) bool { return diff.Among(c.Old, m) })
 }
 
 // asSeen joins what this reconcile saw of an instance with what its group says now.

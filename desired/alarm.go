@@ -24,15 +24,13 @@ const (
 )
 
 // alarms watch what a cluster cannot be without: the instances with the etcd members, and the API.
-func (m manifest) alarms(made topology.Topology) []topology.Alarm {
+func (m manifest) alarms(made topology.Topology) []topology.Resource {
 	if !m.wantsAlarms() {
 		return nil
 	}
-	var alarms []topology.Alarm
-	for _, g := range topology.Of[topology.AutoScalingGroup](made) {
-		if g.Role == topology.ControlPlane {
-			alarms = append(alarms, m.lostInstances(g))
-		}
+	var alarms []topology.Resource
+	for _, g := range topology.ControlPlaneGroups(made) {
+		alarms = append(alarms, m.lostInstances(g))
 	}
 	for _, l := range topology.Of[topology.Listener](made) {
 		// With a certificate there are two: one ends TLS, the other reconciles it on.
