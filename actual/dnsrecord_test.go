@@ -65,7 +65,7 @@ func TestTheZoneIsTheLongestOfTheRightKind(t *testing.T) {
 		"a top-level one, if there is one": {itsZone, []string{"example.org", "com"}, 1, ""},
 		"of the right kind":                {itsZone, []string{"-ha.example.com", "example.com"}, 1, ""},
 		"private":                          {topology.HostedZone{Name: cluster, Enclosing: true, Private: true}, []string{"ha.example.com", "-example.com"}, 1, ""},
-		"none":                             {itsZone, []string{"example.org", "-example.com"}, -1, "no public hosted zone that ha.example.com lies in"},
+		"none":                             {itsZone, []string{"example.org", "-example.com"}, -1, "no public hosted zone for ha.example.com"},
 		"two":                              {itsZone, []string{"example.com", "example.com"}, -1, "write the id of the right one as dnsZone"},
 		"by name":                          {topology.HostedZone{Name: "example.com"}, []string{"ha.example.com", "example.com"}, 1, ""},
 		"by name, not there":               {topology.HostedZone{Name: "example.com"}, []string{"ha.example.com"}, -1, "no public hosted zone called example.com"},
