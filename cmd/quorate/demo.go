@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/sim/demo"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
@@ -78,7 +79,7 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 func serveDemo(ctx context.Context, s demo.Serving, r *reach, log *slog.Logger) error {
 	r.dial = s.Dial
 	return serving{
-		only: repository{git: gitrepo.Config{URL: s.Repository, Branch: "main"}, path: s.Path}, pace: s.Pace, state: s.State,
+		only: repositories.Repository{Git: gitrepo.Config{URL: s.Repository, Branch: "main"}, Path: s.Path}, pace: s.Pace, state: s.State,
 		reach: r, log: log, onPlan: s.OnPlan, progress: s.Progress, onResult: s.OnResult, onStatus: s.OnStatus,
 		site: site{listen: "127.0.0.1:0", onPages: s.OnPages},
 	}.run(ctx)

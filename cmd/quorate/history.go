@@ -47,11 +47,11 @@ func (w *watched) homeOf(ctx context.Context, cluster string) (home.Home, error)
 
 // openTrust is how the service knows which commits it may apply.
 func (w *watched) openSignatures() (*signature.Verifier, error) {
-	follows, trusted := cmp.Or(w.git.Branch, "main"), w.trusted
-	if w.git.Tag != "" || w.git.Commit != "" {
-		follows = w.git.Follows()
+	follows, trusted := cmp.Or(w.Git.Branch, "main"), w.TrustedCommit
+	if w.Git.Tag != "" || w.Git.Commit != "" {
+		follows = w.Git.Follows()
 	}
-	if w.git.Commit != "" {
+	if w.Git.Commit != "" {
 		trusted = "" // its name says all that it holds: who wrote it down trusts it
 	}
 	sum := sha256.Sum256([]byte(w.repo.String() + "\x00" + follows))

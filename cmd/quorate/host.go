@@ -12,44 +12,40 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/hosts/webhook"
 )
 
-// hosting is how the service and the repository's Git host speak to each other.
-type hosting struct {
-	config host.Config
-	secret string // file with what webhooks are signed with; empty if none are heard
-}
-
-func (h *hosting) flags(c *cobra.Command) {
+// hostFlags say how the service and the repository's Git host speak to each other.
+func hostFlags(c *cobra.Command, r *repositories.Repository) {
 	f := c.Flags()
-	f.StringVar((*string)(&h.config.Kind), "host", "", "Git host, such as github, gitlab, gitea (also Forgejo), or git, which posts Git notes (default by the repository's URL)")
-	f.StringVar(&h.config.URL, "host-url", "", "web address of the Git host, if it is not that of the repository")
-	f.StringVar(&h.config.TokenFile, "host-token-file", "", "file with an access token for the Git host, read anew each time")
-	f.Int64Var(&h.config.App.ID, "host-app-id", 0, "ID of the GitHub App to authenticate as, instead of a token")
-	f.Int64Var(&h.config.App.Installation, "host-app-installation", 0, "installation of the GitHub App")
-	f.StringVar(&h.config.App.KeyFile, "host-app-key-file", "", "file with the private key of the GitHub App")
-	f.StringVar(&h.secret, "webhook-secret-file", "", "file with the secret that webhooks are signed with")
+	f.StringVar((*string)(&r.Host.Kind), "host", "", "Git host, such as github, gitlab, gitea (also Forgejo), or git, which posts Git notes (default by the repository's URL)")
+	f.StringVar(&r.Host.URL, "host-url", "", "web address of the Git host, if it is not that of the repository")
+	f.StringVar(&r.Host.TokenFile, "host-token-file", "", "file with an access token for the Git host, read anew each time")
+	f.Int64Var(&r.Host.App.ID, "host-app-id", 0, "ID of the GitHub App to authenticate as, instead of a token")
+	f.Int64Var(&r.Host.App.Installation, "host-app-installation", 0, "installation of the GitHub App")
+	f.StringVar(&r.Host.App.KeyFile, "host-app-key-file", "", "file with the private key of the GitHub App")
+	f.StringVar(&r.WebhookSecretFile, "webhook-secret-file", "", "file with the secret that webhooks are signed with")
 }
 
-// open chooses the host. Told nothing, it stays with Git notes where there is no credential.
-func (h hosting) open(repository string, notes commitstatus.Poster, log *slog.Logger) (host.Host, error) {
-	cfg := h.config
-	cfg.Repository, cfg.Notes = repository, notes
+// openHost chooses the host. Told nothing, it stays with Git notes where there is no credential.
+func openHost(r repositories.Repository, notes commitstatus.Poster, log *slog.Logger) (host.Host, error) {
+	cfg := r.Host
+	cfg.Repository, cfg.Notes = r.Git.URL, notes
 	credential := cfg.TokenFile != "" || cfg.App != host.App{}
-	if kind := host.KindOf(repository); cfg.Kind == "" && kind != host.Git && !credential {
+	if kind := host.KindOf(r.Git.URL); cfg.Kind == "" && kind != host.Git && !credential {
 		log.Info("posting Git notes, since there is no credential for the Git host", "host", kind)
 		cfg.Kind = host.Git
 	}
 	return host.Open(cfg)
 }
 
-// hooks takes the webhooks of the repository's host.
-func (h hosting) hooks(repository string, deliver func(host.Heard), log *slog.Logger) (http.Handler, error) {
-	cfg := h.config
-	cfg.Repository = repository
+// hooksOf takes the webhooks of the repository's host.
+func hooksOf(r repositories.Repository, deliver func(host.Heard), log *slog.Logger) (http.Handler, error) {
+	cfg := r.Host
+	cfg.Repository = r.Git.URL
 	kind, path, err := host.Locate(cfg)
 	if err != nil {
 		return nil, err
@@ -60,7 +56,7 @@ func (h hosting) hooks(repository string, deliver func(host.Heard), log *slog.Lo
 	log.Info("taking webhooks", "host", string(kind), "repository", path)
 	return webhook.New(webhook.Config{
 		Kind: kind, Repository: path, Log: log,
-		Secret:  func() (string, error) { return host.ReadSecret(h.secret) },
+		Secret:  func() (string, error) { return host.ReadSecret(r.WebhookSecretFile) },
 		Deliver: deliver,
 	}), nil
 }

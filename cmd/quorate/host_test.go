@@ -81,7 +81,9 @@ func TestAPushThatAWebhookTellsOfWakesTheSchedule(t *testing.T) {
 	said := logLines{make(chan string, 100)}
 	log := slog.New(slog.NewTextHandler(said, nil))
 	w := &watched{stream: stream, log: log}
-	hooks, err := hosting{secret: writeSecret(t, "hush")}.hooks("https://github.com/acme/clusters.git", w.hear, log)
+	r := at("https://github.com/acme/clusters.git", host.Config{})
+	r.WebhookSecretFile = writeSecret(t, "hush")
+	hooks, err := hooksOf(r, w.hear, log)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,8 +117,9 @@ func TestAPushThatAWebhookTellsOfWakesTheSchedule(t *testing.T) {
 }
 
 func TestWebhooksNeedAHost(t *testing.T) {
-	h := hosting{secret: writeSecret(t, "hush")}
-	if _, err := h.hooks("/srv/git/clusters", nil, slog.New(slog.DiscardHandler)); err == nil {
+	r := at("/srv/git/clusters", host.Config{})
+	r.WebhookSecretFile = writeSecret(t, "hush")
+	if _, err := hooksOf(r, nil, slog.New(slog.DiscardHandler)); err == nil {
 		t.Error("it takes webhooks of plain Git")
 	}
 }
@@ -144,7 +147,7 @@ func TestWithoutACredentialStatusesStayGitNotes(t *testing.T) {
 		{host.Config{Kind: host.GitHub}, "https://github.com/acme/clusters", ""},
 		{host.Config{Kind: host.GitLab, TokenFile: token}, "/srv/git/clusters", ""},
 	} {
-		h, err := hosting{config: c.cfg}.open(c.repository, notes, slog.New(slog.DiscardHandler))
+		h, err := openHost(at(c.repository, c.cfg), notes, slog.New(slog.DiscardHandler))
 		got := ""
 		if err == nil {
 			got = h.String()

@@ -35,7 +35,7 @@ func (s seat) store() string { return topology.Beside(s.ConfigBase) }
 func (l *leading) source() string {
 	var all []string
 	for _, w := range l.rooms {
-		all = append(all, w.repo.String()+" "+w.git.Follows()+" "+w.path)
+		all = append(all, w.repo.String()+" "+w.Git.Follows()+" "+w.Path)
 	}
 	slices.Sort(all)
 	return strings.Join(all, "\n")
@@ -156,7 +156,7 @@ func (w *watched) lastTrusted(ctx context.Context) ([]desired.Cluster, error) {
 		commit = anchor.Commit
 	}
 	book, _ := w.repo.File(commit, rules.File) // without one, each manifest names its store
-	units, err := (&manifests.Reader{Repository: w.repo, Path: w.path}).At(commit, storeIn(book))
+	units, err := (&manifests.Reader{Repository: w.repo, Path: w.Path}).At(commit, storeIn(book))
 	var all []desired.Cluster
 	for _, name := range slices.Sorted(maps.Keys(units)) {
 		all = append(all, units[name].Clusters...)

@@ -17,7 +17,7 @@ import (
 
 // open opens every repository that is to be watched, or none.
 func (s serving) open() ([]*watched, error) {
-	all := []repository{s.only}
+	all := []repositories.Repository{s.only}
 	if s.list != "" {
 		var err error
 		if all, err = listed(s.list); err != nil {
@@ -29,7 +29,7 @@ func (s serving) open() ([]*watched, error) {
 	for _, r := range all {
 		w, err := s.watch(r, slots)
 		if err != nil {
-			return nil, fmt.Errorf("%s%w", prefix(r.name), err)
+			return nil, fmt.Errorf("%s%w", prefix(r.Name), err)
 		}
 		rooms = append(rooms, w)
 	}
@@ -44,7 +44,7 @@ func prefix(name string) string {
 }
 
 // listed reads the file that names the repositories.
-func listed(file string) ([]repository, error) {
+func listed(file string) ([]repositories.Repository, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("--repositories: %w", err)
@@ -57,14 +57,7 @@ func listed(file string) ([]repository, error) {
 		}
 		return nil, errors.New(strings.Join(lines, "\n"))
 	}
-	var all []repository
-	for _, r := range found {
-		all = append(all, repository{
-			name: r.Name, git: r.Git, path: r.Path, tokenFile: r.TokenFile, trusted: r.TrustedCommit, pins: r.Pins,
-			hosting: hosting{config: r.Host, secret: r.WebhookSecretFile},
-		})
-	}
-	return all, nil
+	return found, nil
 }
 
 // claim lets several repositories know of each other's clusters; the only one needs no claims.
@@ -99,14 +92,14 @@ func (s serving) hooks(rooms []*watched) (http.Handler, error) {
 	}
 	heard := 0
 	for _, w := range rooms {
-		if w.name != "" && w.hosting.secret == "" {
+		if w.Name != "" && w.WebhookSecretFile == "" {
 			continue // it is polled
 		}
-		handler, err := w.hosting.hooks(w.git.URL, w.hear, w.log)
+		handler, err := hooksOf(w.Repository, w.hear, w.log)
 		if err != nil {
-			return nil, fmt.Errorf("%s%w", prefix(w.name), err)
+			return nil, fmt.Errorf("%s%w", prefix(w.Name), err)
 		}
-		mux.Handle("/"+w.name, handler)
+		mux.Handle("/"+w.Name, handler)
 		heard++
 	}
 	if heard == 0 {

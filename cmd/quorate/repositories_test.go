@@ -49,7 +49,7 @@ func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
 	var got []string
 	for _, w := range rooms {
 		for _, part := range w.parts() {
-			got = append(got, part.title()+" in "+strings.TrimPrefix(part.git.Dir, s.state))
+			got = append(got, part.title()+" in "+strings.TrimPrefix(part.Git.Dir, s.state))
 		}
 	}
 	want := []string{
@@ -94,7 +94,7 @@ func TestAListThatIsWrongIsToldAndNothingIsServed(t *testing.T) {
 func TestAPushWakesOnlyWhoFollowsWhatMoved(t *testing.T) {
 	part := func(tag, commit string) *watched {
 		w := &watched{log: slog.New(slog.DiscardHandler)}
-		w.git.Tag, w.git.Commit = tag, commit
+		w.Git.Tag, w.Git.Commit = tag, commit
 		var err error
 		if w.stream, err = schedule.New(schedule.Config{Poll: time.Hour, Drift: "0 0 1 1 *"}); err != nil {
 			t.Fatal(err)
@@ -143,7 +143,7 @@ func woken(t *testing.T, w *watched) string {
 func TestGitSpeaksAsTheHostIsSpokenToUnlessToldOtherwise(t *testing.T) {
 	token, other := writeSecret(t, "host-token"), writeSecret(t, "git-token")
 	for name, c := range map[string]struct {
-		r    repository
+		r    repositories.Repository
 		want string
 	}{
 		"GitHub":             {at("https://github.com/a/b", host.Config{TokenFile: token}), "x-access-token:host-token"},
@@ -153,14 +153,14 @@ func TestGitSpeaksAsTheHostIsSpokenToUnlessToldOtherwise(t *testing.T) {
 		"ssh":                {at("git@github.com:a/b", host.Config{TokenFile: token}), ""},
 		"plain http":         {at("http://git.example.com/a/b", host.Config{Kind: host.Gitea, TokenFile: token}), ""},
 		"no credential":      {at("https://github.com/a/b", host.Config{}), ""},
-		"a token of its own": {repository{git: at("https://github.com/a/b", host.Config{}).git, tokenFile: other, hosting: hosting{config: host.Config{TokenFile: token}}}, ":git-token"},
+		"a token of its own": {repositories.Repository{Git: at("https://github.com/a/b", host.Config{}).Git, TokenFile: other, Host: host.Config{TokenFile: token}}, ":git-token"},
 	} {
-		if err := c.r.credentials(); err != nil {
+		if err := credentials(&c.r); err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
 		got := ""
-		if ask := c.r.git.Auth.Ask; ask != nil {
+		if ask := c.r.Git.Auth.Ask; ask != nil {
 			user, password, err := ask(context.Background())
 			if got = user + ":" + password; err != nil {
 				t.Errorf("%s: %v", name, err)
@@ -172,22 +172,22 @@ func TestGitSpeaksAsTheHostIsSpokenToUnlessToldOtherwise(t *testing.T) {
 	}
 }
 
-func at(url string, cfg host.Config) repository {
-	r := repository{hosting: hosting{config: cfg}}
-	r.git.URL = url
+func at(url string, cfg host.Config) repositories.Repository {
+	r := repositories.Repository{Host: cfg}
+	r.Git.URL = url
 	return r
 }
 
 func TestAPinnedCommitNeedsNoTrustedCommit(t *testing.T) {
 	s := serving{state: t.TempDir(), log: slog.New(slog.DiscardHandler), reach: &reach{calls: &awsapi.Calls{}}}
 	pin := repositories.Pin{Commit: strings.Repeat("a", 40), Clusters: []string{"x.example.com"}}
-	r := repository{name: "blue", trusted: strings.Repeat("b", 40), pins: []repositories.Pin{pin}}
-	r.git.URL = "/srv/git/blue"
+	r := repositories.Repository{Name: "blue", TrustedCommit: strings.Repeat("b", 40), Pins: []repositories.Pin{pin}}
+	r.Git.URL = "/srv/git/blue"
 	w, err := s.watch(r, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := w.signatures.Anchor.Commit; got != r.trusted {
+	if got := w.signatures.Anchor.Commit; got != r.TrustedCommit {
 		t.Errorf("the branch trusts %q", got)
 	}
 	if got := w.elsewhere[0].signatures.Anchor.Commit; got != "" {

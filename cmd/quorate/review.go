@@ -49,7 +49,7 @@ func (r *reviewing) flags(c *cobra.Command) {
 // openReviews makes what follows the pull requests. What strangers propose is fetched into a mirror of its
 // own, which the service applies nothing from.
 func (w *watched) openReviews() (*review.Service, error) {
-	at := w.git
+	at := w.Git
 	at.Dir = filepath.Join(w.dir, "proposals")
 	repo, err := gitrepo.Open(at)
 	if err != nil {
@@ -64,7 +64,7 @@ func (w *watched) openReviews() (*review.Service, error) {
 	}
 	r := w.service.reviews
 	return review.New(review.Config{
-		Host: w.voice(), Repository: repo, Path: w.path, Branch: cmp.Or(w.git.Branch, "main"), Poster: w.spool,
+		Host: w.voice(), Repository: repo, Path: w.Path, Branch: cmp.Or(w.Git.Branch, "main"), Poster: w.spool,
 		Plan: func(ctx context.Context, c desired.Cluster, store bool) (reconcile.Planned, error) {
 			return plan(ctx, w.orders.Obey(c), store)
 		},

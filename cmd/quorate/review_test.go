@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/repositories"
 )
 
 func TestAPullRequestCannotMakeTheServiceReadAnotherStateStore(t *testing.T) {
@@ -37,7 +38,7 @@ func TestTheServiceExplainsWhatBlockedItsLastReconcile(t *testing.T) {
 	kops := rendering.New(filepath.Dir(testprocess.Built(t, "quorate-kops", "build")), "", kopsnode.Checksum)
 	r := &reach{calls: &awsapi.Calls{}, kops: kops, readOnly: true}
 	s := serving{reach: r, planOnly: true, state: t.TempDir(), log: slog.New(slog.DiscardHandler)}
-	w, err := s.watch(repository{git: gitrepo.Config{URL: t.TempDir()}}, nil)
+	w, err := s.watch(repositories.Repository{Git: gitrepo.Config{URL: t.TempDir()}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

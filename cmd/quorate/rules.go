@@ -13,7 +13,7 @@ import (
 
 // openPromotion asks the rules of the repository, and the Git host for who approved.
 func (w *watched) openPromotion(file string) *promotion.Promotion {
-	cfg := promotion.Config{History: w.repo, Branch: cmp.Or(w.git.Branch, "main"), File: filepath.Join(w.dir, file), Log: w.log}
+	cfg := promotion.Config{History: w.repo, Branch: cmp.Or(w.Git.Branch, "main"), File: filepath.Join(w.dir, file), Log: w.log}
 	cfg.Reviews, _ = w.host.(promotion.Reviews) // plain Git knows of none
 	cfg.Approvals = func(cluster, digest string) (given []promotion.Approval) {
 		for _, a := range w.orders.Approvals(cluster, digest) {

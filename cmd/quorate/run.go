@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
@@ -23,7 +24,7 @@ import (
 // serving is the process: what it has once, however many repositories it watches.
 type serving struct {
 	// only is the repository that --repo names, and list the file that names several.
-	only repository
+	only repositories.Repository
 	list string
 	pace schedule.Config
 	// listen is where webhooks arrive; empty for none.
@@ -68,7 +69,7 @@ credential; ssh uses the agent or --ssh-key, and known_hosts. Several
 repositories are listed in a file, each with its own credentials.`,
 		Args: cobra.NoArgs,
 	}
-	s.only.flags(c)
+	repositoryFlags(c, &s.only)
 	f := c.Flags()
 	f.StringVar(&s.list, "repositories", "", "file that lists several repositories, rather than --repo; see docs/watching.md")
 	f.StringVar(&s.state, "state", "", "folder for the mirror, for what the service remembers, and for unposted statuses (default in the user's cache)")
@@ -84,13 +85,13 @@ repositories are listed in a file, each with its own credentials.`,
 	s.reach = reachFlags(c, true)
 	s.reach.proxyFlag(c)
 	refuse(c, func() error {
-		if (s.only.git.URL == "") == (s.list == "") {
+		if (s.only.Git.URL == "") == (s.list == "") {
 			return errors.New("give either --repo or --repositories")
 		}
 		return nil
 	})
 	refuse(c, func() error {
-		if s.listen != "" && s.list == "" && s.only.hosting.secret == "" {
+		if s.listen != "" && s.list == "" && s.only.WebhookSecretFile == "" {
 			return errors.New("--webhook-listen needs --webhook-secret-file: what is not signed is not taken")
 		}
 		return nil
@@ -100,7 +101,7 @@ repositories are listed in a file, each with its own credentials.`,
 		if s.log, err = logger(c); err != nil {
 			return err
 		}
-		s.only.git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
+		s.only.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
 		s.progress, s.reach.readOnly = s.logStep, s.planOnly
 		return s.run(c.Context())
 	}

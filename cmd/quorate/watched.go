@@ -31,48 +31,35 @@ import (
 	"github.com/quorate/quorate/sync/view/review"
 )
 
-// repository is what an operator says of one repository that is to be watched.
-type repository struct {
-	name    string         // among several; empty for the only one
-	git     gitrepo.Config // without a folder, which the service gives it
-	path    string         // of the folder that holds the clusters
-	hosting hosting
-	// tokenFile holds the token of Git's own requests, if it is not that of the host.
-	tokenFile string
-	// trusted is the commit from which on commits must be signed, if the operator names one.
-	trusted string
-	// pins are the clusters that follow something else than the repository does.
-	pins []repositories.Pin
-}
-
-func (r *repository) flags(c *cobra.Command) {
+// repositoryFlags describe the only repository, which has no name.
+func repositoryFlags(c *cobra.Command, r *repositories.Repository) {
 	f := c.Flags()
-	f.StringVar(&r.git.URL, "repo", "", "repository: a path, or a file, https or ssh URL")
-	f.StringVar(&r.git.Branch, "branch", "", "branch to follow (default main)")
-	f.StringVar(&r.git.Tag, "tag", "", "tag to follow, rather than a branch")
-	f.StringVar(&r.git.Commit, "commit", "", "commit to stay at, all 40 digits, rather than a branch")
-	f.StringVar(&r.path, "path", "", "folder of the repository that holds the clusters (default all of it)")
-	f.StringVar(&r.git.Auth.SSHKeyFile, "ssh-key", "", "private key for ssh URLs")
-	f.StringVar(&r.git.Auth.SSHPassphraseFile, "ssh-passphrase-file", "", "file with the passphrase of --ssh-key")
-	f.StringSliceVar(&r.git.Auth.KnownHosts, "ssh-known-hosts", nil, "files with the host keys of ssh hosts (default $SSH_KNOWN_HOSTS, then those of OpenSSH)")
-	f.StringVar(&r.tokenFile, "git-token-file", "", "file with a token or password for https URLs, read anew each time (default $QUORATE_GIT_TOKEN, then that of the Git host)")
-	f.StringVar(&r.trusted, "trusted-commit", "", "commit from which on the signature policy counts (default the first head that is seen)")
-	r.hosting.flags(c)
+	f.StringVar(&r.Git.URL, "repo", "", "repository: a path, or a file, https or ssh URL")
+	f.StringVar(&r.Git.Branch, "branch", "", "branch to follow (default main)")
+	f.StringVar(&r.Git.Tag, "tag", "", "tag to follow, rather than a branch")
+	f.StringVar(&r.Git.Commit, "commit", "", "commit to stay at, all 40 digits, rather than a branch")
+	f.StringVar(&r.Path, "path", "", "folder of the repository that holds the clusters (default all of it)")
+	f.StringVar(&r.Git.Auth.SSHKeyFile, "ssh-key", "", "private key for ssh URLs")
+	f.StringVar(&r.Git.Auth.SSHPassphraseFile, "ssh-passphrase-file", "", "file with the passphrase of --ssh-key")
+	f.StringSliceVar(&r.Git.Auth.KnownHosts, "ssh-known-hosts", nil, "files with the host keys of ssh hosts (default $SSH_KNOWN_HOSTS, then those of OpenSSH)")
+	f.StringVar(&r.TokenFile, "git-token-file", "", "file with a token or password for https URLs, read anew each time (default $QUORATE_GIT_TOKEN, then that of the Git host)")
+	f.StringVar(&r.TrustedCommit, "trusted-commit", "", "commit from which on the signature policy counts (default the first head that is seen)")
+	hostFlags(c, r)
 }
 
 // credentials finds out how Git's requests over https are made: as the operator says, or else as whom we
 // speak to the Git host as.
-func (r *repository) credentials() error {
-	auth := &r.git.Auth
+func credentials(r *repositories.Repository) error {
+	auth := &r.Git.Auth
 	switch {
-	case r.tokenFile != "":
+	case r.TokenFile != "":
 		auth.Ask = func(context.Context) (string, string, error) {
-			token, err := host.ReadSecret(r.tokenFile)
+			token, err := host.ReadSecret(r.TokenFile)
 			return "", token, err
 		}
-	case auth.Token == "" && strings.HasPrefix(strings.ToLower(r.git.URL), "https://"):
-		cfg := r.hosting.config
-		cfg.Repository = r.git.URL
+	case auth.Token == "" && strings.HasPrefix(strings.ToLower(r.Git.URL), "https://"):
+		cfg := r.Host
+		cfg.Repository = r.Git.URL
 		login, err := host.GitLogin(cfg)
 		auth.Ask = login
 		return err
@@ -82,7 +69,7 @@ func (r *repository) credentials() error {
 
 // watched is a repository at work: what a service has once for each of them.
 type watched struct {
-	repository
+	repositories.Repository
 	service serving
 	// dir is the folder of its mirror, its trail and its unposted statuses.
 	dir   string
@@ -110,13 +97,13 @@ type watched struct {
 }
 
 // watch opens a repository, without asking for anything on the network.
-func (s serving) watch(of repository, slots sync.Slots) (*watched, error) {
-	w := &watched{repository: of, service: s, dir: s.state, log: s.log, slots: slots, blocked: &gosync.Map{}}
-	if w.name != "" {
-		w.dir, w.log = filepath.Join(s.state, "repositories", w.name), s.log.With("repository", w.name)
+func (s serving) watch(of repositories.Repository, slots sync.Slots) (*watched, error) {
+	w := &watched{Repository: of, service: s, dir: s.state, log: s.log, slots: slots, blocked: &gosync.Map{}}
+	if w.Name != "" {
+		w.dir, w.log = filepath.Join(s.state, "repositories", w.Name), s.log.With("repository", w.Name)
 	}
-	w.git.Dir = filepath.Join(w.dir, "git")
-	if err := w.credentials(); err != nil {
+	w.Git.Dir = filepath.Join(w.dir, "git")
+	if err := credentials(&w.Repository); err != nil {
 		return nil, err
 	}
 	if err := w.openRef(); err != nil {
@@ -126,18 +113,18 @@ func (s serving) watch(of repository, slots sync.Slots) (*watched, error) {
 		return nil, err
 	}
 	w.promotion = w.openPromotion("promotion.json")
-	for i, p := range w.pins {
+	for i, p := range w.Pins {
 		part := *w
-		part.git, part.own = p.At(w.git), p.Holds
+		part.Git, part.own = p.At(w.Git), p.Holds
 		if err := part.openRef(); err != nil {
 			return nil, err
 		}
 		part.promotion = part.openPromotion(fmt.Sprintf("promotion-%d.json", i+1))
 		w.elsewhere = append(w.elsewhere, &part)
 	}
-	if len(w.pins) > 0 {
+	if len(w.Pins) > 0 {
 		w.own = func(cluster string) bool {
-			return !slices.ContainsFunc(w.pins, func(p repositories.Pin) bool { return p.Holds(cluster) })
+			return !slices.ContainsFunc(w.Pins, func(p repositories.Pin) bool { return p.Holds(cluster) })
 		}
 	}
 	return w, nil
@@ -145,7 +132,7 @@ func (s serving) watch(of repository, slots sync.Slots) (*watched, error) {
 
 // openRef opens the mirror of what is followed, and what depends on where that stands.
 func (w *watched) openRef() (err error) {
-	if w.repo, err = gitrepo.Open(w.git); err != nil {
+	if w.repo, err = gitrepo.Open(w.Git); err != nil {
 		return err
 	}
 	if w.signatures, err = w.openSignatures(); err != nil {
@@ -157,7 +144,7 @@ func (w *watched) openRef() (err error) {
 
 // record opens what is written of the repository, to its host and to itself.
 func (w *watched) record() (err error) {
-	if w.host, err = w.hosting.open(w.git.URL, commitstatus.NewNotes(w.repo), w.log); err != nil {
+	if w.host, err = openHost(w.Repository, commitstatus.NewNotes(w.repo), w.log); err != nil {
 		return err
 	}
 	if w.spool, err = commitstatus.NewSpool(filepath.Join(w.dir, "said"), w.voice()); err != nil {
@@ -176,9 +163,9 @@ func (w *watched) parts() []*watched { return append([]*watched{w}, w.elsewhere.
 // title tells the part from all others of the service.
 func (w *watched) title() string {
 	if w.own == nil || len(w.elsewhere) > 0 {
-		return w.name
+		return w.Name
 	}
-	return w.name + " at " + w.git.Follows()
+	return w.Name + " at " + w.Git.Follows()
 }
 
 // run keeps the clusters of the repository true until ctx ends.
@@ -192,10 +179,10 @@ func (w *watched) run(ctx context.Context) {
 
 // keep keeps the clusters of one part of the repository true until ctx ends.
 func (w *watched) keep(ctx context.Context) {
-	w.log.Info("watching", "host", w.host.String(), "repository", w.repo.String(), "follows", w.git.Follows(), "path", w.path)
+	w.log.Info("watching", "host", w.host.String(), "repository", w.repo.String(), "follows", w.Git.Follows(), "path", w.Path)
 	site := w.service.site
 	sync.New(sync.Config{
-		Repository: w.repo, Path: w.path, Own: w.own, Claimant: w.claimant, Poster: heard{site.linked(w.spool), w.service.onStatus}, Pending: w.spool.Pending, Auditor: w.auditor(), Signatures: w.signatures, Promotion: w.promotion,
+		Repository: w.repo, Path: w.Path, Own: w.own, Claimant: w.claimant, Poster: heard{site.linked(w.spool), w.service.onStatus}, Pending: w.spool.Pending, Auditor: w.auditor(), Signatures: w.signatures, Promotion: w.promotion,
 		Schedule: w.stream, Judge: w.judge, Run: w.reconcileAndTell, Plan: w.plan, Slots: w.slots, Log: w.log, OnResult: w.heardOf(w.service.onResult),
 		OnTurn: func() { site.turned(w.title()) }, OnPoll: func(err error) { site.polled(w.title(), err) },
 		OnHead: w.follows, Leads: w.service.leader.leads,
@@ -208,8 +195,8 @@ func (w *watched) hear(e host.Heard) {
 		w.reviews.Hear(e)
 	}
 	for _, part := range w.parts() {
-		if e.Ref == part.git.Ref() && e.Ref != "" {
-			w.log.Info("heard of a push", "follows", part.git.Follows(), "commit", printable.Shorten(e.After, 40))
+		if e.Ref == part.Git.Ref() && e.Ref != "" {
+			w.log.Info("heard of a push", "follows", part.Git.Follows(), "commit", printable.Shorten(e.After, 40))
 			part.stream.Wake("")
 		}
 	}
