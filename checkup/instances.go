@@ -23,14 +23,14 @@ func instances(f Facts) []Finding {
 			continue
 		}
 		groups++
-		live, there := f.group(g.Ref())
-		if !there {
+		i := slices.IndexFunc(f.Groups.Value, func(live vitals.Group) bool { return live.Ref == g.Ref() })
+		if i < 0 {
 			found = append(found, failure(g.Name, "the group is not there", "quorate apply makes it"))
 			continue
 		}
 		working, rest := f.working(g.Ref())
 		all += working
-		if working < live.Desired {
+		if live := f.Groups.Value[i]; working < live.Desired {
 			found = append(found, failure(g.Name, fmt.Sprintf("%d of %s in service%s", working, printable.Count(live.Desired, "instance"), rest), "the check launches says whether AWS could start them"))
 		}
 	}
@@ -39,14 +39,6 @@ func instances(f Facts) []Finding {
 		return found
 	}
 	return ok(fmt.Sprintf("%s of %s in service", printable.Count(all, "instance"), printable.Count(groups, "group")))
-}
-
-func (f Facts) group(ref topology.Ref) (vitals.Group, bool) {
-	i := slices.IndexFunc(f.Groups.Value, func(g vitals.Group) bool { return g.Ref == ref })
-	if i < 0 {
-		return vitals.Group{}, false
-	}
-	return f.Groups.Value[i], true
 }
 
 // working counts the instances of a group that AWS counts, and names the others.

@@ -96,15 +96,10 @@ func (f Facts) advice() []repair.Advice {
 	return slices.DeleteFunc(slices.Clone(f.Control.Value.Advice), func(a repair.Advice) bool { return a.Reason.Unseen() })
 }
 
-// halts reports that a roll of these manifests halted at the group.
-func (f Facts) halts(group topology.Ref) bool {
-	return repair.Read(f.State.Facts.Marks[group], f.Cluster.Digest).Halt.Set()
-}
-
-// halted reports that one halted anywhere: then no instance is replaced until an author has decided.
+// halted reports that a roll of these manifests halted anywhere: then no instance is replaced until an author has decided.
 func (f Facts) halted() bool {
-	for group := range f.State.Facts.Marks {
-		if f.halts(group) {
+	for _, marks := range f.State.Facts.Marks {
+		if repair.Read(marks, f.Cluster.Digest).Halt.Set() {
 			return true
 		}
 	}

@@ -38,7 +38,6 @@ and 1 when something failed, is forbidden, or has not moved for --stuck.`,
 	c.Flags().DurationVar(&a.pause, "pause", 5*time.Second, "pause between reconciles that wait")
 	c.Flags().DurationVar(&a.stuck, "stuck", 20*time.Minute, "give up when nothing has moved for so long")
 	a.r = reachFlags(c, true)
-	a.r.proxyFlag(c)
 	c.RunE = func(c *cobra.Command, _ []string) (err error) {
 		a.c = c
 		if a.prices, err = priceTable(); err != nil {

@@ -61,13 +61,9 @@ func reachFlags(c *cobra.Command, opensKeys bool) *reach {
 	c.Flags().StringToStringVar(&r.roles, "cluster-role-arn", nil, "IAM role to assume for one cluster in place of --role-arn, as `CLUSTER=ARN`; may be repeated")
 	c.Flags().StringVar(&r.kubeconfig, "kubeconfig", "", "reach Kubernetes through this file's context of the cluster's name, as kops export kubeconfig writes it; or through a folder with a file for each cluster, named after it")
 	c.Flags().BoolVar(&r.keys, "keys-from-state", opensKeys, "open private keys in the cluster's kops state store, if the role may, and sign certificates with them in memory: to ask the members of etcd, and to reach Kubernetes as an administrator where --kubeconfig does not")
-	return r
-}
-
-// proxyFlag is for commands that ask instances.
-func (r *reach) proxyFlag(c *cobra.Command) {
 	c.Flags().StringVar(&r.proxy, "proxy", "", "reach the instances' etcd members through this SOCKS5 proxy, e.g. socks5://127.0.0.1:1080 (ssh -D) (default $QUORATE_PROXY)")
 	r.proxy = os.Getenv("QUORATE_PROXY")
+	return r
 }
 
 func (r *reach) options(cluster, region string) awsapi.Options {

@@ -64,7 +64,6 @@ type chosen struct {
 func (x *chosen) clusterFlags(c *cobra.Command) {
 	x.selection.flags(c)
 	x.r = reachFlags(c, true)
-	x.r.proxyFlag(c)
 }
 
 // judges is the annotation of commands whose exit code 1 speaks of a cluster: it is [codeUsage] for their own misuse.

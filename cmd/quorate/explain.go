@@ -13,7 +13,8 @@ import (
 )
 
 func explainCommand() *cobra.Command {
-	var x explaining
+	var x chosen
+	var output string
 	c := &cobra.Command{
 		Use:     "explain [PATH…]",
 		Short:   "Say what clusters are waiting for, since when, and who can unblock them",
@@ -26,37 +27,24 @@ Exits 0 whatever it waits for, 1 if the cluster or a part of it could not be
 observed, and 2 if the command line or the manifest is wrong.`,
 	}
 	x.clusterFlags(c)
-	outputFlag(c, &x.output, "text", "json")
-	x.judge(c, x.run)
-	return c
-}
-
-// explaining is one run of the explain command.
-type explaining struct {
-	chosen
-	output string
-}
-
-func (x *explaining) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
-	facts, err := x.r.facts(ctx, cluster)
-	if err != nil {
-		return explained(err)
-	}
-	report := explain.Of(facts)
-	if err := x.print(c, report); err != nil {
+	outputFlag(c, &output, "text", "json")
+	x.judge(c, func(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
+		facts, err := x.r.facts(ctx, cluster)
+		if err != nil {
+			return explained(err)
+		}
+		report := explain.Of(facts)
+		if output == "json" {
+			err = writeJSON(c.OutOrStdout(), report)
+		} else {
+			err = explain.Text(c.OutOrStdout(), report, func(text string) string { return ink(c, color.Bold, text) })
+		}
+		if err == nil && slices.ContainsFunc(report.Waiting, condition.Condition.Unseen) {
+			return exitError(codeError)
+		}
 		return err
-	}
-	if slices.ContainsFunc(report.Waiting, condition.Condition.Unseen) {
-		return exitError(codeError)
-	}
-	return nil
-}
-
-func (x *explaining) print(c *cobra.Command, report explain.Report) error {
-	if x.output == "json" {
-		return writeJSON(c.OutOrStdout(), report)
-	}
-	return explain.Text(c.OutOrStdout(), report, func(text string) string { return ink(c, color.Bold, text) })
+	})
+	return c
 }
 
 // facts are what explain and status go by.

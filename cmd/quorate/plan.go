@@ -37,7 +37,6 @@ AWS_ENDPOINT_URL for another endpoint.`,
 	c.Flags().BoolVar(&p.bill, "cost", false, "list in text what each resource costs a month, now and after")
 	p.r = reachFlags(c, false)
 	p.r.readOnly = true
-	p.r.proxyFlag(c)
 	outputFlag(c, &p.output, "text", "json", "markdown")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		known, err := priceTable()

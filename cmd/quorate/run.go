@@ -83,7 +83,6 @@ repositories are listed in a file, each with its own credentials.`,
 	s.notifying.flags(c)
 	f.StringVar(&s.listen, "webhook-listen", "", "address for the Git host's webhooks, such as :8080 (default none)")
 	s.reach = reachFlags(c, true)
-	s.reach.proxyFlag(c)
 	refuse(c, func() error {
 		if (s.only.Git.URL == "") == (s.list == "") {
 			return errors.New("give either --repo or --repositories")

@@ -64,10 +64,6 @@ func New(cfg Config) *Promotion {
 	return p
 }
 
-// Read reads the rules of a commit. It is an error if the commit cannot be read; what is wrong with the file itself is
-// a problem of the rulebook.
-func (p *Promotion) Read(commit string) (Rulebook, error) { return readRulebook(p.cfg.History, commit) }
-
 // Current are the rules of the head; a nil Promotion has none.
 func (p *Promotion) Current() Rulebook {
 	if p == nil {

@@ -22,14 +22,14 @@ type Rulebook struct {
 	Owners string
 }
 
-// readRulebook reads the rules of a commit. A commit without them has none, and whatever is wrong with the
+// Read reads the rules of a commit. A commit without them has none, and whatever is wrong with the
 // file itself is a problem; an error says that it could not be read.
-func readRulebook(files History, commit string) (Rulebook, error) {
-	owners, err := readOwners(files, commit)
+func (p *Promotion) Read(commit string) (Rulebook, error) {
+	owners, err := readOwners(p.cfg.History, commit)
 	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) { // which names no owners
 		return Rulebook{}, err
 	}
-	data, err := files.File(commit, rules.File)
+	data, err := p.cfg.History.File(commit, rules.File)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return Rulebook{Owners: string(owners)}, nil

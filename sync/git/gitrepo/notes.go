@@ -64,18 +64,15 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 	}
 }
 
-func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, change func(*Notes) error) (err error) {
+func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, change func(*Notes) error) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	push, err := r.openPush(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		// The report has been read by now; a failing goodbye changes nothing.
-		_ = push.session.Close()
-	}()
-	base := push.at(name)
+	defer push.session.Close()                 // the report has been read by then: a failing goodbye changes nothing
+	base := push.adv.References[name.String()] // zero if the remote has no such ref
 	if err := r.fetchNotes(ctx, name, base); err != nil {
 		return err
 	}

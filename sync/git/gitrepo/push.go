@@ -48,11 +48,6 @@ func (r *Repo) openPush(ctx context.Context) (*pushSession, error) {
 	return &pushSession{s, adv}, nil
 }
 
-// at is where the remote has the ref, zero if it has not.
-func (s *pushSession) at(name plumbing.ReferenceName) plumbing.Hash {
-	return s.adv.References[name.String()]
-}
-
 // swap moves a ref from old to next, sending the given objects of the store. The remote refuses if the ref
 // is no longer at old, which is errRaced.
 func (s *pushSession) swap(ctx context.Context, name plumbing.ReferenceName, old, next plumbing.Hash, store storer.EncodedObjectStorer, objects []plumbing.Hash) error {

@@ -91,13 +91,7 @@ func (h hosted) Merged(ctx context.Context, branch, commit string) (pr PullReque
 
 // Keep edits our comment in place.
 func (h hosted) Keep(ctx context.Context, number int, r StickyComment) error {
-	return h.failed(ctx, fmt.Sprintf("comment on %s %d", h.proposal(), number), keep(ctx, h, number, r, h.maker.about().comment))
-}
-
-// StickyComments are found among all comments, for others may have copied their marker.
-func (h hosted) StickyComments(ctx context.Context, number int) (map[string]Comment, error) {
-	ours, err := stickyComments(ctx, h, number)
-	return ours, h.failed(ctx, fmt.Sprintf("read our comments on %s %d", h.proposal(), number), err)
+	return h.failed(ctx, fmt.Sprintf("comment on %s %d", h.proposal(), number), h.keep(ctx, number, r))
 }
 
 func (h hosted) Comments(ctx context.Context, number int, since time.Time) ([]Comment, error) {

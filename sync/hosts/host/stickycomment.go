@@ -20,55 +20,41 @@ type StickyComment struct {
 	Full string
 }
 
-// commenter is what keeping a comment needs of a host; see [forge].
-type commenter interface {
-	me(ctx context.Context) (string, error)
-	Comments(ctx context.Context, number int, since time.Time) ([]Comment, error)
-	write(ctx context.Context, number int, body string) error
-	edit(ctx context.Context, number int, id int64, body string) error
-	remove(ctx context.Context, number int, id int64) error
-}
-
 // keep searches for the comment each time, since others may have removed it. A comment counts as ours only if
 // we wrote it: any user can copy the marker. Should there be several, after two of us wrote at once, the
 // oldest stays.
-func keep(ctx context.Context, host commenter, number int, r StickyComment, limit int) error {
-	body, err := r.text(limit)
+func (h hosted) keep(ctx context.Context, number int, r StickyComment) error {
+	body, err := r.text(h.maker.about().comment)
 	if err != nil {
 		return err
 	}
-	ours, err := find(ctx, host, number, r)
+	all, err := h.mine(ctx, number)
 	if err != nil {
 		return err
 	}
+	ours := slices.DeleteFunc(all, func(c Comment) bool { return !strings.HasPrefix(c.Body, r.marker()) })
+	slices.SortFunc(ours, func(a, b Comment) int { return cmp.Compare(a.ID, b.ID) })
 	if len(ours) == 0 {
-		return host.write(ctx, number, body)
+		return h.write(ctx, number, body)
 	}
 	if !sameText(ours[0].Body, body) {
-		if err := host.edit(ctx, number, ours[0].ID, body); err != nil {
+		if err := h.edit(ctx, number, ours[0].ID, body); err != nil {
 			return err
 		}
 	}
 	for _, spare := range ours[1:] {
-		if err := host.remove(ctx, number, spare.ID); err != nil {
+		if err := h.remove(ctx, number, spare.ID); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func find(ctx context.Context, host commenter, number int, r StickyComment) ([]Comment, error) {
-	all, err := mine(ctx, host, number)
-	ours := slices.DeleteFunc(all, func(c Comment) bool { return !strings.HasPrefix(c.Body, r.marker()) })
-	slices.SortFunc(ours, func(a, b Comment) int { return cmp.Compare(a.ID, b.ID) })
-	return ours, err
-}
-
 var anyMarker = regexp.MustCompile(`^<!-- quorate:([A-Za-z0-9][A-Za-z0-9-]{0,63}) -->`)
 
-// stickyComments are ours by name, the oldest of each.
-func stickyComments(ctx context.Context, host commenter, number int) (map[string]Comment, error) {
-	all, err := mine(ctx, host, number)
+// StickyComments are ours by name, the oldest of each. Others may have copied their marker.
+func (h hosted) StickyComments(ctx context.Context, number int) (map[string]Comment, error) {
+	all, err := h.mine(ctx, number)
 	ours := map[string]Comment{}
 	for _, c := range all {
 		name := anyMarker.FindStringSubmatch(c.Body)
@@ -79,19 +65,19 @@ func stickyComments(ctx context.Context, host commenter, number int) (map[string
 			ours[name[1]] = c
 		}
 	}
-	return ours, err
+	return ours, h.failed(ctx, fmt.Sprintf("read our comments on %s %d", h.proposal(), number), err)
 }
 
 // mine are the comments that we wrote.
-func mine(ctx context.Context, host commenter, number int) ([]Comment, error) {
-	me, err := host.me(ctx)
+func (h hosted) mine(ctx context.Context, number int) ([]Comment, error) {
+	me, err := h.me(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if me == "" {
 		return nil, &Error{Class: ErrUnavailable, Detail: "it does not say who we are"}
 	}
-	all, err := host.Comments(ctx, number, time.Time{})
+	all, err := h.Comments(ctx, number, time.Time{})
 	return slices.DeleteFunc(all, func(c Comment) bool { return !strings.EqualFold(c.Author, me) }), err
 }
 

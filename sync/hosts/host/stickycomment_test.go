@@ -55,14 +55,15 @@ func TestANameThatWouldBreakTheMarkerIsRefused(t *testing.T) {
 
 // thread is a pull request whose comments are in memory.
 type thread struct {
+	forge
 	all  []Comment
 	done []string
 }
 
 func (*thread) me(context.Context) (string, error) { return "Robot", nil }
 
-func (th *thread) Comments(context.Context, int, time.Time) ([]Comment, error) {
-	return slices.Clone(th.all), nil
+func (th *thread) comments(context.Context, int, time.Time, int) ([]Comment, int, error) {
+	return slices.Clone(th.all), 0, nil
 }
 
 func (th *thread) write(_ context.Context, _ int, body string) error {
@@ -93,12 +94,13 @@ func TestOneCommentOfOursIsKept(t *testing.T) {
 		{"a copy of the marker", []Comment{{ID: 1, Author: "mallory", Body: marker + "new"}}, []string{"write " + marker + "new"}},
 		{"the marker quoted", []Comment{{ID: 1, Author: "robot", Body: "> " + marker}}, []string{"write " + marker + "new"}},
 		{"another comment", []Comment{{ID: 1, Author: "robot", Body: "<!-- quorate:plan-2 -->\nnew"}}, []string{"write " + marker + "new"}},
-		{"two after a race", []Comment{{ID: 9, Author: "robot", Body: marker + "b"}, {ID: 4, Author: "robot", Body: marker + "a"}},
+		{"two after a race", []Comment{{ID: 9, Author: "robot", Body: marker + "b"}, {ID: 4, Author: "robot", Body: marker + "a", At: time.Unix(1, 0)}},
 			[]string{"edit 4 " + marker + "new", "remove 9"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			th := &thread{all: c.have}
-			if err := keep(t.Context(), th, 7, StickyComment{Name: "plan", Body: "new"}, 1000); err != nil {
+			h := hosted{address{maker: gitHubMake{}}, th}
+			if err := h.keep(t.Context(), 7, StickyComment{Name: "plan", Body: "new"}); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(c.want, th.done); diff != "" {

@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -91,11 +90,4 @@ func load(file string) kept {
 		return kept{memory{}, map[string][]parcel{}}
 	}
 	return k
-}
-
-func (k kept) save(file string) error {
-	if err := durable.WriteJSON(file, k); err != nil {
-		return fmt.Errorf("what was notified: %w", err)
-	}
-	return nil
 }

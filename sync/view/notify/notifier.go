@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/sync/reconcile"
 
 	"github.com/quorate/quorate/internal/printable"
@@ -112,8 +113,8 @@ func (n *Notifier) enqueue(notice Notice) {
 }
 
 func (n *Notifier) save() {
-	if err := n.kept.save(n.cfg.File); err != nil {
-		n.cfg.Log.Warn("a restart may send notifications again, or not at all", "error", err)
+	if err := durable.WriteJSON(n.cfg.File, n.kept); err != nil {
+		n.cfg.Log.Warn("a restart may send notifications again, or not at all", "error", fmt.Errorf("what was notified: %w", err))
 	}
 }
 

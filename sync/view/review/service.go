@@ -73,18 +73,14 @@ func New(cfg Config) (*Service, error) {
 // Hear takes what a webhook tells. It does not wait.
 func (s *Service) Hear(e host.Heard) {
 	if e.Number > 0 {
-		s.wake(e.Number)
+		s.mu.Lock()
+		s.heard[e.Number] = true
+		s.mu.Unlock()
+		s.schedule.Wake(strconv.Itoa(e.Number))
 	}
 	if e.Ref == "refs/heads/"+s.cfg.Branch {
 		s.schedule.Wake("")
 	}
-}
-
-func (s *Service) wake(number int) {
-	s.mu.Lock()
-	s.heard[number] = true
-	s.mu.Unlock()
-	s.schedule.Wake(strconv.Itoa(number))
 }
 
 // Moved says that a cluster has changed in AWS: plans of it are made again.
