@@ -6,7 +6,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -87,29 +89,26 @@ func (e Environment) lines() []line {
 		{"environment", cmp.Or(e.Name, "none, every change proceeds at once")},
 		{"after", cmp.Or(strings.Join(e.After, ", "), "nothing")},
 		{"soak", printable.Duration(e.Soak)},
-		{"windows", cmp.Or(listed(e.Windows, Window.String), "always open") + zone},
+		{"windows", cmp.Or(listed(e.Windows, Window.String, "; "), "always open") + zone},
 		{"overrun", cmp.Or(string(e.Overrun), string(StopAtSafePoint))},
-		{"freezes", cmp.Or(listed(e.Freezes, Freeze.String), "none")},
-		{"approvals", cmp.Or(listed(e.Approvals, Approval.String), "none")},
+		{"freezes", cmp.Or(listed(e.Freezes, Freeze.String, "; "), "none")},
+		{"approvals", cmp.Or(listed(e.Approvals, Approval.String, "; "), "none")},
 		{"destroy at most", destroy},
 		{"clusters of the environment at once", bound(e.AtOnce)},
 	}
 }
 
-func listed[T any](all []T, one func(T) string) string {
+func listed[T any](all []T, one func(T) string, separator string) string {
 	var texts []string
 	for _, a := range all {
 		texts = append(texts, one(a))
 	}
-	return strings.Join(texts, "; ")
+	return strings.Join(texts, separator)
 }
 
 func (w Window) String() string {
-	var days []string
-	for _, d := range w.Days {
-		days = append(days, d.String()[:3])
-	}
-	return fmt.Sprintf("%s %02d:%02d-%02d:%02d", strings.Join(days, " "), w.From/60, w.From%60, w.To/60, w.To%60)
+	days := listed(w.Days, func(d time.Weekday) string { return d.String()[:3] }, " ")
+	return fmt.Sprintf("%s %02d:%02d-%02d:%02d", days, w.From/60, w.From%60, w.To/60, w.To%60)
 }
 
 func (f Freeze) String() string {
@@ -118,9 +117,6 @@ func (f Freeze) String() string {
 }
 
 func (a Approval) String() string {
-	var risks []string
-	for _, r := range a.Risks {
-		risks = append(risks, r.String())
-	}
-	return fmt.Sprintf("%d from %s for %s", a.Count, cmp.Or(strings.Join(a.From, ", "), "everyone who may write"), strings.Join(risks, ", "))
+	risks := listed(a.Risks, diff.Risk.String, ", ")
+	return fmt.Sprintf("%d from %s for %s", a.Count, cmp.Or(strings.Join(a.From, ", "), "everyone who may write"), risks)
 }

@@ -17,14 +17,6 @@ import (
 // maxTagChain is how many tags of tags are followed; more than one is rare.
 const maxTagChain = 5
 
-// pin is the whole name of a commit, as a person copies it.
-func pin(text string) (plumbing.Hash, error) {
-	if text != "" && !plumbing.IsHash(text) {
-		return plumbing.ZeroHash, fmt.Errorf("commit %q: write all 40 digits, so that no other commit can ever be meant", text)
-	}
-	return plumbing.NewHash(text), nil
-}
-
 // followed checks which one thing of the repository is followed, and says main if nothing is named.
 func (cfg Config) followed() (Config, error) {
 	named := slices.DeleteFunc([]string{cfg.Branch, cfg.Tag, cfg.Commit}, func(name string) bool { return name == "" })
@@ -35,8 +27,8 @@ func (cfg Config) followed() (Config, error) {
 	default:
 		return cfg, errors.New("follow a branch, a tag or a commit, and one of them")
 	}
-	if _, err := pin(cfg.Commit); err != nil {
-		return cfg, err
+	if cfg.Commit != "" && !plumbing.IsHash(cfg.Commit) {
+		return cfg, fmt.Errorf("commit %q: write all 40 digits, so that no other commit can ever be meant", cfg.Commit)
 	}
 	if cfg.Commit == "" && cfg.remoteRef().Validate() != nil {
 		return cfg, fmt.Errorf("%s: not a name Git allows", cfg.Follows())
@@ -92,14 +84,11 @@ var everything = []gitconfig.RefSpec{"+refs/heads/*:refs/remotes/origin/*", "+re
 
 // pinned brings the commit that is pinned, once: what has a hash for its name never changes.
 func (r *Repo) pinned(ctx context.Context) (plumbing.Hash, error) {
-	want, err := pin(r.cfg.Commit)
-	if err != nil {
-		return want, err
-	}
+	want := plumbing.NewHash(r.cfg.Commit) // Open has checked it
 	if r.local(r.tracking()) == want {
 		return want, nil
 	}
-	err = r.fetch(ctx, gitconfig.RefSpec(want.String()+":"+r.tracking().String()))
+	err := r.fetch(ctx, gitconfig.RefSpec(want.String()+":"+r.tracking().String()))
 	if errors.Is(err, git.ErrExactSHA1NotSupported) || errors.Is(err, ErrCorrupt) { // as hosts refuse what no ref holds
 		err = r.fetch(ctx, everything...)
 	}

@@ -102,7 +102,7 @@ func (w *walk) folder(hash plumbing.Hash, dir string, depth int) error {
 			return fmt.Errorf("%w: more than %d files and folders", ErrTooLarge, w.limits.Entries)
 		}
 		if !plainName(e.Name) {
-			w.misnamed(e, path.Join(dir, quoted(e.Name)))
+			w.setAside(e, path.Join(dir, quoted(e.Name)), "its name is not one a file can have here")
 			continue
 		}
 		if err := w.entry(e, path.Join(dir, e.Name), depth); err != nil {
@@ -112,9 +112,8 @@ func (w *walk) folder(hash plumbing.Hash, dir string, depth int) error {
 	return nil
 }
 
-// misnamed sets aside what may hold instance groups as part of its cluster, which must not be planned without.
-func (w *walk) misnamed(e object.TreeEntry, at string) {
-	const reason = "its name is not one a file can have here"
+// setAside refuses an entry. What may hold instance groups stays part of its cluster, which must not be planned without.
+func (w *walk) setAside(e object.TreeEntry, at, reason string) {
 	if e.Mode == filemode.Dir || IsYAML(e.Name) {
 		w.manifests = append(w.manifests, manifest{path: at, hash: e.Hash, refused: reason})
 		return
@@ -137,11 +136,7 @@ func (w *walk) entry(e object.TreeEntry, at string, depth int) error {
 		w.refuse(at, "submodules are not read")
 		return nil
 	case filemode.Symlink:
-		if IsYAML(at) {
-			w.manifests = append(w.manifests, manifest{path: at, hash: e.Hash, refused: "symbolic links are not followed"})
-			return nil
-		}
-		w.refuse(at, "symbolic links are not followed")
+		w.setAside(e, at, "symbolic links are not followed")
 		return nil
 	}
 	if !IsYAML(at) {

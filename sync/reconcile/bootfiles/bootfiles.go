@@ -72,7 +72,7 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 		return c, state, err
 	}
 	// A keyset that is there and whose certificates are unknown counts as not made: making it publishes them.
-	seen, err := without(c.Topology, append(unpublished, result.Unseen...))
+	seen, err := replaced(c.Topology, append(unpublished, result.Unseen...))
 	if err == nil {
 		state, err = actual.Store(ctx, f.Stores, c.ConfigBase, seen, state)
 	}

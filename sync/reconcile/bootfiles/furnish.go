@@ -91,14 +91,3 @@ func filesOf(g rendering.Group) []topology.BootFile {
 	slices.SortFunc(files, func(a, b topology.BootFile) int { return cmp.Compare(a.Path, b.Path) })
 	return files
 }
-
-// without is the topology without some secrets of the state store.
-func without(t topology.Topology, secrets []string) (topology.Topology, error) {
-	var left []topology.Resource
-	for ref, r := range t.All() {
-		if ref.Kind != topology.KindStoreSecret || !slices.Contains(secrets, ref.Name) {
-			left = append(left, r)
-		}
-	}
-	return topology.New(left...)
-}

@@ -65,13 +65,13 @@ func fileOf(t topology.Topology, path string) topology.StoreFile {
 	return f
 }
 
-// replaced is the topology without the files at these paths, and with other versions of some resources that it has.
+// replaced is the topology without the files and secrets at these paths, and with other versions of some resources that it has.
 func replaced(t topology.Topology, paths []string, versions ...topology.Resource) (topology.Topology, error) {
 	var left []topology.Resource
 	for ref, r := range t.All() {
 		if i := slices.IndexFunc(versions, func(v topology.Resource) bool { return v.Ref() == ref }); i >= 0 {
 			left = append(left, versions[i])
-		} else if ref.Kind != topology.KindStoreFile || !slices.Contains(paths, ref.Name) {
+		} else if ref.Kind != topology.KindStoreFile && ref.Kind != topology.KindStoreSecret || !slices.Contains(paths, ref.Name) {
 			left = append(left, r)
 		}
 	}

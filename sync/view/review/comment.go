@@ -173,6 +173,5 @@ func clip(text string) string { return printable.Shorten(text, maxSpan) }
 
 // element is for the inside of an HTML element.
 func element(text string) string {
-	text = printable.Shorten(text, maxSpan)
-	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "@\u200b", "#", "#\u200b", "://", ":\u200b//", "`", "'", "[", "&#91;", "*", "&#42;", "_", "&#95;").Replace(text)
+	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "@\u200b", "#", "#\u200b", "://", ":\u200b//", "`", "'", "[", "&#91;", "*", "&#42;", "_", "&#95;").Replace(clip(text))
 }
