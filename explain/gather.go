@@ -38,10 +38,7 @@ func drains(ctx context.Context, kubernetes checkup.KubernetesAPI, f Facts) []Dr
 		if !known || node.Draining.IsZero() && !node.SetAside {
 			continue
 		}
-		group := m.Group
-		if group.IsZero() {
-			group = m.Detached
-		}
+		group := cmp.Or(m.Group, m.Detached)
 		all = append(all, drainOf(ctx, kubernetes, node, group, f.Cluster.Rolling[group]))
 	}
 	slices.SortFunc(all, func(a, b Drain) int { return cmp.Compare(a.Node.Name, b.Node.Name) })

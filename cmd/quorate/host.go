@@ -95,18 +95,10 @@ func serve(ctx context.Context, listener net.Listener, handler http.Handler) (wa
 	return tasks.Wait
 }
 
-// beside runs something at the side; the returned function waits for its end.
-func beside(run func()) (wait func()) {
-	var task sync.WaitGroup
-	task.Go(run)
-	return task.Wait
-}
-
 // catchUp posts what could not be posted before, at the start and from time to time, until ctx ends. What
 // has to wait longer is not told again and again; what was given up is.
 func catchUp(ctx context.Context, spool *commitstatus.Spool, every time.Duration, log *slog.Logger) {
-	tick := time.NewTicker(every)
-	defer tick.Stop()
+	tick := time.Tick(every)
 	for ctx.Err() == nil {
 		switch err := spool.Flush(ctx); {
 		case err == nil:
@@ -116,7 +108,7 @@ func catchUp(ctx context.Context, spool *commitstatus.Spool, every time.Duration
 			log.Warn("a status could not be posted", "error", err)
 		}
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 		}
 	}

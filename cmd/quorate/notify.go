@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -44,6 +45,7 @@ func (s *serving) notify() (end func(), err error) {
 	}
 	s.notifying.notifier = notify.New(c)
 	ctx, stop := context.WithCancel(context.Background()) // until the last reconcile has ended
-	wait := beside(func() { s.notifying.notifier.Run(ctx) })
-	return func() { stop(); wait() }, nil
+	var task sync.WaitGroup
+	task.Go(func() { s.notifying.notifier.Run(ctx) })
+	return func() { stop(); task.Wait() }, nil
 }

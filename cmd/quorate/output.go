@@ -19,9 +19,7 @@ import (
 // outputFlag adds --output with its choices, the first being the default.
 func outputFlag(c *cobra.Command, value *string, choices ...string) {
 	c.Flags().StringVarP(value, "output", "o", choices[0], "how to print: "+strings.Join(choices, ", "))
-	complete := func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		return choices, cobra.ShellCompDirectiveNoFileComp
-	}
+	complete := cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp)
 	cobra.CheckErr(c.RegisterFlagCompletionFunc("output", complete))
 	refuse(c, func() error {
 		if slices.Contains(choices, *value) {

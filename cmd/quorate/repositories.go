@@ -2,14 +2,12 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 
 	quoratesync "github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/git/repositories"
@@ -106,13 +104,4 @@ func (s serving) hooks(rooms []*watched) (http.Handler, error) {
 		return nil, errors.New("--webhook-listen: no repository has a webhookSecretFile, and what is not signed is not taken")
 	}
 	return mux, nil
-}
-
-// keepTrue works on all of them side by side until ctx ends and each has come to its end.
-func keepTrue(ctx context.Context, rooms []*watched, work func(*watched, context.Context)) {
-	var atWork sync.WaitGroup
-	for _, w := range rooms {
-		atWork.Go(func() { work(w, ctx) })
-	}
-	atWork.Wait()
 }

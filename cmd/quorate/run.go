@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -183,7 +184,11 @@ func (s serving) serve(ctx context.Context) error {
 		return err
 	}
 	s.leader.webhooks.show(hooks)
-	keepTrue(ctx, rooms, (*watched).run)
+	var atWork sync.WaitGroup
+	for _, w := range rooms {
+		atWork.Go(func() { w.run(ctx) })
+	}
+	atWork.Wait()
 	return nil
 }
 

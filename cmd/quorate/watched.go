@@ -170,11 +170,13 @@ func (w *watched) title() string {
 
 // run keeps the clusters of the repository true until ctx ends.
 func (w *watched) run(ctx context.Context) {
-	ctx, stop := context.WithCancel(ctx)
-	defer beside(func() { catchUp(ctx, w.spool, cmp.Or(w.service.pace.Poll, 30*time.Second), w.log) })()
-	defer beside(func() { w.reviews.Run(ctx) })()
-	defer stop()
-	keepTrue(ctx, w.parts(), (*watched).keep)
+	var tasks gosync.WaitGroup
+	tasks.Go(func() { catchUp(ctx, w.spool, cmp.Or(w.service.pace.Poll, 30*time.Second), w.log) })
+	tasks.Go(func() { w.reviews.Run(ctx) })
+	for _, part := range w.parts() {
+		tasks.Go(func() { part.keep(ctx) })
+	}
+	tasks.Wait()
 }
 
 // keep keeps the clusters of one part of the repository true until ctx ends.

@@ -70,20 +70,16 @@ func (m *Memory) here() (map[string]string, error) {
 	found := map[string]string{}
 	for _, below := range []string{"", "repositories/*/"} {
 		for _, pattern := range files {
-			names, err := filepath.Glob(filepath.Join(m.Folder, below+pattern))
+			names, err := fs.Glob(os.DirFS(m.Folder), below+pattern)
 			if err != nil {
 				return nil, err
 			}
-			for _, file := range names {
-				data, err := os.ReadFile(file)
+			for _, name := range names {
+				data, err := os.ReadFile(filepath.Join(m.Folder, filepath.FromSlash(name)))
 				if err != nil {
 					return nil, err
 				}
-				name, err := filepath.Rel(m.Folder, file)
-				if err != nil {
-					return nil, err
-				}
-				found[filepath.ToSlash(name)] = kopsstore.DigestOf(data)
+				found[name] = kopsstore.DigestOf(data)
 			}
 		}
 	}

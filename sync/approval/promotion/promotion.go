@@ -102,14 +102,8 @@ func (p *Promotion) cluster(name string) Cluster {
 
 // unblock forgets and returns the blocked clusters, except one. The caller holds p.mu.
 func (p *Promotion) unblock(except string) []string {
-	var names []string
-	for name := range p.blocked {
-		if name != except {
-			names = append(names, name)
-			delete(p.blocked, name)
-		}
-	}
-	slices.Sort(names)
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(p.blocked)), func(name string) bool { return name == except })
+	maps.DeleteFunc(p.blocked, func(name string, _ bool) bool { return name != except })
 	return names
 }
 

@@ -27,17 +27,14 @@ func Changes(before, after Rules, manifests map[string]string) []Change {
 	if says := differences(before.whole(), after.whole()); len(says) > 0 {
 		all = append(all, Change{Says: says})
 	}
-	alike := map[string]int{}
 	for _, cluster := range slices.Sorted(maps.Keys(manifests)) {
 		says := differences(before.Of(manifests[cluster]).lines(), after.Of(manifests[cluster]).lines())
 		if len(says) == 0 {
 			continue
 		}
-		key := strings.Join(says, "\n")
-		at, known := alike[key]
-		if !known {
+		at := slices.IndexFunc(all, func(c Change) bool { return slices.Equal(c.Says, says) })
+		if at < 0 {
 			at = len(all)
-			alike[key] = at
 			all = append(all, Change{Says: says})
 		}
 		all[at].Clusters = append(all[at].Clusters, cluster)

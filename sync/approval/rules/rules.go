@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/diff"
@@ -79,10 +80,8 @@ const OverrideTrailer = "Quorate-Override"
 // Of is the environment of a manifest by its path; the zero value has no rules.
 func (r Rules) Of(path string) Environment {
 	for _, e := range r.Environments {
-		for _, pattern := range e.Paths {
-			if pathpattern.Match(pattern, path) {
-				return e
-			}
+		if slices.ContainsFunc(e.Paths, func(pattern string) bool { return pathpattern.Match(pattern, path) }) {
+			return e
 		}
 	}
 	return Environment{}

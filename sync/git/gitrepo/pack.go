@@ -57,20 +57,15 @@ func (in *incoming) Close() error {
 }
 
 func (in *incoming) take() error {
-	if _, err := in.f.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
-	if err := in.b.limits.inspect(in.f); err != nil {
-		return err
-	}
-	if _, err := in.f.Seek(0, io.SeekStart); err != nil {
+	size := in.b.limits.PackBytes - in.left
+	if err := in.b.limits.inspect(io.NewSectionReader(in.f, 0, size)); err != nil {
 		return err
 	}
 	w, err := in.b.Storage.PackfileWriter()
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(w, in.f)
+	_, err = io.Copy(w, io.NewSectionReader(in.f, 0, size))
 	return errors.Join(err, w.Close())
 }
 

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 )
@@ -45,9 +46,7 @@ func hearLikeGitHub(event string, body []byte) (Heard, error) {
 	case "push":
 		heard.Ref, heard.After = p.Ref, p.After
 	case "pull_request", "pull_request_review", "pull_request_approved", "pull_request_rejected":
-		if heard.Number = p.Number; heard.Number == 0 {
-			heard.Number = p.PullRequest.Number
-		}
+		heard.Number = cmp.Or(p.Number, p.PullRequest.Number)
 	case "issue_comment":
 		if p.Issue.PullRequest != nil {
 			heard.Number = p.Issue.Number

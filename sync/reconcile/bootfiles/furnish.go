@@ -1,7 +1,6 @@
 package bootfiles
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -85,9 +84,8 @@ func tooMuch(groups map[string]rendering.Group) error {
 
 func filesOf(g rendering.Group) []topology.BootFile {
 	var files []topology.BootFile
-	for path, text := range g.Files {
-		files = append(files, topology.BootFile{Path: path, Content: text})
+	for _, path := range slices.Sorted(maps.Keys(g.Files)) {
+		files = append(files, topology.BootFile{Path: path, Content: g.Files[path]})
 	}
-	slices.SortFunc(files, func(a, b topology.BootFile) int { return cmp.Compare(a.Path, b.Path) })
 	return files
 }

@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -199,11 +200,7 @@ func names(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string {
 		if c.Ref != ref || bound && !partOf[ref.Kind] {
 			continue
 		}
-		resource := c.Have
-		if resource == nil {
-			resource = c.Want
-		}
-		for _, parent := range topology.Needs(resource) {
+		for _, parent := range topology.Needs(cmp.Or(c.Have, c.Want)) {
 			if id, known := ids.ID(parent); known && !slices.Contains(all, id) && len(all) < 2 {
 				all = append(all, id)
 			}

@@ -13,6 +13,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
@@ -162,12 +163,8 @@ func clip(text string) string { return printable.Shorten(text, maxText) }
 
 // changed reports whether a step of the reconcile was done.
 func (r Record) changed() bool {
-	for _, s := range r.Steps {
-		if s.State == "done" {
-			return true
-		}
-	}
-	return r.Result == Changed || r.Result == Interrupted
+	done := func(s Step) bool { return s.State == "done" }
+	return slices.ContainsFunc(r.Steps, done) || r.Result == Changed || r.Result == Interrupted
 }
 
 // essence stands for what the record says, apart from when and by whom it is said.

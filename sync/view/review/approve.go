@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -115,10 +116,9 @@ func (s *Service) recall(h hearing, comments []host.Comment, reviews []host.Revi
 }
 
 func (a Approval) stands(comments []host.Comment, reviews []host.Review) bool {
-	given := false
-	for _, c := range comments {
-		given = given || a.Comment == c.ID && !c.Edited && strings.EqualFold(c.Author, a.By)
-	}
+	given := slices.ContainsFunc(comments, func(c host.Comment) bool {
+		return a.Comment == c.ID && !c.Edited && strings.EqualFold(c.Author, a.By)
+	})
 	for _, r := range reviews {
 		if !strings.EqualFold(r.Author, a.By) {
 			continue

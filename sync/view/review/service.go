@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -140,12 +141,10 @@ func (s *Service) sift(ctx context.Context, open map[int]host.PullRequest) {
 }
 
 func (s *Service) aged(p *pull) bool {
-	for _, c := range p.touched.changes {
-		if r, planned := p.rows[c.name]; planned && !r.again && !s.holds(r, c) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.touched.changes, func(c change) bool {
+		r, planned := p.rows[c.name]
+		return planned && !r.again && !s.holds(r, c)
+	})
 }
 
 // one checks one pull request, and asks for it again if that failed.
@@ -304,12 +303,7 @@ func (s *Service) find(ctx context.Context, pr host.PullRequest, p *pull) findin
 
 // planned says that every cluster has been planned as the pull request has it now.
 func (p *pull) planned() bool {
-	for _, c := range p.touched.changes {
-		if p.rows[c.name].files != c.files {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(p.touched.changes, func(c change) bool { return p.rows[c.name].files != c.files })
 }
 
 // tell keeps the comment. A pull request that never touched a cluster gets none.
