@@ -180,18 +180,16 @@ const apiPort = 443
 
 // serving shakes hands with the API server of each control-plane node.
 func (s Sources) serving(ctx context.Context, c desired.Cluster, state actual.State) []Serving {
-	var all []Serving
+	nodes := slices.DeleteFunc(slices.Clone(state.Instances), func(m topology.Instance) bool {
+		return m.Role != topology.ControlPlane || !m.InService()
+	})
+	all := make([]Serving, len(nodes))
 	var shakes gosync.WaitGroup
-	for _, m := range state.Instances {
-		if m.Role == topology.ControlPlane && m.InService() {
-			all = append(all, Serving{Group: m.Group, Instance: m.ID})
-		}
-	}
-	for i := range all {
-		at := slices.IndexFunc(state.Instances, func(m topology.Instance) bool { return m.ID == all[i].Instance })
+	for i, m := range nodes {
+		all[i] = Serving{Group: m.Group, Instance: m.ID}
 		shakes.Go(func() {
 			all[i].Certificate = learn(ctx, func(ctx context.Context) (*x509.Certificate, error) {
-				return s.certificate(ctx, state.Instances[at], c.API)
+				return s.certificate(ctx, m, c.API)
 			})
 		})
 	}

@@ -23,17 +23,13 @@ func stateStore(flag, manifests string) string {
 // storeAbove searches for quorate.yaml in the folder of the manifests and in those above it, up to the root of the
 // repository, where the file belongs.
 func storeAbove(manifests string) string {
-	folder, err := filepath.Abs(manifests)
-	for err == nil {
+	for folder, err := filepath.Abs(manifests); err == nil; folder = filepath.Dir(folder) {
 		if data, missing := os.ReadFile(filepath.Join(folder, rules.File)); missing == nil {
 			return storeIn(data)
 		}
-		_, inside := os.Stat(filepath.Join(folder, ".git"))
-		if above := filepath.Dir(folder); inside != nil && above != folder {
-			folder = above
-			continue
+		if _, missing := os.Stat(filepath.Join(folder, ".git")); missing == nil || filepath.Dir(folder) == folder {
+			break
 		}
-		break
 	}
 	return ""
 }

@@ -66,10 +66,8 @@ func (p Reconciler) Run(ctx context.Context, c desired.Cluster, commit string) R
 	} else if err := p.begins(ctx, c, planned); err != nil {
 		return Result{Err: fmt.Errorf("nothing was changed, for it could not be noted that other manifests begin: %w", err)}
 	}
-	in.Progress = func(o apply.Outcome) {
-		if p.Progress != nil {
-			p.Progress(c.Name, o)
-		}
+	if p.Progress != nil {
+		in.Progress = func(o apply.Outcome) { p.Progress(c.Name, o) }
 	}
 	result.Report = p.NewApplier(c, commit).Run(ctx, in)
 	p.learn(ctx, c, &result)

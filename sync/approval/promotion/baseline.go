@@ -38,10 +38,7 @@ func (b baseline) parse() (rules.Rules, bool) {
 
 // owners of a cluster's manifest.
 func (b baseline) owners(cluster string) []string {
-	owners, err := rules.Owners([]byte(b.Owners), []string{b.Paths[cluster]})
-	if err != nil {
-		return nil
-	}
+	owners, _ := rules.Owners([]byte(b.Owners), []string{b.Paths[cluster]}) // a file that cannot be read names none
 	return owners
 }
 

@@ -69,19 +69,18 @@ type written struct {
 
 func (w written) link() *Link { return &Link{w.Cluster, w.Sequence, w.SHA256} }
 
-// head is the newest record of a cluster, if it has any.
-func head(t Tree, cluster string) (written, bool, error) {
+// head is the newest record of a cluster; zero if it has none.
+func head(t Tree, cluster string) (written, error) {
 	dir := path.Join(records, cluster)
 	for range 2 {
 		names, err := t.Names(dir)
 		if err != nil || len(names) == 0 {
-			return written{}, false, err
+			return written{}, err
 		}
 		longest := slices.MaxFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b)) })
 		dir = path.Join(dir, longest)
 	}
-	w, err := readRecord(t, dir)
-	return w, true, err
+	return readRecord(t, dir)
 }
 
 func readRecord(t Tree, name string) (written, error) {
@@ -121,13 +120,13 @@ func newest(t Tree) (*Link, error) {
 const searchDepth = 2 * batch
 
 // appendRecord seals the record behind the cluster's others and puts it into the tree. known is the
-// newest record of the cluster that this service wrote, nil if it knows of none.
-func appendRecord(t Tree, r Record, known *Link) (written, error) {
-	newest0, found, err := head(t, r.Cluster)
+// newest record of the cluster that this service wrote, zero if it knows of none.
+func appendRecord(t Tree, r Record, known Link) (written, error) {
+	newest0, err := head(t, r.Cluster)
 	if err != nil {
 		return written{}, err
 	}
-	for n := newest0.Sequence; found && n > max(0, newest0.Sequence-searchDepth); n-- {
+	for n := newest0.Sequence; n > max(0, newest0.Sequence-searchDepth); n-- {
 		if old, err := readRecord(t, recordPath(r.Cluster, n)); err == nil && old.ID == r.ID {
 			return old, nil
 		}
@@ -139,7 +138,7 @@ func appendRecord(t Tree, r Record, known *Link) (written, error) {
 		r.Home = newest0.Home
 	}
 	r.Sequence, r.Previous = newest0.Sequence+1, newest0.SHA256
-	if known != nil && known.Sequence > newest0.Sequence {
+	if known.Sequence > newest0.Sequence {
 		// Our records were removed. The gap stays to be seen.
 		r.Sequence, r.Previous = known.Sequence+1, known.SHA256
 	}

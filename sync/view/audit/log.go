@@ -162,7 +162,7 @@ func (l *Log) Tell(ctx context.Context, r Record) error {
 func (l *Log) Home(ctx context.Context, cluster string) (Home, error) {
 	var home Home
 	err := l.cfg.Write(ctx, func(t Tree) error { // and changes nothing
-		newest, _, err := head(t, cluster)
+		newest, err := head(t, cluster)
 		if newest.Home != nil {
 			home = *newest.Home
 		}
@@ -233,10 +233,7 @@ func (l *Log) Flush(ctx context.Context) error {
 // send pushes the records in one commit of the notes, and only then forgets them here.
 func (l *Log) send(ctx context.Context, waiting []Record) error {
 	l.mu.Lock()
-	heads := map[string]Link{}
-	for cluster, k := range l.heads {
-		heads[cluster] = k.Link
-	}
+	heads := maps.Clone(l.heads)
 	l.mu.Unlock()
 	var sent []written
 	var gone []Finding
@@ -256,22 +253,21 @@ func (l *Log) send(ctx context.Context, waiting []Record) error {
 }
 
 // seal puts the records into the tree, each behind the cluster's others.
-func seal(t Tree, waiting []Record, heads map[string]Link) (sent []written, gone []Finding, err error) {
+func seal(t Tree, waiting []Record, heads map[string]known) (sent []written, gone []Finding, err error) {
 	heads = maps.Clone(heads)
 	for _, r := range waiting {
-		var newest *Link
-		if l, ok := heads[r.Cluster]; ok && l.Sequence > 0 {
-			newest = &l
+		l := heads[r.Cluster].Link
+		if l.Sequence > 0 {
 			if old, err := readRecord(t, recordPath(l.Cluster, l.Sequence)); err != nil || old.SHA256 != l.SHA256 {
 				gone = append(gone, Finding{l.Cluster, l.Sequence, fmt.Sprintf("record %d of %s, which this service wrote, is gone from the notes or was edited", l.Sequence, l.Cluster)})
 			}
 		}
-		w, err := appendRecord(t, r, newest)
+		w, err := appendRecord(t, r, l)
 		if err != nil {
 			return nil, nil, fmt.Errorf("append to the trail of %s: %w", r.Cluster, err)
 		}
 		sent = append(sent, w)
-		heads[r.Cluster] = *w.link()
+		heads[r.Cluster] = known{Link: *w.link()}
 	}
 	return sent, gone, nil
 }

@@ -73,7 +73,7 @@ func trailOf(t *testing.T, records int, clusters ...string) Trail {
 	s := newShelf()
 	for n := range records {
 		s.notes[strings.Repeat("a", 40)] += "quorate/apply/x: success: a status (2026-03-01T08:00:00Z)\n"
-		if _, err := appendRecord(s, aRecord(clusters[n%len(clusters)], n), nil); err != nil {
+		if _, err := appendRecord(s, aRecord(clusters[n%len(clusters)], n), Link{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -259,7 +259,7 @@ func TestFindingsAreSentences(t *testing.T) {
 // TestTwoWritersWhoDoNotSeeEachOtherMakeAFork is what a merge of notes by hand can bring about.
 func TestTwoWritersWhoDoNotSeeEachOtherMakeAFork(t *testing.T) {
 	a := newShelf()
-	if _, err := appendRecord(a, aRecord("ha.example.com", 0), nil); err != nil {
+	if _, err := appendRecord(a, aRecord("ha.example.com", 0), Link{}); err != nil {
 		t.Fatal(err)
 	}
 	b := &shelf{maps.Clone(a.files), maps.Clone(a.notes)}
@@ -267,7 +267,7 @@ func TestTwoWritersWhoDoNotSeeEachOtherMakeAFork(t *testing.T) {
 		on *shelf
 		r  Record
 	}{{a, aRecord("ha.example.com", 1)}, {b, aRecord("small.example.com", 2)}} {
-		if _, err := appendRecord(w.on, w.r, nil); err != nil {
+		if _, err := appendRecord(w.on, w.r, Link{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -317,7 +317,7 @@ func TestFoldersAreFilledToAThousand(t *testing.T) {
 	}
 	s := newShelf()
 	for n := range 1005 {
-		if _, err := appendRecord(s, aRecord("ha.example.com", n), nil); err != nil {
+		if _, err := appendRecord(s, aRecord("ha.example.com", n), Link{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -348,7 +348,7 @@ func TestRandomStoriesHaveNoFindings(t *testing.T) {
 		s := newShelf()
 		for n := range 1 + random.IntN(40) {
 			cluster := fmt.Sprintf("c%d.example.com", random.IntN(4))
-			if _, err := appendRecord(s, aRecord(cluster, n), nil); err != nil {
+			if _, err := appendRecord(s, aRecord(cluster, n), Link{}); err != nil {
 				t.Fatal(err)
 			}
 		}

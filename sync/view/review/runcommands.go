@@ -182,10 +182,9 @@ func (s *Service) pause(ctx context.Context, h hearing, c host.Comment, order co
 }
 
 func (s *Service) resume(ctx context.Context, h hearing, c host.Comment, order command) (string, error) {
-	var ended, others []string
+	var ended []string
 	for _, name := range h.p.clusters() {
 		if !s.cfg.Orders.paused(name) {
-			others = append(others, name)
 			continue
 		}
 		// On record first: afterwards nothing would show that there was something to end.
@@ -199,7 +198,7 @@ func (s *Service) resume(ctx context.Context, h hearing, c host.Comment, order c
 		s.cfg.Ordered(name)
 	}
 	if len(ended) == 0 {
-		return fmt.Sprintf("no command paused %s. A pause in the manifest ends by a commit, and so does a halt of a roll.", spans(others)), nil
+		return fmt.Sprintf("no command paused %s. A pause in the manifest ends by a commit, and so does a halt of a roll.", spans(h.p.clusters())), nil
 	}
 	return fmt.Sprintf("%s goes on.", spans(ended)), nil
 }
