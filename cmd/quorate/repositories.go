@@ -2,14 +2,12 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 
 	quoratesync "github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/git/repositories"
@@ -17,7 +15,7 @@ import (
 
 // open opens every repository that is to be watched, or none.
 func (s serving) open() ([]*watched, error) {
-	all := []repository{s.only}
+	all := []repositories.Repository{s.only}
 	if s.list != "" {
 		var err error
 		if all, err = listed(s.list); err != nil {
@@ -29,7 +27,7 @@ func (s serving) open() ([]*watched, error) {
 	for _, r := range all {
 		w, err := s.watch(r, slots)
 		if err != nil {
-			return nil, fmt.Errorf("%s%w", prefix(r.name), err)
+			return nil, fmt.Errorf("%s%w", prefix(r.Name), err)
 		}
 		rooms = append(rooms, w)
 	}
@@ -44,7 +42,7 @@ func prefix(name string) string {
 }
 
 // listed reads the file that names the repositories.
-func listed(file string) ([]repository, error) {
+func listed(file string) ([]repositories.Repository, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("--repositories: %w", err)
@@ -57,14 +55,7 @@ func listed(file string) ([]repository, error) {
 		}
 		return nil, errors.New(strings.Join(lines, "\n"))
 	}
-	var all []repository
-	for _, r := range found {
-		all = append(all, repository{
-			name: r.Name, git: r.Git, path: r.Path, tokenFile: r.TokenFile, trusted: r.TrustedCommit, pins: r.Pins,
-			hosting: hosting{config: r.Host, secret: r.WebhookSecretFile},
-		})
-	}
-	return all, nil
+	return found, nil
 }
 
 // claim lets several repositories know of each other's clusters; the only one needs no claims.
@@ -99,27 +90,18 @@ func (s serving) hooks(rooms []*watched) (http.Handler, error) {
 	}
 	heard := 0
 	for _, w := range rooms {
-		if w.name != "" && w.hosting.secret == "" {
+		if w.Name != "" && w.WebhookSecretFile == "" {
 			continue // it is polled
 		}
-		handler, err := w.hosting.hooks(w.git.URL, w.hear, w.log)
+		handler, err := hooksOf(w.Repository, w.hear, w.log)
 		if err != nil {
-			return nil, fmt.Errorf("%s%w", prefix(w.name), err)
+			return nil, fmt.Errorf("%s%w", prefix(w.Name), err)
 		}
-		mux.Handle("/"+w.name, handler)
+		mux.Handle("/"+w.Name, handler)
 		heard++
 	}
 	if heard == 0 {
 		return nil, errors.New("--webhook-listen: no repository has a webhookSecretFile, and what is not signed is not taken")
 	}
 	return mux, nil
-}
-
-// keepTrue works on all of them side by side until ctx ends and each has come to its end.
-func keepTrue(ctx context.Context, rooms []*watched, work func(*watched, context.Context)) {
-	var atWork sync.WaitGroup
-	for _, w := range rooms {
-		atWork.Go(func() { work(w, ctx) })
-	}
-	atWork.Wait()
 }

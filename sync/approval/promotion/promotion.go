@@ -64,10 +64,6 @@ func New(cfg Config) *Promotion {
 	return p
 }
 
-// Read reads the rules of a commit. It is an error if the commit cannot be read; what is wrong with the file itself is
-// a problem of the rulebook.
-func (p *Promotion) Read(commit string) (Rulebook, error) { return readRulebook(p.cfg.History, commit) }
-
 // Current are the rules of the head; a nil Promotion has none.
 func (p *Promotion) Current() Rulebook {
 	if p == nil {
@@ -106,14 +102,8 @@ func (p *Promotion) cluster(name string) Cluster {
 
 // unblock forgets and returns the blocked clusters, except one. The caller holds p.mu.
 func (p *Promotion) unblock(except string) []string {
-	var names []string
-	for name := range p.blocked {
-		if name != except {
-			names = append(names, name)
-			delete(p.blocked, name)
-		}
-	}
-	slices.Sort(names)
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(p.blocked)), func(name string) bool { return name == except })
+	maps.DeleteFunc(p.blocked, func(name string, _ bool) bool { return name != except })
 	return names
 }
 
