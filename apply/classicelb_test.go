@@ -100,7 +100,7 @@ func TestRemovingAClassicELBDrainsItsGroupsFirst(t *testing.T) {
 
 	row := rowsFor(w.env)[elb.Ref().Kind]
 	wait, waits := errors.AsType[*condition.WaitError](row.remove(t.Context(), elb, w.ids))
-	if !waits || wait.Reason.String() != "connections to 1 instance are being drained, for at most 5 min" {
+	if !waits || wait.Reason.String() != "connections are being drained from 1 instance, for at most 5 min" {
 		t.Errorf("got %v", wait)
 	}
 	found, err := w.env.clients.AutoScaling.DescribeAutoScalingGroups(t.Context(), &autoscaling.DescribeAutoScalingGroupsInput{})

@@ -5,7 +5,7 @@ var (
 	AWSUnreachable      = code("AWSUnreachable", Operator, "AWS cannot be reached: {why}", "The request did not arrive. Quorate tries again by itself.", "check the network and AWS_ENDPOINT_URL")
 	AccessDenied        = code("AccessDenied", Operator, "AWS denied {actions}: {do}", "The role lacks a permission, or a boundary or a service control policy denies it.", "{how}")
 	AnswerLost          = code("AnswerLost", Service, "{operation} may or may not have happened, the next reconcile checks: {why}", "A request that may be sent only once got no answer.", "")
-	ConnectionsDraining = code("ConnectionsDraining", AWS, "connections to {what} are being drained", "The load balancer sends no new clients there, and lets those that are connected finish.", "")
+	ConnectionsDraining = code("ConnectionsDraining", AWS, "connections are being drained from {what}", "The load balancer sends no new clients there, and lets those that are connected finish.", "")
 	ContentUnknown      = code("ContentUnknown", AWS, "its content is not known yet: {why}", "What instances boot from holds an address that AWS has yet to give, or keys that are still to be made.", "")
 	CredentialsFailed   = code("CredentialsFailed", Operator, "AWS credentials cannot be obtained: {why}", "The source of the credentials, such as a profile or a web identity, failed.", "run aws sts get-caller-identity")
 	CredentialsMissing  = code("CredentialsMissing", Operator, "no AWS credentials were found: {do}", "The default chain of the SDK has none.", "set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or run where a role is attached")

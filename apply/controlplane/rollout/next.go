@@ -227,7 +227,7 @@ func (n Node) movable() bool { return n.Asked && n.Error == "" && n.Ready }
 func (r Replacement) unfinished() condition.Condition {
 	var waits []condition.Condition
 	if name := r.at(Draining); name != "" {
-		waits = append(waits, condition.Of(condition.ConnectionsDraining, "what", fmt.Sprintf("instance %s in %s through %s", r.ID, r.Zone, name)))
+		waits = append(waits, condition.Of(condition.ConnectionsDraining, "what", fmt.Sprintf("instance %s in %s at %s", r.ID, r.Zone, name)))
 	}
 	switch {
 	case r.Node.Left != "":

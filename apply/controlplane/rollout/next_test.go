@@ -51,7 +51,7 @@ func TestWhatIsNextForAControlPlaneNode(t *testing.T) {
 		"also if it is unhealthy, for it may yet recover": {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Unhealthy = Registered, true }), Deregister, ""},
 		"but not those that are witnesses of a repair":    {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Unhealthy, m.Repair = Registered, true, true }), HandOver, ""},
 		"while they drain its pods are moved":             {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Node.Drained = Draining, false }), Drain, ""},
-		"open connections are waited for":                 {with(out(), func(m *Replacement) { m.Balancers[0].State = Draining }), "", "connections to instance i-a in 1a through api are being drained"},
+		"open connections are waited for":                 {with(out(), func(m *Replacement) { m.Balancers[0].State = Draining }), "", "connections are being drained from instance i-a in 1a at api"},
 		"blocked pods are waited for":                     {with(out(), func(m *Replacement) { m.Node.Left = "pod a/b of Deployment/b: budget" }), "", "being drained: pod a/b of Deployment/b: budget"},
 		"both are said":                                   {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Node.Left = Draining, "pod a/b" }), "", "drained; instance i-a in 1a is being drained: pod a/b"},
 		"a silent Kubernetes is waited for":               {with(out(), func(m *Replacement) { m.Node.Error = "Kubernetes does not answer" }), "", "Kubernetes does not answer"},
