@@ -59,7 +59,7 @@ func (f Figures) Table(out io.Writer) error {
 	for _, k := range kinds {
 		row("  "+string(k), f.Faults[k])
 	}
-	row("passes", f.Reconciles)
+	row("reconciles", f.Reconciles)
 	row("calls to AWS", f.Calls)
 	row("instances taken out, each judged", f.Events)
 	row("calls that came while the computer was too busy to judge by whom", f.Unjudged)
