@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -229,13 +228,9 @@ func (l *storeObserver) versions(state State) []topology.Instance {
 	return instances
 }
 
-// pinned finds container images with their digests.
-var pinned = regexp.MustCompile(`([a-z0-9][\w./:-]*:[\w.-]+)@(sha256:[0-9a-f]{64})`)
-
-// ImageDigests finds what kops pinned container images to, as it does by default, by each image's name and tag. others are the
-// objects of the cluster's folder that come after its addons. Of two digests of one tag the later counts: kops removes no file.
-// It costs a list, and a read of each file that this process has not read as it is now.
-func ImageDigests(ctx context.Context, store kopsstore.Store, others []kopsstore.Object) (map[string]string, error) {
+// ImageFiles are the files of a store in which kops names container images, the oldest first. others are the objects of the
+// cluster's folder that come after its addons. It costs a list, and a read of each file that this process has not read as it is now.
+func ImageFiles(ctx context.Context, store kopsstore.Store, others []kopsstore.Object) ([]topology.BootFile, error) {
 	files, err := store.Objects(ctx, firstFolder, "")
 	if err != nil {
 		return nil, err
@@ -246,13 +241,8 @@ func ImageDigests(ctx context.Context, store kopsstore.Store, others []kopsstore
 		}
 	}
 	slices.SortStableFunc(files, func(a, b kopsstore.Object) int { return a.Changed.Compare(b.Changed) })
-	found, err := awsapi.Each(ctx, files, func(ctx context.Context, o kopsstore.Object) ([][]string, error) {
+	return awsapi.Each(ctx, files, func(ctx context.Context, o kopsstore.Object) (topology.BootFile, error) {
 		text, err := store.Read(ctx, o.Key)
-		return pinned.FindAllStringSubmatch(string(text), -1), err
+		return topology.BootFile{Path: o.Key, Content: string(text)}, err
 	})
-	digests := map[string]string{}
-	for _, match := range slices.Concat(found...) {
-		digests[match[1]] = match[2]
-	}
-	return digests, err
 }

@@ -54,6 +54,8 @@ type Cluster struct {
 	ConfigBase string
 	// API is the public name of the API servers; empty for a cluster without DNS.
 	API string
+	// Warnings are sentences about what kops made of the manifests that stop nothing.
+	Warnings []string
 
 	manifest manifest
 }

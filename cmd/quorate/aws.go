@@ -49,8 +49,9 @@ type reach struct {
 	open map[string]*access
 	// kept is what was read from state stores.
 	kept sync.Map
-	// kops is nil until the first search for it.
-	kops *rendering.Renderer
+	// kops and registries are nil until the first search for kops.
+	kops       *rendering.Renderer
+	registries rendering.Registries
 }
 
 // reachFlags are for commands that go to AWS. Those that wait for a cluster, or judge it, open its keys unless they are

@@ -33,12 +33,14 @@ func (r *reach) renderer() (*rendering.Renderer, error) {
 	if err == nil {
 		cache = filepath.Join(cache, "quorate", "kops")
 	} // without a home, nothing is kept
-	region := os.Getenv("AWS_ENDPOINT_URL")
-	found, err := kopsBeside(cache, rendering.Checksums(region, strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))...))
+	region, hosts := os.Getenv("AWS_ENDPOINT_URL"), strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))
+	found, err := kopsBeside(cache, rendering.Checksums(region, hosts...))
 	if err != nil {
 		return nil, err
 	}
-	found.Region = region
+	if found.Region = region; region == "" { // the instances of a simulated region pull no images
+		r.registries = found.Registries(os.Environ(), hosts...)
+	}
 	r.kops = found
 	return found, nil
 }
@@ -71,7 +73,7 @@ func (r *reach) furnisher(ctx context.Context, cluster desired.Cluster) (*bootfi
 			environment[name] = value
 		}
 	}
-	return &bootfiles.Furnisher{Renderer: kops, Stores: a.stores, Environment: environment, Account: func(ctx context.Context) (bootfiles.Account, error) {
+	return &bootfiles.Furnisher{Renderer: kops, Stores: a.stores, Environment: environment, Registries: r.registries, Account: func(ctx context.Context) (bootfiles.Account, error) {
 		return r.account(ctx, a.reader.STS, cluster.Name)
 	}}, nil
 }

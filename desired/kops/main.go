@@ -6,11 +6,12 @@
 //
 // Start at render (render.go): kops runs as for `kops update cluster`, in its dry run, on an AWS that knows
 // what the request says (cloud.go) and on a state store in memory (store.go). Whatever it asks of the outside
-// is answered from the request, or named in the answer as missing (outside.go): the program has no network.
+// is answered from the request, or named in the answer as missing (outside.go): a rendering has no network.
 //
 //	quorate-kops            render the request on standard input
 //	quorate-kops terraform  write what AWS would get, in Terraform's JSON syntax
 //	quorate-kops keys       make the keysets and secrets that the request on standard input names
+//	quorate-kops digests    ask registries for the digests of the images that a rendering.Lookup names
 //	quorate-kops version    print the version of kops
 package main
 
@@ -23,8 +24,6 @@ import (
 
 	"k8s.io/klog/v2"
 	kopsbase "k8s.io/kops"
-
-	"github.com/quorate/quorate/desired/rendering"
 )
 
 func main() {
@@ -51,18 +50,27 @@ func run(ctx context.Context, verb string, in io.Reader, out io.Writer) error {
 	os.Stdout = silent
 	klog.SetOutput(io.Discard)
 	klog.LogToStderr(false)
-	verbs := map[string]func(context.Context, rendering.Request) (any, error){"": render, "terraform": terraformJSON, "keys": keys}
+	verbs := map[string]answer{"": answers(render), "terraform": answers(terraformJSON), "keys": answers(keys), "digests": answers(digests)}
 	do := verbs[verb]
 	if do == nil {
 		return fmt.Errorf("there is no %q; see the package's documentation", verb)
 	}
-	var request rendering.Request
-	if err := json.NewDecoder(in).Decode(&request); err != nil {
-		return fmt.Errorf("read the request: %w", err)
-	}
-	result, err := do(ctx, request)
+	result, err := do(ctx, in)
 	if err != nil {
 		return err
 	}
 	return json.NewEncoder(out).Encode(result)
+}
+
+type answer func(context.Context, io.Reader) (any, error)
+
+// answers gives a verb its request, read as JSON.
+func answers[R any](verb func(context.Context, R) (any, error)) answer {
+	return func(ctx context.Context, in io.Reader) (any, error) {
+		var request R
+		if err := json.NewDecoder(in).Decode(&request); err != nil {
+			return nil, fmt.Errorf("read the request: %w", err)
+		}
+		return verb(ctx, request)
+	}
 }

@@ -1,13 +1,14 @@
 package main
 
 import (
-	"crypto/sha256"
+	"cmp"
 	"io"
 	"maps"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
@@ -20,14 +21,19 @@ import (
 // rendering is the same today and tomorrow.
 type outside struct {
 	digests map[string]string // of images, by registry/repository:tag
+	unknown string            // the digest of every other image; empty for none
 	fetched map[string]string // texts by URL
 
+	marked  atomic.Bool
 	mu      sync.Mutex
 	missing []string
 }
 
 func newOutside(request rendering.Request) *outside {
 	o := &outside{digests: map[string]string{}, fetched: request.Fetched}
+	if request.Mark {
+		o.unknown = rendering.Placeholder
+	}
 	for _, image := range slices.Sorted(maps.Keys(request.Digests)) {
 		if tag, err := name.NewTag(image); err == nil { // which spells Docker Hub as it is asked
 			o.digests[tag.Name()] = request.Digests[image]
@@ -51,7 +57,8 @@ func (o *outside) RoundTrip(r *http.Request) (*http.Response, error) {
 		return answer, nil
 	}
 	repository, tag, isImage := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v2/"), "/manifests/")
-	if digest := o.digests[r.URL.Host+"/"+repository+":"+tag]; isImage && digest != "" {
+	if digest := cmp.Or(o.digests[r.URL.Host+"/"+repository+":"+tag], o.unknown); isImage && digest != "" {
+		o.marked.CompareAndSwap(false, digest == o.unknown)
 		answer.StatusCode = http.StatusOK
 		answer.Header.Set("Docker-Content-Digest", digest)
 		answer.Header.Set("Content-Type", "application/vnd.oci.image.index.v1+json")
@@ -93,7 +100,7 @@ func (o *outside) textAt(url string) (text string, known bool) {
 
 // stand is a placeholder for a checksum that the request lacks, so that kops continues and asks for the
 // others, too.
-var stand = strings.Repeat("0", 2*sha256.Size)
+var stand = strings.TrimPrefix(rendering.Placeholder, "sha256:")
 
 func (o *outside) miss(url string) string {
 	o.mu.Lock()

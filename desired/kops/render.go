@@ -48,6 +48,7 @@ func render(ctx context.Context, request rendering.Request) (any, error) {
 	if err := c.finish(); err != nil {
 		return nil, err
 	}
+	c.result.Marked = w.outside.marked.Load()
 	return c.result, nil
 }
 

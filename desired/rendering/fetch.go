@@ -27,7 +27,8 @@ type Fetch func(ctx context.Context, url string) (string, error)
 var publishers = []string{"artifacts.k8s.io", "dl.k8s.io", "github.com", "storage.googleapis.com"}
 
 const (
-	fetchLimit = 20 * time.Second
+	// FetchLimit bounds the wait for a checksum, and for all digests of a [Lookup].
+	FetchLimit = 20 * time.Second
 	// textLimit is far above a checksum.
 	textLimit = 4 << 10
 )
@@ -43,7 +44,7 @@ var checksum = regexp.MustCompile(`^[0-9a-f]{64}\b`)
 // is asked first.
 func Checksums(region string, others ...string) Fetch {
 	allowed := slices.Concat(others, publishers)
-	client := http.Client{Timeout: fetchLimit}
+	client := http.Client{Timeout: FetchLimit}
 	return func(ctx context.Context, address string) (string, error) {
 		u, err := url.Parse(address)
 		if err != nil || !slices.Contains(allowed, u.Host) || !strings.Contains(u.Path, ".sha256") {

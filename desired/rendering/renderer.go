@@ -231,28 +231,33 @@ func (r *Renderer) prune() {
 
 // Keys makes the keysets and secrets that request.Make names, and gives their content by path. They are kept
 // nowhere: who asked writes them, once.
-func (r *Renderer) Keys(ctx context.Context, version string, request Request) (map[string]string, error) {
+func (r *Renderer) Keys(ctx context.Context, version string, request Request) (made map[string]string, err error) {
+	err = r.call(ctx, version, "keys", nil, request, &made)
+	return made, err
+}
+
+// call runs a verb whose answer is not kept.
+func (r *Renderer) call(ctx context.Context, version, verb string, environment []string, request, result any) error {
 	build, err := r.build(ctx, version)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	question, err := json.Marshal(request)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	answer, err := r.run(ctx, build.Path, []string{"keys"}, question)
+	answer, err := r.run(ctx, build.Path, []string{verb}, question, environment...)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var made map[string]string
-	return made, json.Unmarshal(answer, &made)
+	return json.Unmarshal(answer, result)
 }
 
 // atOnce bounds the programs that run beside each other: each takes a core, and some hundred megabytes.
 const atOnce = 2
 
-// run gives the program no environment: it needs no credentials, and kops takes orders from many variables.
-func (r *Renderer) run(ctx context.Context, path string, args []string, in []byte) ([]byte, error) {
+// run gives the program no other environment: a rendering needs no credentials, and kops takes orders from many variables.
+func (r *Renderer) run(ctx context.Context, path string, args []string, in []byte, environment ...string) ([]byte, error) {
 	select {
 	case r.slots <- struct{}{}:
 		defer func() { <-r.slots }()
@@ -263,7 +268,7 @@ func (r *Renderer) run(ctx context.Context, path string, args []string, in []byt
 	defer cancel()
 	var out, complaint bytes.Buffer
 	command := exec.CommandContext(ctx, path, args...)
-	command.Env = []string{"HOME=/nonexistent", "GOGC=400"} // it lives for a second, and collecting garbage was a fifth of that
+	command.Env = append([]string{"HOME=/nonexistent", "GOGC=400"}, environment...) // it lives for a second, and collecting garbage was a fifth of that
 	command.Stdin, command.Stdout, command.Stderr = bytes.NewReader(in), &out, &complaint
 	if err := command.Run(); err != nil {
 		return nil, fmt.Errorf("run %s: %w: %s", filepath.Base(path), err, gist(complaint.String()))

@@ -15,8 +15,10 @@ type Request struct {
 	// certificates Quorate has published. These take precedence over the nodeup configuration. Of
 	// "secrets/ciliumpassword" it has only the path. The paths are the usual ones also for a keyStore or secretStore elsewhere.
 	Store map[string]string `json:"store,omitempty"`
-	// Digests are those that the store pins container images to, by the image's name with its tag. Other images are not pinned.
+	// Digests are what container images are pinned to, by the image's name with its tag. Other images go by their tags.
 	Digests map[string]string `json:"digests,omitempty"`
+	// Mark asks to pin those other images to [Placeholder] instead, which shows where kops would pin them.
+	Mark bool `json:"mark,omitempty"`
 	// DiscoveryRegion is that of the discoveryStore's bucket, which is part of the issuer's URL. Empty means the cluster's.
 	DiscoveryRegion string `json:"discoveryRegion,omitempty"`
 

@@ -27,6 +27,8 @@ type Result struct {
 	// Pending says why the bytes of groups and files cannot be final yet: keys that are not made, a load
 	// balancer without addresses. What is rendered then must not be written. Empty means that all is final.
 	Pending string `json:"pending,omitempty"`
+	// Marked reports that an image got [Placeholder] for its digest. What is rendered then must not be written.
+	Marked bool `json:"marked,omitempty"`
 	// Terraform is what AWS would get, in Terraform's JSON syntax; only for [Renderer.Terraform].
 	Terraform json.RawMessage `json:"terraform,omitempty"`
 	// Problems are what kops has against the manifests; nothing else is set then.

@@ -65,7 +65,7 @@ func furnisher(t *testing.T, w *kopstest.World) bootfiles.Furnisher {
 	if renderer == nil {
 		renderer = rendering.New(filepath.Dir(testprocess.Built(t, "quorate-kops", "build")), "", rendering.Checksums("", w.Downloads))
 	}
-	return bootfiles.Furnisher{
+	f := bootfiles.Furnisher{
 		Renderer: renderer,
 		Stores:   kopsstore.NewBuckets("us-east-1", func(context.Context, string) (awsapi.Clients, error) { return w.Clients, nil }),
 		Account: func(context.Context) (bootfiles.Account, error) {
@@ -73,6 +73,10 @@ func furnisher(t *testing.T, w *kopstest.World) bootfiles.Furnisher {
 		},
 		Environment: environment,
 	}
+	if slices.ContainsFunc(w.Env, func(set string) bool { return strings.HasPrefix(set, "HTTPS_PROXY=") }) {
+		f.Registries = renderer.Registries(w.Env, "mirror.example.com")
+	}
+	return f
 }
 
 // imported is a cluster as the store has it.

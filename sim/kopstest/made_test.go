@@ -163,6 +163,7 @@ func TestKopsHasNothingToChangeInAClusterOfQuorate(t *testing.T) {
 	for _, c := range clusters {
 		t.Run(c.name, func(t *testing.T) {
 			w := start(t)
+			online(t, w)
 			if c.cluster != "" {
 				w.Cluster = c.cluster
 			}

@@ -24,6 +24,7 @@ func TestKopsAndQuorateMakeTheSameOfGeneratedManifests(t *testing.T) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			c := invent(seed)
 			ofKops := start(t)
+			online(t, ofKops)
 			manifest := c.manifest(t, ofKops)
 			defer func() {
 				if t.Failed() {
@@ -34,6 +35,7 @@ func TestKopsAndQuorateMakeTheSameOfGeneratedManifests(t *testing.T) {
 			wantEmpty(t, ofKops, name)
 
 			ofQuorate := start(t)
+			online(t, ofQuorate)
 			if again := c.manifest(t, ofQuorate); again != manifest {
 				t.Fatalf("the seed makes another manifest:\n%s", cmp.Diff(manifest, again))
 			}

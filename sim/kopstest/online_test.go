@@ -17,6 +17,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,36 +27,100 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-func TestKopsPinsImagesAndAChangeKeepsTheirDigests(t *testing.T) {
+const etcdManifest, coreDNS = "manifests/etcd/main-control-plane-us-east-1a.yaml", "addons/coredns.addons.k8s.io/k8s-1.12.yaml"
+
+// withCoreDNS names the image of CoreDNS, which the completed specification then has by its tag.
+func withCoreDNS(t *testing.T, manifest, image string) string {
+	t.Helper()
+	return with(t, manifest, []edit{{"Cluster", "kubeDNS: {coreDNSImage: '" + image + "'}"}})
+}
+
+func TestKopsPinsImagesAndAChangeKeepsTheirDigestsAndPinsNewOnes(t *testing.T) {
 	w := start(t)
-	manifest := with(t, created(t, w, oneZone+" "+public+" --networking=calico "+noDNS), []edit{{"Cluster", "kubeDNS: {coreDNSImage: 'coredns/coredns:1.12.0'}"}})
-	online(t, w)
+	manifest := withCoreDNS(t, created(t, w, oneZone+" "+public+" --networking=calico "+noDNS), "coredns/coredns:1.12.0")
+	hosts := online(t, w)
 	w.Make(t, name, manifest)
-	files := stored(t, w, kopstest.Bucket)
-	for _, path := range []string{"manifests/etcd/main-control-plane-us-east-1a.yaml", "addons/coredns.addons.k8s.io/k8s-1.12.yaml"} {
-		if !strings.Contains(files[path], "@sha256:") {
+	before := stored(t, w, kopstest.Bucket)
+	for _, path := range []string{etcdManifest, coreDNS} {
+		if !strings.Contains(before[path], "@sha256:") {
 			t.Fatalf("kops pinned no image in %s", path)
 		}
 	}
+
+	hosts.moved.Store(true)
+	wantEmpty(t, w, name)
+	hosts.moved.Store(false)
+
+	finish(t, reconciles(t, w, withCoreDNS(t, manifest, "coredns/coredns:1.12.1")))
+	if after := stored(t, w, kopstest.Bucket); !strings.Contains(after[coreDNS], "coredns:1.12.1@sha256:") {
+		t.Error("the new image is not pinned")
+	}
+	wantNoChanges(t, w)
+}
+
+func TestKopsPinnedNoImageAndQuoratePinsOnlyNewOnes(t *testing.T) {
+	w := start(t)
+	manifest := created(t, w, oneZone+" "+public+" --networking=cilium "+noDNS)
+	hosts := online(t, w)
+	hosts.closed.Store(true)
+	w.Make(t, name, manifest)
+	before := stored(t, w, kopstest.Bucket)
+	if strings.Contains(before[etcdManifest], "@sha256:") {
+		t.Fatal("kops pinned images without a registry")
+	}
+	hosts.closed.Store(false)
 	wantEmpty(t, w, name)
 
-	finish(t, reconciles(t, w, with(t, manifest, []edit{{"Cluster", "kubeDNS: {memoryLimit: 300Mi}"}})))
-	wantNoChanges(t, w)
+	finish(t, reconciles(t, w, withCoreDNS(t, manifest, "coredns/coredns:1.12.1")))
+	after := stored(t, w, kopstest.Bucket)
+	if !strings.Contains(after[coreDNS], "coredns:1.12.1@sha256:") || after[etcdManifest] != before[etcdManifest] {
+		t.Errorf("want the new image pinned, and no other:\n%s\n%s", after[coreDNS], after[etcdManifest])
+	}
+}
+
+func TestKopsImageGoesByItsTagWithAWarningIfItsRegistryRefusesOrIsNotAllowed(t *testing.T) {
+	w := start(t)
+	manifest := created(t, w, oneZone+" "+public+" --networking=cilium "+noDNS)
+	hosts := online(t, w)
+	w.Make(t, name, manifest)
+	for _, c := range []struct {
+		image, why string
+		closed     bool
+	}{
+		{"coredns/coredns:1.12.1", "403 Forbidden", true},
+		{"github.com/coredns:1.12.2", "github.com is not in QUORATE_CHECKSUM_HOSTS", false}, // which would answer
+	} {
+		hosts.closed.Store(c.closed)
+		changed := withCoreDNS(t, manifest, c.image)
+		w.Run(t, "replace", "-f", tempFile(t, []byte(changed)))
+		warnings := planned(t, w, name).Render().Warnings
+		if !slices.ContainsFunc(warnings, func(w string) bool { return strings.Contains(w, c.image) && strings.Contains(w, c.why) }) {
+			t.Errorf("the warnings for %s are %q", c.image, warnings)
+		}
+		finish(t, reconciles(t, w, changed))
+		hosts.closed.Store(false)
+		if text := stored(t, w, kopstest.Bucket)[coreDNS]; !strings.Contains(text, c.image+"\n") {
+			t.Errorf("%s is not there by its tag:\n%s", c.image, text)
+		}
+		wantEmpty(t, w, name)
+	}
 }
 
 // online gives both kops an internet in the place of their mirror and endpoints: the real one by a proxy, and ours by its
 // service. Those settings change what kops writes: only without a mirror does it pin each image to its digest.
-func online(t *testing.T, w *kopstest.World) {
+func online(t *testing.T, w *kopstest.World) *internet {
 	t.Helper()
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)).of(t)
 	anyHost := &x509.Certificate{
 		NotAfter: time.Now().Add(time.Hour),
 		DNSNames: []string{
-			"*.k8s.io", "*.docker.io", "quay.io", "nvcr.io", "ghcr.io", "*.ecr.aws", "github.com", "*.amazonaws.com", "*.us-east-1.amazonaws.com", "*.s3.dualstack.us-east-1.amazonaws.com",
+			"*.k8s.io", "*.docker.io", "quay.io", "nvcr.io", "ghcr.io", "*.ecr.aws", "github.com", "mirror.example.com",
+			"*.amazonaws.com", "*.us-east-1.amazonaws.com", "*.s3.us-east-1.amazonaws.com", "*.s3.dualstack.us-east-1.amazonaws.com",
 		},
 	}
 	der := must(x509.CreateCertificate(rand.Reader, anyHost, anyHost, key.Public(), key)).of(t)
-	hosts := httptest.NewUnstartedServer(internet(w.Region))
+	all := &internet{aws: w.Region}
+	hosts := httptest.NewUnstartedServer(all)
 	hosts.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
 	hosts.StartTLS()
 	t.Cleanup(hosts.Close)
@@ -67,22 +132,29 @@ func online(t *testing.T, w *kopstest.World) {
 	shared := renderer
 	t.Cleanup(func() { renderer = shared })
 	renderer = rendering.New(filepath.Dir(testprocess.Built(t, "quorate-kops", "build")), "", kopsnode.Checksum)
+	return all
 }
 
 // internet is AWS, every registry, each of which has every image, and every host of checksums.
-func internet(aws http.Handler) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case strings.HasSuffix(r.Host, ".amazonaws.com"):
-			aws.ServeHTTP(w, r)
-		case strings.HasPrefix(r.URL.Path, "/v2/"):
-			image := r.Host + r.URL.Path
-			w.Header().Set("Content-Type", "application/vnd.oci.image.index.v1+json")
-			w.Header().Set("Docker-Content-Digest", fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(image))))
-			_, _ = io.WriteString(w, image)
-		default:
-			kopsnode.Downloads(w, r)
-		}
+type internet struct {
+	aws http.Handler
+	// moved gives every tag another digest, and closed has the registries refuse.
+	moved, closed atomic.Bool
+}
+
+func (i *internet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch {
+	case strings.HasSuffix(r.Host, ".amazonaws.com"):
+		i.aws.ServeHTTP(w, r)
+	case !strings.HasPrefix(r.URL.Path, "/v2/"):
+		kopsnode.Downloads(w, r)
+	case i.closed.Load():
+		w.WriteHeader(http.StatusForbidden)
+	default:
+		image := fmt.Sprint(r.Host, r.URL.Path, i.moved.Load())
+		w.Header().Set("Content-Type", "application/vnd.oci.image.index.v1+json")
+		w.Header().Set("Docker-Content-Digest", fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(image))))
+		_, _ = io.WriteString(w, image)
 	}
 }
 

@@ -38,6 +38,8 @@ type Furnisher struct {
 	Account  func(ctx context.Context) (Account, error)
 	// Environment are variables that kops takes into what it renders, as S3_ENDPOINT for stores that are not AWS's.
 	Environment map[string]string
+	// Registries tell the digests of images that are new to a cluster. Without them, these go by their tags.
+	Registries rendering.Registries
 }
 
 // Account is an AWS account: its number, and its partition, as in aws or aws-cn.
@@ -49,11 +51,12 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 		return c, state, fmt.Errorf("the state store of %s is not given: write spec.configBase, as in s3://bucket/%[1]s", c.Name)
 	}
 	f = f.of(c)
-	request, unpublished, err := f.request(ctx, c, state)
+	request, err := f.request(ctx, c, state)
 	if err != nil {
 		return c, state, err
 	}
-	result, err := f.Renderer.Render(ctx, kopsVersion(c, request), request)
+	var result rendering.Result
+	result, c.Warnings, err = f.render(ctx, kopsVersion(c, request.Request), request)
 	if err != nil {
 		return c, state, fmt.Errorf("ask kops what it makes of %s: %w", c.Name, err)
 	}
@@ -71,7 +74,7 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 		return c, state, err
 	}
 	// A keyset that is there and whose certificates are unknown counts as not made: making it publishes them.
-	seen, err := replaced(c.Topology, append(unpublished, result.Unseen...))
+	seen, err := replaced(c.Topology, append(request.unpublished, result.Unseen...))
 	if err == nil {
 		state, err = actual.Store(ctx, f.Stores, c.ConfigBase, seen, state)
 	}
@@ -144,13 +147,19 @@ func (r RefusalError) Error() string {
 	return strings.Join(all, "; ")
 }
 
-// request gathers what a rendering depends on, and names the keysets whose present certificates it lacks.
-func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.State) (r rendering.Request, unpublished []string, err error) {
+// A request is what a rendering depends on.
+type request struct {
+	rendering.Request
+	unpublished []string            // the keysets whose present certificates it lacks
+	imageFiles  []topology.BootFile // see [actual.ImageFiles]
+}
+
+func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.State) (r request, err error) {
 	account, err := f.Account(ctx)
 	if err != nil {
-		return r, nil, err
+		return r, err
 	}
-	r = rendering.Request{
+	r.Request = rendering.Request{
 		Manifests: c.Documents(), StateStore: c.StateStore(), Environment: f.Environment,
 		Account:      rendering.Account{ID: account.ID, Partition: account.Partition, Region: c.Region, Zones: zonesOf(c.Topology)},
 		LoadBalancer: rendering.LoadBalancer(state.Facts.API),
@@ -158,17 +167,17 @@ func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.
 		Network:      networkOf(c.Topology, state),
 		HostedZones:  zonesFound(c, state),
 		Profiles:     rolesOf(state.Topology),
+		Store:        map[string]string{},
 	}
 	if url := c.DiscoveryStore(); url != "" {
 		store, err := f.Stores.Open(ctx, url)
 		if err != nil {
-			return r, nil, err
+			return r, err
 		}
 		r.DiscoveryRegion = store.Region()
 	}
-	r.Store = map[string]string{}
-	unpublished, err = f.addStored(ctx, c, &r)
-	return r, unpublished, err
+	err = f.addStored(ctx, c, &r)
+	return r, err
 }
 
 // kopsVersion is never older than the kops that last wrote the store, because kops does not downgrade.
@@ -177,29 +186,30 @@ func kopsVersion(c desired.Cluster, r rendering.Request) string {
 }
 
 // addStored adds what only the store knows; see [rendering.Request.Store].
-func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, r *rendering.Request) (unpublished []string, err error) {
+func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, r *request) error {
 	store, err := f.Stores.Open(ctx, c.ConfigBase)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	objects, err := store.Objects(ctx, "", "backups0") // what comes before are addons, and the thousands of backups
 	if err != nil {
-		return nil, err
+		return err
 	}
 	config := nodeupConfig(objects)
 	for _, o := range objects {
 		if slices.Contains([]string{topology.KopsVersionFile, "config", "clusteraddons/default", config.Key}, o.Key) || strings.HasPrefix(o.Key, "instancegroup/") || strings.HasPrefix(o.Key, "pki/ssh/public/") {
 			text, err := store.Read(ctx, o.Key)
 			if err != nil {
-				return nil, err
+				return err
 			}
 			r.Store[o.Key] = string(text)
 		}
 	}
-	if r.Digests, err = actual.ImageDigests(ctx, store, objects); err != nil {
-		return nil, err
+	if r.imageFiles, err = actual.ImageFiles(ctx, store, objects); err != nil {
+		return err
 	}
-	return f.addPublic(ctx, c, objects, config, r.Store)
+	r.unpublished, err = f.addPublic(ctx, c, objects, config, r.Store)
+	return err
 }
 
 // nodeupConfig is that of the first control-plane group that still exists. A deleted group's stays in the store, with old certificates.
@@ -266,12 +276,12 @@ func (f Furnisher) Keys(c desired.Cluster) Keys { return Keys{f.of(c), c} }
 
 // Make gives the content of new ones by their paths in the cluster's folder. It writes nothing.
 func (k Keys) Make(ctx context.Context, paths []string) (map[string]string, error) {
-	request, _, err := k.furnisher.request(ctx, k.cluster, actual.State{})
+	request, err := k.furnisher.request(ctx, k.cluster, actual.State{})
 	if err != nil {
 		return nil, err
 	}
 	request.Make = paths
-	return k.furnisher.Renderer.Keys(ctx, kopsVersion(k.cluster, request), request)
+	return k.furnisher.Renderer.Keys(ctx, kopsVersion(k.cluster, request.Request), request.Request)
 }
 
 func zonesOf(t topology.Topology) []string {
