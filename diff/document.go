@@ -164,6 +164,9 @@ func (c *comparison) add(at []string, want, have any) {
 	if change.Have == change.Want && change.Have != "" {
 		change.Want += ", changed"
 	}
+	if have, want := pin.ReplaceAllString(change.Have, ""), pin.ReplaceAllString(change.Want, ""); have != want {
+		change.Have, change.Want = have, want
+	}
 	if len(at) > 0 && at[len(at)-1] == "image" {
 		c.image(&change)
 	}
@@ -173,6 +176,9 @@ func (c *comparison) add(at []string, want, have any) {
 		c.found = append(c.found, change)
 	}
 }
+
+// pin is the digest of an image, which is told only if nothing else differs.
+var pin = regexp.MustCompile(`@sha256:[0-9a-f]{64}`)
 
 func without(items, others []any) []any {
 	return slices.DeleteFunc(slices.Clone(items), func(item any) bool {

@@ -33,7 +33,11 @@ func TestFilesAreToldInWords(t *testing.T) {
 	newer := strings.NewReplacer("1.34.8", "1.35.5", "aa@", "bb@", "110", "200").Replace(nodeup)
 	const deployment = "kind: ServiceAccount\nmetadata:\n  name: coredns\n---\nkind: Deployment\nmetadata:\n  name: coredns\nspec:\n  containers:\n  - name: coredns\n    image: registry.k8s.io/coredns/coredns:v1.11.3\n"
 	const fields = "a: 1\nb: 1\nc: 1\nd: 1\ne: 1\nf: 1\ng: 1\nh: 1\n"
+	a, b := "@sha256:"+strings.Repeat("a", 64), "@sha256:"+strings.Repeat("b", 64)
+	pinned := strings.NewReplacer("server:v1.34.8", "server:v1.34.8"+a, "server:v1.35.5", "server:v1.35.5"+b, "1.11.3", "1.11.3"+a).Replace
 	for name, c := range map[string]struct{ file, have, want, words string }{
+		"digests that go with their tags are left out":       {"igconfig/node/nodes/nodeupconfig.yaml", pinned(nodeup), pinned(newer), "Kubernetes: 1.34.8 → 1.35.5\nkubelet maxPods: 110 → 200"},
+		"a digest is told if it is alone":                    {"addons/coredns.addons.k8s.io/k8s-1.12.yaml", deployment, pinned(deployment), "addon coredns: 1.11.3 → 1.11.3" + a},
 		"an upgrade is one line, and what goes with it none": {"igconfig/node/nodes/nodeupconfig.yaml", nodeup, newer, "Kubernetes: 1.34.8 → 1.35.5\nkubelet maxPods: 110 → 200"},
 		"what goes with something is told if it is alone":    {"igconfig/node/nodes/nodeupconfig.yaml", nodeup, strings.Replace(nodeup, "aa@", "bb@", 1), "Assets.amd64: aa@https://dl.k8s.io/release/v1.34.8/bin/linux/amd64/kubelet → bb@https://dl.k8s.io/release/v1.34.8/bin/linux/amd64/kubelet"},
 		"an addon goes by its version":                       {"addons/coredns.addons.k8s.io/k8s-1.12.yaml", deployment, strings.Replace(deployment, "1.11.3", "1.12.0", 1), "addon coredns: 1.11.3 → 1.12.0"},

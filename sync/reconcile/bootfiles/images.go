@@ -17,7 +17,7 @@ var (
 )
 
 // render asks kops, which pins each container image to the digest that its registry has today. Here an image stays as
-// the store has it, pinned or not, so that a moved tag starts no roll. Only a new image is looked up. If that fails it
+// the store has it, pinned or not, so that a moved tag starts no roll. Only a new image costs a request. If that fails it
 // goes by its tag, as with kops, and a warning says so.
 func (f Furnisher) render(ctx context.Context, version string, r request) (result rendering.Result, warnings []string, err error) {
 	r.Digests, r.Mark = map[string]string{}, f.Registries != nil
