@@ -55,7 +55,7 @@ func certificates(f Facts) []Finding {
 		found = append(found, unknown("kubernetes-ca", "when the authority ends: "+f.Authority.Unknown, "let quorate read igconfig of the state store, or leave the check out (--without certificates)"))
 	}
 	for _, c := range f.Authority.Value {
-		found = append(found, ends("kubernetes-ca", "the authority "+c.SerialNumber.String(), c.NotAfter, f.At, authoritySoon, authorityNow, "rotate it: kops create keypair kubernetes-ca, then promote, then distrust; after each, wait until Quorate has replaced the instances")...)
+		found = append(found, ends("kubernetes-ca", "the authority "+c.SerialNumber.String(), c.NotAfter, f.At, authoritySoon, authorityNow, "rotate it: quorate rotate add --keyset kubernetes-ca, then promote, then distrust; after each, wait until Quorate has replaced the instances")...)
 	}
 	if all := slices.Collect(maps.Values(f.Ends())); len(found) == 0 && len(all) > 0 {
 		first := slices.MinFunc(all, time.Time.Compare)

@@ -11,7 +11,7 @@ import (
 // No topology holds these keys: both sides of a plan have a stand-in, and the step that writes one of the two files puts
 // the keys in.
 const (
-	// CiliumPassword is the path of the secret. Operators make it, and may replace it: kops create secret ciliumpassword.
+	// CiliumPassword is the path of the secret. Operators make it, and may replace it: quorate secret ciliumpassword.
 	CiliumPassword = "secrets/ciliumpassword"
 	// CiliumFolder has the addon.
 	CiliumFolder = "addons/networking.cilium.io/"

@@ -20,7 +20,7 @@ func (s StoreSecret) Keyset() string {
 }
 
 // EncryptionConfig is the path of the secret by which API servers encrypt what etcd keeps. Operators make it, and may replace it:
-// kops create secret encryptionconfig.
+// quorate secret encryptionconfig.
 const EncryptionConfig = "secrets/encryptionconfig"
 
 // Public is the name of the public part of the secret: the certificates of a keyset, or the digest of

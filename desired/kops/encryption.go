@@ -27,7 +27,7 @@ func (w *world) storeEncryption() error {
 	digest, there := w.stored[topology.EncryptionConfig]
 	if !there && !w.cloud.request.Sketch {
 		return field.Forbidden(field.NewPath("spec", "encryptionConfig"),
-			"there is no secret to encrypt with; make it: kops create secret encryptionconfig --name "+w.cluster.Name+" -f FILE (a new cluster has to be in the state store first: kops create -f MANIFEST)")
+			"there is no secret to encrypt with; make it: quorate secret encryptionconfig --from FILE MANIFEST")
 	}
 	w.encryption = digest
 	return w.storeSecret(topology.EncryptionConfig, stand)

@@ -11,6 +11,7 @@
 //	quorate-kops            render the request on standard input
 //	quorate-kops terraform  write what AWS would get, in Terraform's JSON syntax
 //	quorate-kops keys       make the keysets and secrets that the request on standard input names
+//	quorate-kops rotate     take the step of a rendering.Rotation
 //	quorate-kops digests    ask registries for the digests of the images that a rendering.Lookup names
 //	quorate-kops version    print the version of kops
 package main
@@ -50,7 +51,7 @@ func run(ctx context.Context, verb string, in io.Reader, out io.Writer) error {
 	os.Stdout = silent
 	klog.SetOutput(io.Discard)
 	klog.LogToStderr(false)
-	verbs := map[string]answer{"": answers(render), "terraform": answers(terraformJSON), "keys": answers(keys), "digests": answers(digests)}
+	verbs := map[string]answer{"": answers(render), "terraform": answers(terraformJSON), "keys": answers(keys), "rotate": answers(rotate), "digests": answers(digests)}
 	do := verbs[verb]
 	if do == nil {
 		return fmt.Errorf("there is no %q; see the package's documentation", verb)

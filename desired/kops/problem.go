@@ -44,7 +44,7 @@ func complaints(err error) []rendering.Problem {
 	if strings.Contains(err.Error(), "could not find ciliumpassword") { // kops prints the remedy, and does not return it
 		return []rendering.Problem{{
 			Path:    "spec.networking.cilium.enableEncryption",
-			Message: "IPsec has no keys; make them: kops create secret ciliumpassword -f FILE (a new cluster has to be in the state store first: kops create -f MANIFEST)",
+			Message: "IPsec has no keys; make them: quorate secret ciliumpassword --from FILE MANIFEST",
 		}}
 	}
 	return []rendering.Problem{{Message: err.Error()}}

@@ -236,6 +236,21 @@ func (r *Renderer) Keys(ctx context.Context, version string, request Request) (m
 	return made, err
 }
 
+// RotationSteps are those of a rotation, in their order: a new key pair is trusted, then it signs, then the old ones are no longer trusted.
+var RotationSteps = []string{"add", "promote", "distrust"}
+
+// A Rotation is one of [RotationSteps] for keysets: their documents with the private keys, by name.
+type Rotation struct {
+	Step    string
+	Keysets map[string]string
+}
+
+// Rotate gives the new documents of the keysets that have not taken the step yet. They are kept nowhere.
+func (r *Renderer) Rotate(ctx context.Context, rotation Rotation) (changed map[string]string, err error) {
+	err = r.call(ctx, "", "rotate", nil, rotation, &changed)
+	return changed, err
+}
+
 // call runs a verb whose answer is not kept.
 func (r *Renderer) call(ctx context.Context, version, verb string, environment []string, request, result any) error {
 	build, err := r.build(ctx, version)

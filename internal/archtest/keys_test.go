@@ -8,9 +8,14 @@ import (
 	"testing"
 )
 
-// TestPrivateKeysAreOpenedInOnePlace finds every mention of the function that opens private keys.
+// TestPrivateKeysAreOpenedInOnePlace finds every mention of the functions that open private keys.
 func TestPrivateKeysAreOpenedInOnePlace(t *testing.T) {
-	const opens = "ReadPrivateKeyset("
+	wantOnlyInKopsKeys(t, "ReadPrivateKeyset(", 1)
+	wantOnlyInKopsKeys(t, "Unguarded(", 2)
+}
+
+func wantOnlyInKopsKeys(t *testing.T, opens string, places int) {
+	t.Helper()
 	mentions := map[string]int{}
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() && path != root && outside(path) {
@@ -32,7 +37,7 @@ func TestPrivateKeysAreOpenedInOnePlace(t *testing.T) {
 			t.Errorf("%s opens private keys; only internal/kopskeys may", dir)
 		}
 	}
-	if mentions["../../internal/kopskeys"] != 1 {
+	if mentions["../../internal/kopskeys"] != places {
 		t.Errorf("internal/kopskeys opens private keys in %d places, so this test finds nothing", mentions["../../internal/kopskeys"])
 	}
 }

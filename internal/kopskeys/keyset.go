@@ -92,7 +92,7 @@ func IPsec(document string) (string, error) {
 	}
 	var keys map[string]map[string]any
 	if kopsyaml.Unmarshal(append([]byte("stringData:\n  "), data...), &keys) != nil || len(keys) != 1 {
-		return "", errors.New("it is not of the form keys: KEY; replace it: kops create secret ciliumpassword --force -f FILE")
+		return "", errors.New("it is not of the form keys: KEY; write one that is: quorate secret ciliumpassword --from FILE --force")
 	}
 	text, err := kopsyaml.Marshal(keys)
 	return string(text), err

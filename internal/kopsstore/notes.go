@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
 )
 
 // Notes are small objects of our own, in the folder .quorate beside those of the clusters: kops never reads there,
@@ -36,16 +37,21 @@ const Whatever = "*"
 // Notes opens those beside the folder of a cluster, which is a URL as [Buckets.Open] takes it. They can be written if
 // the clients can write.
 func (b *Buckets) Notes(ctx context.Context, cluster string) (Notes, error) {
-	rest, isS3 := strings.CutPrefix(strings.TrimRight(cluster, "/"), "s3://")
+	return b.Unguarded(ctx, topology.Beside(cluster)+"/.quorate")
+}
+
+// Unguarded opens a folder of a bucket so that all in it can be read and written, keys and secrets too.
+func (b *Buckets) Unguarded(ctx context.Context, url string) (Notes, error) {
+	rest, isS3 := strings.CutPrefix(url, "s3://")
 	if !isS3 {
-		return nil, fmt.Errorf("%s is no folder of a bucket, and notes are kept beside those alone", cluster)
+		return nil, fmt.Errorf("%s is no folder of a bucket, and nothing is written elsewhere", url)
 	}
 	name, folder, _ := strings.Cut(rest, "/")
 	client, err := b.client(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	return bucketNotes{bucket{client, name, path.Join(path.Dir(folder), ".quorate")}}, nil
+	return bucketNotes{bucket{client, name, strings.TrimPrefix(path.Clean(folder), "/")}}, nil
 }
 
 // A Note is one of them.

@@ -1,8 +1,8 @@
 // Package kopsstore answers one question: what does a kops state store say of a cluster?
 //
 // Start with [Open], then [Read] (cluster.go). Objects that hold keys, secrets, tokens or the data of etcd are listed
-// and never opened: the stores of this package refuse. The one exception is [ReadPrivateKeyset], whose only caller is
-// internal/kopskeys.
+// and never opened: the stores of this package refuse. The exceptions are [ReadPrivateKeyset] and [Buckets.Unguarded],
+// whose only caller is internal/kopskeys.
 package kopsstore
 
 import (
@@ -108,8 +108,8 @@ func DigestOf(data []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// ReadPrivateKeyset opens a keyset with its private keys, in the folder of a cluster. It is the only way to:
-// who calls it was told by a person that it may.
+// ReadPrivateKeyset opens a keyset with its private keys, in the folder of a cluster.
+// Its caller was told by a user that it may.
 func ReadPrivateKeyset(ctx context.Context, s Store, cluster, name string) ([]byte, error) {
 	return opened(s).Read(ctx, path.Join(cluster, "pki/private", name, "keyset.yaml"))
 }

@@ -1,0 +1,131 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/kopskeys"
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// An edit changes what a cluster's state store has and Git must not. Like a commit it needs no lease: it says what is
+// wanted, and a reconcile carries that out.
+type edit func(ctx context.Context, word string, cluster desired.Cluster, stores *kopsstore.Buckets) error
+
+// edits gives a command its arguments: one of the words, then the paths of one cluster's manifests.
+func (x *chosen) edits(c *cobra.Command, words []string, do edit) *cobra.Command {
+	x.clusterFlags(c)
+	paths := c.Args
+	c.Use += " " + strings.Join(words, "|") + " [PATH…]"
+	c.ValidArgs, c.Args = words, func(c *cobra.Command, args []string) error {
+		if len(args) == 0 || !slices.Contains(words, args[0]) {
+			return errors.New("the first argument must be one of " + strings.Join(words, ", "))
+		}
+		return paths(c, args[1:])
+	}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		cluster, _, err := x.cluster(c.Context(), c.ErrOrStderr())
+		if err != nil {
+			return err
+		}
+		if cluster.ConfigBase == "" {
+			return errors.New("the state store is not given: write spec.configBase, or give --state-store")
+		}
+		return do(c.Context(), args[0], cluster, x.r.notebooks(cluster))
+	}
+	return c
+}
+
+func secretCommand() *cobra.Command {
+	var x chosen
+	c := &cobra.Command{
+		Use:     "secret",
+		Short:   "Write a secret of a cluster into its state store",
+		Example: "  quorate secret encryptionconfig --from encryption.yaml clusters/ha.example.com",
+		Long: `Write a secret that a manifest needs and Git must not have. The cluster need not
+exist yet. The next reconcile carries out what follows, except for dockerconfig:
+instances read that when they boot, so ask for a roll with quorate.dev/roll-at.`,
+	}
+	from := c.Flags().String("from", "", "`FILE` with the secret, or - for standard input")
+	force := c.Flags().Bool("force", false, "replace the secret if it exists")
+	cobra.CheckErr(c.MarkFlagRequired("from"))
+	return x.edits(c, kopskeys.Secrets, func(ctx context.Context, name string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
+		data, err := os.ReadFile(*from)
+		if *from == "-" {
+			data, err = io.ReadAll(c.InOrStdin())
+		}
+		if err != nil {
+			return fmt.Errorf("--from: %w", err)
+		}
+		url := topology.StoreURL(cluster.ConfigBase, cluster.Elsewhere(), "secrets/")
+		if err := kopskeys.PutSecret(ctx, stores, url, name, data, *force); errors.Is(err, fs.ErrExist) {
+			return fmt.Errorf("%s%s exists; --force replaces it, and keeps no copy", url, name)
+		} else if err != nil {
+			return fmt.Errorf("%s is not written: %w", name, explained(err))
+		}
+		fmt.Fprintln(c.OutOrStdout(), "wrote", url+name)
+		return nil
+	})
+}
+
+func rotateCommand() *cobra.Command {
+	var x chosen
+	c := &cobra.Command{
+		Use:     "rotate",
+		Short:   "Take one step in the rotation of a cluster's certificate authorities",
+		Example: "  quorate rotate add clusters/ha.example.com --keyset kubernetes-ca",
+		Long: `Rotate keysets in three steps: add makes a new key pair that is trusted, promote
+lets it sign, and distrust ends the trust in older ones. A step only edits the
+state store; the service or quorate apply then replaces the instances.
+
+Members of etcd that do not trust each other lose quorum, so a step is refused
+until the plan has no changes. A step that was taken already changes nothing.`,
+	}
+	only := c.Flags().String("keyset", "", "rotate only this keyset, such as kubernetes-ca or service-account (default: all)")
+	return x.edits(c, rendering.RotationSteps, func(ctx context.Context, step string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
+		url := topology.StoreURL(cluster.ConfigBase, cluster.Elsewhere(), "pki/")
+		written, err := kopskeys.Rotate(ctx, stores, url, *only, func(keysets map[string]string) (map[string]string, error) {
+			return x.r.rotate(ctx, cluster, rendering.Rotation{Step: step, Keysets: keysets})
+		})
+		for _, name := range written {
+			fmt.Fprintln(c.OutOrStdout(), "wrote", name)
+		}
+		if err != nil {
+			return explained(err)
+		}
+		if len(written) == 0 {
+			fmt.Fprintln(c.OutOrStdout(), "no keyset has a key pair to", step)
+		} else {
+			fmt.Fprintln(c.OutOrStdout(), "next: let the service or quorate apply replace the instances")
+		}
+		return nil
+	})
+}
+
+// rotate takes a step only if every instance has booted with the keysets as they are.
+func (r *reach) rotate(ctx context.Context, cluster desired.Cluster, rotation rendering.Rotation) (map[string]string, error) {
+	planner, err := r.planner(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	planned, err := planner.Plan(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	if !planned.Plan.Empty() {
+		return nil, fmt.Errorf("no keyset is changed while the plan has %s; let the service or quorate apply finish first", printable.Count(len(planned.Plan.Changes), "change"))
+	}
+	return r.kops.Rotate(ctx, rotation)
+}
