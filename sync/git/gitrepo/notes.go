@@ -23,17 +23,9 @@ const noteAttempts = 8
 // called several times, and returning the text unchanged means that nothing needs to be written.
 type NoteEdit = func(old string) string
 
-// EditNotes changes notes of the remote, all in one commit on a notes ref such as
-// refs/notes/quorate; keys are commit hashes. See WriteNotes.
-func (r *Repo) EditNotes(ctx context.Context, ref string, edits map[string]NoteEdit) error {
-	return r.WriteNotes(ctx, ref, func(n *Notes) error {
-		for _, commit := range slices.Sorted(maps.Keys(edits)) {
-			if err := n.EditNote(commit, edits[commit]); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+// EditNote changes the note of a commit at the remote, on a notes ref such as refs/notes/quorate. See WriteNotes.
+func (r *Repo) EditNote(ctx context.Context, ref, commit string, edit NoteEdit) error {
+	return r.WriteNotes(ctx, ref, func(n *Notes) error { return n.EditNote(commit, edit) })
 }
 
 // WriteNotes changes a notes ref of the remote in one commit. Writers do not lose each other's

@@ -19,6 +19,18 @@ func appendLine(line string) NoteEdit {
 	return func(old string) string { return old + line + "\n" }
 }
 
+// editAll changes the notes of several commits at once.
+func editAll(edits map[string]NoteEdit) func(*Notes) error {
+	return func(n *Notes) error {
+		for commit, edit := range edits {
+			if err := n.EditNote(commit, edit); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
 func TestNotesAreReadableWithGit(t *testing.T) {
 	for _, transport := range []string{"path", "HTTP"} {
 		t.Run(transport, func(t *testing.T) {
@@ -33,7 +45,7 @@ func TestNotesAreReadableWithGit(t *testing.T) {
 				{first: appendLine("one"), second: appendLine("two")},
 				{first: appendLine("three")},
 			} {
-				if err := r.EditNotes(t.Context(), notesRef, edits); err != nil {
+				if err := r.WriteNotes(t.Context(), notesRef, editAll(edits)); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -57,8 +69,8 @@ func TestAnEditThatChangesNothingWritesNothing(t *testing.T) {
 	hash := o.commit(someFiles)
 	r := open(t, o.dir)
 	for range 2 {
-		edit := map[string]NoteEdit{hash: func(string) string { return "same\n" }}
-		if err := r.EditNotes(t.Context(), notesRef, edit); err != nil {
+		edit := func(string) string { return "same\n" }
+		if err := r.EditNote(t.Context(), notesRef, hash, edit); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -83,7 +95,7 @@ func TestNotesSpreadOverFoldersByGitAreFoundAndKept(t *testing.T) {
 	added := o.commit(map[string]string{"a": "b"})
 	r := open(t, o.dir)
 	edits := map[string]NoteEdit{head: appendLine("from us"), added: appendLine("new")}
-	if err := r.EditNotes(t.Context(), notesRef, edits); err != nil {
+	if err := r.WriteNotes(t.Context(), notesRef, editAll(edits)); err != nil {
 		t.Fatal(err)
 	}
 	if got := o.git("notes", "--ref=quorate", "show", head); got != "from git\nfrom us\n" {
@@ -107,8 +119,8 @@ func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
 		r := open(t, o.dir) // a process of its own, as far as the repository can tell
 		group.Go(func() {
 			for n := range each {
-				edit := map[string]NoteEdit{hash: appendLine(fmt.Sprintf("writer %d line %d", w, n))}
-				if err := r.EditNotes(t.Context(), notesRef, edit); err != nil {
+				edit := appendLine(fmt.Sprintf("writer %d line %d", w, n))
+				if err := r.EditNote(t.Context(), notesRef, hash, edit); err != nil {
 					t.Error(err)
 				}
 			}
@@ -141,7 +153,7 @@ func TestAWriterWhoComesBetweenFetchAndPushIsKept(t *testing.T) {
 				}
 				return old + "quorate\n"
 			}
-			if err := open(t, url).EditNotes(t.Context(), notesRef, map[string]NoteEdit{hash: edit}); err != nil {
+			if err := open(t, url).EditNote(t.Context(), notesRef, hash, edit); err != nil {
 				t.Fatal(err)
 			}
 			if got := o.git("notes", "--ref=quorate", "show", hash); got != "a person was faster\nquorate\n" {
@@ -167,7 +179,7 @@ func TestNoProgramOfTheRepositoryIsRun(t *testing.T) {
 	t.Setenv("PATH", t.TempDir()) // and none is needed: there is no git on this path
 	r := open(t, o.dir)
 	head(t, r)
-	if err := r.EditNotes(t.Context(), notesRef, map[string]NoteEdit{hash: appendLine("x")}); err != nil {
+	if err := r.EditNote(t.Context(), notesRef, hash, appendLine("x")); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(trace); !errors.Is(err, os.ErrNotExist) {
@@ -184,15 +196,15 @@ func TestARefLockedByGitIsNotWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := open(t, o.dir)
-	edit := map[string]NoteEdit{hash: appendLine("x")}
-	if err := r.EditNotes(t.Context(), notesRef, edit); err == nil || !strings.Contains(err.Error(), "lock refs/notes/quorate") {
+	edit := appendLine("x")
+	if err := r.EditNote(t.Context(), notesRef, hash, edit); err == nil || !strings.Contains(err.Error(), "lock refs/notes/quorate") {
 		t.Errorf("error = %v", err)
 	}
 	old := time.Now().Add(-2 * staleLock)
 	if err := os.Chtimes(lock, old, old); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.EditNotes(t.Context(), notesRef, edit); err != nil {
+	if err := r.EditNote(t.Context(), notesRef, hash, edit); err != nil {
 		t.Errorf("a lock left by a killed process blocks for ever: %v", err)
 	}
 	o.git("notes", "--ref=quorate", "show", hash)
@@ -203,7 +215,7 @@ func TestARemoteThatRefusesNotesIsToldApart(t *testing.T) {
 	hash := o.commit(someFiles)
 	web := o.serve("")
 	o.git("config", "http.receivepack", "false") // readable, not writable
-	err := open(t, web.url()).EditNotes(t.Context(), notesRef, map[string]NoteEdit{hash: appendLine("x")})
+	err := open(t, web.url()).EditNote(t.Context(), notesRef, hash, appendLine("x"))
 	if !errors.Is(err, ErrAuth) || !strings.Contains(err.Error(), notesRef) {
 		t.Errorf("error = %v, want %v", err, ErrAuth)
 	}
@@ -213,10 +225,10 @@ func TestOnlyNotesCanBeWritten(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commit(someFiles)
 	r := open(t, o.dir)
-	if err := r.EditNotes(t.Context(), "refs/heads/main", map[string]NoteEdit{hash: appendLine("x")}); err == nil {
+	if err := r.EditNote(t.Context(), "refs/heads/main", hash, appendLine("x")); err == nil {
 		t.Error("a branch was accepted")
 	}
-	if err := r.EditNotes(t.Context(), notesRef, map[string]NoteEdit{"main": appendLine("x")}); err == nil {
+	if err := r.EditNote(t.Context(), notesRef, "main", appendLine("x")); err == nil {
 		t.Error("a note on something that is no hash was accepted")
 	}
 }

@@ -31,12 +31,12 @@ func TestNoServerIsAskedWhomTheHostOnlyNames(t *testing.T) {
 	stranger := o.serve("") // takes all, with or without credentials
 	trusted, asked := redirecting(t, func(path string) string { return stranger.URL + path })
 	r := openWith(t, Config{URL: trusted.URL + "/clusters.git", Dir: t.TempDir(), Auth: Auth{Token: "sekret"}})
-	edit := map[string]NoteEdit{commit: func(string) string { return "note\n" }}
+	edit := func(string) string { return "note\n" }
 	for name, exchange := range map[string]func() error{
 		"a check":         func() error { _, err := r.Head(t.Context()); return err },
 		"a fetch":         func() error { _, err := r.Fetch(t.Context(), "refs/heads/main"); return err },
-		"a push":          func() error { return r.EditNotes(t.Context(), "refs/notes/quorate", edit) },
-		"the second push": func() error { return r.EditNotes(t.Context(), "refs/notes/quorate", edit) },
+		"a push":          func() error { return r.EditNote(t.Context(), "refs/notes/quorate", commit, edit) },
+		"the second push": func() error { return r.EditNote(t.Context(), "refs/notes/quorate", commit, edit) },
 	} {
 		err := exchange()
 		if !errors.Is(err, ErrElsewhere) || !strings.Contains(err.Error(), trusted.URL) || !strings.Contains(err.Error(), stranger.URL) {
@@ -65,7 +65,7 @@ func TestARepositoryThatWasRenamedOnItsHostIsFollowed(t *testing.T) {
 		t.Errorf("head %s, want %s", got, commit)
 	}
 	for range 2 {
-		if err := r.EditNotes(t.Context(), "refs/notes/quorate", map[string]NoteEdit{commit: func(old string) string { return old + "note\n" }}); err != nil {
+		if err := r.EditNote(t.Context(), "refs/notes/quorate", commit, func(old string) string { return old + "note\n" }); err != nil {
 			t.Error(err)
 		}
 	}

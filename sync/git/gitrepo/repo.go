@@ -4,7 +4,7 @@
 // manifests of a commit from Git objects. Nothing is checked out: no file name of the repository becomes a path on this
 // host, and no hook or program of the repository runs.
 //
-// Start with [Open] and [Repo.Head]. [Repo.Units] (units.go) says which files make up a cluster, and [Repo.EditNotes]
+// Start with [Open] and [Repo.Head]. [Repo.Units] (units.go) says which files make up a cluster, and [Repo.EditNote]
 // (notes.go) writes Git notes.
 package gitrepo
 

@@ -140,8 +140,8 @@ func TestSSHWorksWithTheRightKeysAndSaysWhichOneIsWrong(t *testing.T) {
 			if c.want != nil {
 				return
 			}
-			edit := map[string]NoteEdit{hash: func(string) string { return "over ssh\n" }}
-			if err := r.EditNotes(t.Context(), notesRef, edit); err != nil {
+			edit := func(string) string { return "over ssh\n" }
+			if err := r.EditNote(t.Context(), notesRef, hash, edit); err != nil {
 				t.Fatal(err)
 			}
 			if got := o.git("notes", "--ref=quorate", "show", hash); got != "over ssh\n" {

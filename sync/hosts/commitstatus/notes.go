@@ -14,7 +14,7 @@ const NotesRef = "refs/notes/quorate"
 
 // noteEditor is a repository whose notes can be changed without losing other writers' notes.
 type noteEditor interface {
-	EditNotes(ctx context.Context, ref string, edits map[string]func(old string) string) error
+	EditNote(ctx context.Context, ref, commit string, edit func(old string) string) error
 }
 
 // Notes posts to a repository that has no host around it: one Git note per commit, in it one
@@ -32,7 +32,7 @@ func (n *Notes) Post(ctx context.Context, s Status) error {
 		return err
 	}
 	edit := func(old string) string { return setLine(old, s) }
-	if err := n.repo.EditNotes(ctx, NotesRef, map[string]func(string) string{s.Commit: edit}); err != nil {
+	if err := n.repo.EditNote(ctx, NotesRef, s.Commit, edit); err != nil {
 		return fmt.Errorf("post %s to commit %.12s: %w", s.Context, s.Commit, err)
 	}
 	return nil
