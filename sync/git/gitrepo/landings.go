@@ -68,10 +68,17 @@ func (r *Repo) knownBy(hash plumbing.Hash) (map[plumbing.Hash]bool, error) {
 	if errors.Is(err, plumbing.ErrObjectNotFound) {
 		return nil, nil // it was rewritten away, or the mirror is new
 	}
+	all := map[plumbing.Hash]bool{}
+	if err == nil {
+		err = object.NewCommitPreorderIter(c, nil, nil).ForEach(func(c *object.Commit) error {
+			all[c.Hash] = true
+			return nil
+		})
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
-	return ancestors(c)
+	return all, nil
 }
 
 func (r *Repo) landing(c *object.Commit) (Landing, plumbing.Hash, error) {

@@ -89,19 +89,6 @@ func (r *Repo) since(older, newer plumbing.Hash) (History, error) {
 	return h, err
 }
 
-// ancestors are a commit and all that it was made on top of.
-func ancestors(c *object.Commit) (map[plumbing.Hash]bool, error) {
-	all := map[plumbing.Hash]bool{}
-	err := object.NewCommitPreorderIter(c, nil, nil).ForEach(func(c *object.Commit) error {
-		all[c.Hash] = true
-		return nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
-	}
-	return all, nil
-}
-
 func (r *Repo) addition(c *object.Commit) (Addition, error) {
 	a := Addition{Hash: c.Hash.String(), When: c.Committer.When}
 	raw, err := readObject(r.store, plumbing.CommitObject, c.Hash, maxCommit)
@@ -187,11 +174,10 @@ func (r *Repo) merged(compare *comparison, c, ours, theirs *object.Commit) ([]st
 	if err != nil {
 		return nil, err
 	}
-	touched := map[string]bool{}
+	var touched []string
 	for path, change := range result {
-		touched[path] = true // unless it is what they brought
-		if b, differs := brought[path]; differs && b.is == change.is {
-			delete(touched, path)
+		if b, differs := brought[path]; !differs || b.is != change.is { // unless it is what they brought
+			touched = append(touched, path)
 		}
 	}
 	for _, base := range bases {
@@ -199,11 +185,9 @@ func (r *Repo) merged(compare *comparison, c, ours, theirs *object.Commit) ([]st
 		if err != nil {
 			return nil, err
 		}
-		for _, path := range odd {
-			touched[path] = true
-		}
+		touched = append(touched, odd...)
 	}
-	return slices.Collect(maps.Keys(touched)), nil
+	return touched, nil
 }
 
 // odd are the files on which a merge took the side that had not changed them, or one of two that both

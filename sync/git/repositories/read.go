@@ -1,7 +1,6 @@
 package repositories
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -131,7 +130,7 @@ func (r *reader) host(path string, cfg host.Config) host.Config {
 
 // pins are the clusters that follow something else, by what they follow.
 func (r *reader) pins(path string, e entry) []Pin {
-	clusters := map[ref][]string{}
+	var pins []Pin
 	for _, name := range slices.Sorted(maps.Keys(e.Clusters)) {
 		at := e.Clusters[name]
 		git := gitrepo.Config{URL: e.URL, Branch: at.Branch, Tag: at.Tag, Commit: at.Commit}
@@ -141,12 +140,11 @@ func (r *reader) pins(path string, e entry) []Pin {
 		if at == (ref{}) {
 			r.problem(kopsspec.Join(path, name), "say what it follows: a branch, a tag or a commit")
 		}
-		clusters[at] = append(clusters[at], name)
+		i := slices.IndexFunc(pins, func(p Pin) bool { return at == ref{p.Branch, p.Tag, p.Commit} })
+		if i < 0 {
+			i, pins = len(pins), append(pins, Pin{Branch: at.Branch, Tag: at.Tag, Commit: at.Commit})
+		}
+		pins[i].Clusters = append(pins[i].Clusters, name)
 	}
-	var pins []Pin
-	for at, names := range clusters {
-		pins = append(pins, Pin{Branch: at.Branch, Tag: at.Tag, Commit: at.Commit, Clusters: names})
-	}
-	slices.SortFunc(pins, func(a, b Pin) int { return cmp.Compare(a.Clusters[0], b.Clusters[0]) })
 	return pins
 }

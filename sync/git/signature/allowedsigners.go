@@ -13,16 +13,14 @@ import (
 // allowedSigners reads the format of ssh-keygen(1), ALLOWED SIGNERS: principals, options, key.
 func (r *reader) allowedSigners(text string, place lines) []allowed {
 	var all []allowed
-	n := 0
-	for line := range strings.Lines(text) {
-		n++
+	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
 		a, err := parseAllowed(line)
 		if err != nil {
-			r.lineProblem(place, n, err.Error())
+			r.lineProblem(place, i+1, err.Error())
 			continue
 		}
 		all = append(all, a)
@@ -111,9 +109,7 @@ func (r *reader) revokedKeys(text string, place lines, revoked map[string]bool) 
 		r.lineProblem(place, 1, "a binary revocation list cannot be reviewed; list keys or fingerprints, one on each line")
 		return
 	}
-	n := 0
-	for line := range strings.Lines(text) {
-		n++
+	for i, line := range strings.Split(text, "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		line = strings.TrimSpace(line)
 		if line == "" {
@@ -126,7 +122,7 @@ func (r *reader) revokedKeys(text string, place lines, revoked map[string]bool) 
 		} else if key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(line)); err == nil {
 			revoked[ssh.FingerprintSHA256(key)] = true
 		} else {
-			r.lineProblem(place, n, "the line is neither a public key nor a fingerprint (SHA256:… or 40 hex digits)")
+			r.lineProblem(place, i+1, "the line is neither a public key nor a fingerprint (SHA256:… or 40 hex digits)")
 		}
 	}
 }

@@ -20,10 +20,15 @@ const (
 
 // pages reads page after page until the host names no next one. Reading more than most items is
 // ErrTooLarge; so is a host that sends us in circles.
-func pages[T any](most int, read func(page int) (items []T, next int, err error)) ([]T, error) {
-	var all []T
+func pages[T any](most int, read func(page int) (items []T, next int, err error)) (all []T, err error) {
+	// GitLab's client panics on a list with a null in it, and what a host answers must not bring us down.
+	defer func() {
+		if what := recover(); what != nil {
+			all, err = nil, &Error{Class: ErrUnavailable, Detail: fmt.Sprintf("its answer cannot be read: %v", what)}
+		}
+	}()
 	for page := 1; page != 0; {
-		items, next, err := survive(read, page)
+		items, next, err := read(page)
 		if err != nil {
 			return nil, err
 		}
@@ -34,17 +39,6 @@ func pages[T any](most int, read func(page int) (items []T, next int, err error)
 		page = next
 	}
 	return all, nil
-}
-
-// survive makes an error of a panic: GitLab's client has one for a list with a null in it, and what a host
-// answers must not bring us down.
-func survive[T any](read func(page int) ([]T, int, error), page int) (items []T, next int, err error) {
-	defer func() {
-		if what := recover(); what != nil {
-			err = &Error{Class: ErrUnavailable, Detail: fmt.Sprintf("its answer cannot be read: %v", what)}
-		}
-	}()
-	return read(page)
 }
 
 // complete looks up the tip of each base once, and refuses what is no pull request. A base that is gone

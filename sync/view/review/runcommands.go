@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -229,7 +228,6 @@ func (p *pull) clusters() []string {
 	for _, c := range p.touched.changes {
 		all = append(all, c.name)
 	}
-	slices.Sort(all)
 	return all
 }
 
