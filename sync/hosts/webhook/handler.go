@@ -59,21 +59,17 @@ type refusal struct {
 	reason string // for the administrators who check the host's list of deliveries
 }
 
-func (r *refusal) Error() string { return r.reason }
-
 // ServeHTTP answers 202 to what is of use, and 204 to what is genuine but of none.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	heard, err := h.take(w, r)
-	if refused, ok := errors.AsType[*refusal](err); ok {
+	switch heard, refused := h.take(w, r); {
+	case refused != nil:
 		h.refuse(w, r, refused)
-		return
-	}
-	if !useful(heard) {
+	case useful(heard):
+		h.cfg.Deliver(heard)
+		w.WriteHeader(http.StatusAccepted)
+	default:
 		w.WriteHeader(http.StatusNoContent)
-		return
 	}
-	h.cfg.Deliver(heard)
-	w.WriteHeader(http.StatusAccepted)
 }
 
 func (h *Handler) refuse(w http.ResponseWriter, r *http.Request, why *refusal) {
@@ -87,9 +83,9 @@ func (h *Handler) refuse(w http.ResponseWriter, r *http.Request, why *refusal) {
 func useful(heard host.Heard) bool { return heard.Ref != "" || heard.Number > 0 }
 
 // take returns what happened.
-func (h *Handler) take(w http.ResponseWriter, r *http.Request) (none host.Heard, err error) {
-	if err := wellFormed(r); err != nil {
-		return none, err
+func (h *Handler) take(w http.ResponseWriter, r *http.Request) (none host.Heard, refused *refusal) {
+	if refused := wellFormed(r); refused != nil {
+		return none, refused
 	}
 	secret, err := h.cfg.Secret()
 	if err != nil {
@@ -100,9 +96,9 @@ func (h *Handler) take(w http.ResponseWriter, r *http.Request) (none host.Heard,
 	if !enough {
 		return none, errUnsigned
 	}
-	body, err := h.body(w, r, proof)
-	if err != nil {
-		return none, err
+	body, refused := h.body(w, r, proof)
+	if refused != nil {
+		return none, refused
 	}
 	if !proof.Holds(body, secret, time.Now()) {
 		return none, errUnsigned
@@ -133,7 +129,7 @@ func (h *Handler) begin(end func()) (done func()) {
 	}
 }
 
-func (h *Handler) body(w http.ResponseWriter, r *http.Request, p host.Proof) ([]byte, error) {
+func (h *Handler) body(w http.ResponseWriter, r *http.Request, p host.Proof) ([]byte, *refusal) {
 	if p.Signs() { // who showed the secret itself is no stranger
 		defer h.begin(func() {
 			// What cannot do so, such as a recorder of tests, has the body in memory.
@@ -150,7 +146,7 @@ func (h *Handler) body(w http.ResponseWriter, r *http.Request, p host.Proof) ([]
 	return body, nil
 }
 
-func (h *Handler) read(header http.Header, body []byte) (host.Heard, error) {
+func (h *Handler) read(header http.Header, body []byte) (host.Heard, *refusal) {
 	heard, err := h.cfg.Kind.Heard(header, body)
 	if err != nil {
 		return heard, &refusal{http.StatusBadRequest, "the delivery is no JSON of the sort that is expected"}
@@ -161,7 +157,7 @@ func (h *Handler) read(header http.Header, body []byte) (host.Heard, error) {
 	return heard, nil
 }
 
-func wellFormed(r *http.Request) error {
+func wellFormed(r *http.Request) *refusal {
 	if r.Method != http.MethodPost {
 		return &refusal{http.StatusMethodNotAllowed, "deliveries are posted"}
 	}
