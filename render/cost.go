@@ -174,6 +174,5 @@ func known(l *prices.Line) *float64 {
 	if l == nil || !l.Known() {
 		return nil
 	}
-	value := cents(l.Monthly)
-	return &value
+	return new(cents(l.Monthly))
 }

@@ -94,7 +94,7 @@ func (s *serving) show() (hide func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for --listen: %w", err)
 	}
-	s.site.health = web.NewHealth(s.state, s.pace.Poll, nil)
+	s.site.health = web.NewHealth(s.state, s.pace.Poll)
 	s.site.board = web.NewBoard(filepath.Join(s.state, "runs"), s.log)
 	s.site.plans = web.NewPlans(filepath.Join(s.state, "plans"), s.log)
 	s.site.metrics = metrics.New(versionText())

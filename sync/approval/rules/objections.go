@@ -13,7 +13,6 @@ import (
 
 // An objection is one reason not to go on.
 type objection struct {
-	name string
 	// yields says that an override lifts it.
 	yields bool
 	judge  func(hearing) Verdict
@@ -22,14 +21,14 @@ type objection struct {
 // objections are asked in this order: what only users can change comes first, so that
 // no author waits for a window to hear then that an approval is missing.
 var objections = []objection{
-	{"override", false, hearing.override},
-	{"destruction", false, hearing.destruction},
-	{"approvals", false, hearing.approvals},
-	{"order", true, hearing.order},
-	{"neighbours", true, hearing.neighbours},
-	{"freeze", true, hearing.freeze},
-	{"window", true, hearing.window},
-	{"others at work", false, hearing.others},
+	{false, hearing.override},
+	{false, hearing.destruction},
+	{false, hearing.approvals},
+	{true, hearing.order},
+	{true, hearing.neighbours},
+	{true, hearing.freeze},
+	{true, hearing.window},
+	{false, hearing.others},
 }
 
 // hearing is a question with what the rules say of it, worked out once.

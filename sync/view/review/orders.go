@@ -79,14 +79,12 @@ func (o *Orders) Obey(c desired.Cluster) desired.Cluster {
 	if p, paused := o.all.Pauses[c.Name]; paused && c.Policy.Paused == "" {
 		c.Policy.Paused = fmt.Sprintf("%s (%s, on pull request %d)", p.Reason, p.By, p.Pull)
 	}
-	if rolls := o.all.Rolls[c.Name]; len(rolls) > 0 {
-		c.Rolling = maps.Clone(c.Rolling)
-		for group, at := range rolls {
-			if ref, ok := groupOf(c, group); ok {
-				limits := c.Rolling[ref]
-				limits.RollAt = slices.SortedFunc(slices.Values(append(slices.Clone(limits.RollAt), at)), time.Time.Compare)
-				c.Rolling[ref] = limits
-			}
+	c.Rolling = maps.Clone(c.Rolling)
+	for group, at := range o.all.Rolls[c.Name] {
+		if ref, ok := groupOf(c, group); ok {
+			limits := c.Rolling[ref]
+			limits.RollAt = slices.SortedFunc(slices.Values(append(slices.Clone(limits.RollAt), at)), time.Time.Compare)
+			c.Rolling[ref] = limits
 		}
 	}
 	return c

@@ -233,9 +233,6 @@ func (s *Service) open(ctx context.Context, pr host.PullRequest) (*pull, error) 
 	return p, nil
 }
 
-// errMoved says that a commit is not where the host said a moment ago.
-var errMoved = errors.New("it moved while it was planned")
-
 func (s *Service) touch(ctx context.Context, pr host.PullRequest) (touched, error) {
 	for ref, want := range map[string]string{pr.HeadRef: pr.Head, "refs/heads/" + pr.Base: pr.BaseCommit} {
 		got, err := s.cfg.Repository.Fetch(ctx, ref)
@@ -243,7 +240,7 @@ func (s *Service) touch(ctx context.Context, pr host.PullRequest) (touched, erro
 			return touched{}, err
 		}
 		if got != want {
-			return touched{}, fmt.Errorf("%s is %.12s and not %.12s: %w", ref, got, want, errMoved)
+			return touched{}, fmt.Errorf("%s is %.12s and not %.12s: it moved while it was planned", ref, got, want)
 		}
 	}
 	return s.between(pr)

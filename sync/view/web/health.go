@@ -36,12 +36,8 @@ type Health struct {
 }
 
 // NewHealth is that of a service that works from a state folder and checks the repository every poll.
-// Nil means time.Now.
-func NewHealth(folder string, poll time.Duration, now func() time.Time) *Health {
-	if now == nil {
-		now = time.Now
-	}
-	return &Health{folder: folder, poll: cmp.Or(poll, 30*time.Second), now: now, began: now(), turns: map[string]time.Time{}, standby: true, unready: "it is not known yet which service leads", reads: map[string]time.Time{}, observed: map[string]error{}}
+func NewHealth(folder string, poll time.Duration) *Health {
+	return &Health{folder: folder, poll: cmp.Or(poll, 30*time.Second), now: time.Now, began: time.Now(), turns: map[string]time.Time{}, standby: true, unready: "it is not known yet which service leads", reads: map[string]time.Time{}, observed: map[string]error{}}
 }
 
 // Turn says that the loop around a repository turned, or that the process checked again whether it may begin.

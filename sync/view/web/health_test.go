@@ -14,7 +14,7 @@ import (
 )
 
 func TestAStandbyIsReadyIfItCouldFollow(t *testing.T) {
-	fresh := NewHealth(t.TempDir(), 30*time.Second, nil)
+	fresh := NewHealth(t.TempDir(), 30*time.Second)
 	follower, _ := healthy(t)
 	follower.StandBy("")
 	waiting, _ := healthy(t)
@@ -39,7 +39,8 @@ func (c *clock) after(d time.Duration) { c.now = c.now.Add(d) }
 func healthy(t *testing.T) (*Health, *clock) {
 	t.Helper()
 	c := &clock{noon}
-	h := NewHealth(t.TempDir(), 30*time.Second, func() time.Time { return c.now })
+	h := NewHealth(t.TempDir(), 30*time.Second)
+	h.now = func() time.Time { return c.now }
 	h.Begin()
 	h.Turn("")
 	h.Read("", nil)
@@ -98,7 +99,8 @@ func TestALoopThatHangsIsNotAlive(t *testing.T) {
 
 func TestALoopThatNeverBeginsIsNotAlive(t *testing.T) {
 	c := &clock{noon}
-	h := NewHealth(t.TempDir(), 0, func() time.Time { return c.now })
+	h := NewHealth(t.TempDir(), 0)
+	h.now = func() time.Time { return c.now }
 	h.Begin()
 	c.after(16 * time.Minute)
 	if h.Alive() == nil {
