@@ -15,7 +15,7 @@ import (
 
 // checkAccessLogs checks the buckets into which load balancers are to write who called. AWS refuses a bad one only when
 // the load balancer is there, and everything that it stands on.
-func checkAccessLogs(ctx context.Context, c Clients, in Input, f *Findings) error {
+func checkAccessLogs(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	users := map[string]topology.Ref{}
 	add := func(c Change, log topology.AccessLog) {
 		if log.Bucket != "" && c.has("accessLog") {

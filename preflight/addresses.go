@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -18,7 +19,7 @@ const reservedAddresses = 5
 
 // checkAddresses verifies that what is to come finds addresses. Discovery has seen how many are free, so
 // that no call is made.
-func checkAddresses(_ context.Context, _ Clients, in Input, f *Findings) error {
+func checkAddresses(_ context.Context, _ awsapi.Clients, in Input, f *Findings) error {
 	needs := map[topology.Ref]need{}
 	add := func(subnet topology.Ref, n int, what string) {
 		if n > 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -68,7 +69,7 @@ func TestAFullSharedSubnetIsFoundBeforeInstancesCome(t *testing.T) {
 			}
 			g, template := group("g", c.instances, refs...)
 			var found Findings
-			if err := checkAddresses(t.Context(), Clients{}, creating(t, facts, append(resources, g, template)...), &found); err != nil {
+			if err := checkAddresses(t.Context(), awsapi.Clients{}, creating(t, facts, append(resources, g, template)...), &found); err != nil {
 				t.Fatal(err)
 			}
 			if d := cmp.Diff(c.want, reasons(found)); d != "" {
@@ -82,7 +83,7 @@ func TestAnImageOfAnotherArchitectureIsFound(t *testing.T) {
 	g, template := group("g", 1)
 	in := creating(t, actual.Facts{Architectures: map[string]string{"ami-1": "arm64"}}, g, template)
 	var found Findings
-	if err := checkImages(t.Context(), Clients{}, in, &found); err != nil {
+	if err := checkImages(t.Context(), awsapi.Clients{}, in, &found); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{"autoscaling-group/g: image ami-1 is for arm64, and a t3.medium is x86_64; choose an image or an instance type of the other's architecture"}

@@ -17,7 +17,7 @@ import (
 )
 
 // found checks a load balancer that is to be made, and one whose settings change.
-func found(t *testing.T, check func(context.Context, Clients, Input, *Findings) error, c Clients, field string, r topology.Resource, beside ...topology.Resource) Findings {
+func found(t *testing.T, check func(context.Context, awsapi.Clients, Input, *Findings) error, c awsapi.Clients, field string, r topology.Resource, beside ...topology.Resource) Findings {
 	t.Helper()
 	var made, changed Findings
 	if err := check(t.Context(), c, creating(t, actual.Facts{}, append(beside, r)...), &made); err != nil {
@@ -31,7 +31,7 @@ func found(t *testing.T, check func(context.Context, Clients, Input, *Findings) 
 		t.Errorf("made: %s\nchanged: %s", a, b)
 	}
 	update.Changes[0].Fields = []string{"tags[team]"}
-	if err := check(t.Context(), Clients{}, update, &changed); err != nil { // it has nobody to ask
+	if err := check(t.Context(), awsapi.Clients{}, update, &changed); err != nil { // it has nobody to ask
 		t.Error(err)
 	}
 	return made
@@ -72,7 +72,7 @@ func TestContractABucketThatNoLoadBalancerWritesIntoIsFoundBeforehand(t *testing
 				for _, r := range []topology.Resource{
 					topology.LoadBalancer{Name: "api.ha.example.com", AccessLog: log, Ownership: topology.Owned}, topology.ClassicELB{Name: "api.ha.example.com", AccessLog: log, Ownership: topology.Owned},
 				} {
-					f := found(t, checkAccessLogs, FromClients(clients), "accessLog.bucket", r)
+					f := found(t, checkAccessLogs, clients, "accessLog.bucket", r)
 					if got := told(f); (got == "") != (want == "") || !strings.Contains(got, want) {
 						t.Errorf("%s for %s: %q", bucket, r.Ref(), got)
 					}
@@ -95,9 +95,9 @@ func (notary) DescribeCertificate(_ context.Context, in *acm.DescribeCertificate
 
 func TestACertificateThatNoLoadBalancerTakesIsFoundBeforehand(t *testing.T) {
 	const arn = "arn:aws:acm:us-east-1:123456789012:certificate/"
-	aws := FromClients(simulated(t)).Certificates
+	aws := simulated(t).ACM
 	for name, c := range map[string]struct {
-		api               certificateReader
+		api               *acm.Client
 		certificate, want string
 		fails             bool
 	}{
@@ -105,8 +105,8 @@ func TestACertificateThatNoLoadBalancerTakesIsFoundBeforehand(t *testing.T) {
 		"one of IAM":     {nil, "arn:aws:iam::123456789012:server-certificate/api", "", false},
 		"it is issued":   {aws, arn + "1", "", false},
 		"it is gone":     {aws, arn + "00000000-0000-0000-0000-000000000000", "there is no certificate " + arn + "00000000", true},
-		"it is awaited":  {notary{}, arn + "PENDING_VALIDATION", "is PENDING_VALIDATION, and no load balancer takes it before it is issued", true},
-		"it has expired": {notary{}, arn + "EXPIRED", "is EXPIRED, and clients may not believe", false},
+		"it is awaited":  {answeredBy(notary{}).ACM, arn + "PENDING_VALIDATION", "is PENDING_VALIDATION, and no load balancer takes it before it is issued", true},
+		"it has expired": {answeredBy(notary{}).ACM, arn + "EXPIRED", "is EXPIRED, and clients may not believe", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			balancer := topology.LoadBalancer{Name: "api.ha.example.com", Ownership: topology.Owned}
@@ -114,7 +114,7 @@ func TestACertificateThatNoLoadBalancerTakesIsFoundBeforehand(t *testing.T) {
 				"certificate": topology.Listener{LoadBalancer: balancer.Ref(), Port: 443, Protocol: "TLS", Certificate: c.certificate, Ownership: topology.Owned},
 				"listeners":   topology.ClassicELB{Name: "api.ha.example.com", Listeners: []topology.ClassicListener{{Port: 443, Certificate: c.certificate}}, Ownership: topology.Owned},
 			} {
-				f := found(t, checkCertificates, Clients{Certificates: c.api}, field, r, balancer)
+				f := found(t, checkCertificates, awsapi.Clients{ACM: c.api}, field, r, balancer)
 				if got := told(f); (got == "") != (c.want == "") || !strings.Contains(got, c.want) || c.fails != (len(f.Problems) > 0) {
 					t.Errorf("%s: %q", r.Ref(), got)
 				}

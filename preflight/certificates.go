@@ -15,13 +15,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type certificateReader interface {
-	DescribeCertificate(context.Context, *acm.DescribeCertificateInput, ...func(*acm.Options)) (*acm.DescribeCertificateOutput, error)
-}
-
 // checkCertificates checks the certificates of ACM that load balancers are to show. One that was never issued is refused
 // when the load balancer is there.
-func checkCertificates(ctx context.Context, c Clients, in Input, f *Findings) error {
+func checkCertificates(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	users := map[string]topology.Ref{}
 	add := func(arn string, user topology.Ref) {
 		if strings.Contains(arn, ":acm:") { // those of IAM were issued before they came there
@@ -41,7 +37,7 @@ func checkCertificates(ctx context.Context, c Clients, in Input, f *Findings) er
 		}
 	}
 	return ask(ctx, slices.Sorted(maps.Keys(users)), f, func(ctx context.Context, arn string, f *Findings) error {
-		out, err := c.Certificates.DescribeCertificate(ctx, &acm.DescribeCertificateInput{CertificateArn: &arn})
+		out, err := c.ACM.DescribeCertificate(ctx, &acm.DescribeCertificateInput{CertificateArn: &arn})
 		switch {
 		case awsapi.NotFound(err):
 			f.problem(users[arn], condition.Of(condition.CertificateMissing, "arn", arn))

@@ -17,7 +17,7 @@ import (
 
 // checkElasticIPs verifies that the elastic IPs that manifests give are there and free. A NAT gateway takes one that is in
 // use, and fails minutes later.
-func checkElasticIPs(ctx context.Context, c Clients, in Input, f *Findings) error {
+func checkElasticIPs(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	users := awaited(in)
 	if len(users) == 0 {
 		return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -50,12 +51,12 @@ func TestAnElasticIPThatIsInUseIsFoundBeforeANATGatewayFailsWithIt(t *testing.T)
 				in := creating(t, actual.Facts{}, subnet, given, user)
 				in.Have.Bindings = topology.Bindings{given.Ref(): c.id}
 				var made, replaced Findings
-				must(checkElasticIPs(ctx, Clients{EC2: api}, in, &made))
+				must(checkElasticIPs(ctx, awsapi.Clients{EC2: api}, in, &made))
 				if got := strings.Join(reasons(made), "\n"); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 					t.Errorf("%s: %q", user.Ref(), got)
 				}
 				in.Changes = append(in.Changes, Change{Ref: user.Ref(), Have: user}) // it is the user itself that has it
-				must(checkElasticIPs(ctx, Clients{}, in, &replaced))
+				must(checkElasticIPs(ctx, awsapi.Clients{}, in, &replaced))
 				if len(replaced.Problems) > 0 {
 					t.Errorf("%s is replaced: %v", user.Ref(), reasons(replaced))
 				}

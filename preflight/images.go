@@ -6,11 +6,12 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired/instancetype"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
 // checkImages checks the images that discovery has asked for anyway, and makes no call.
-func checkImages(_ context.Context, _ Clients, in Input, f *Findings) error {
+func checkImages(_ context.Context, _ awsapi.Clients, in Input, f *Findings) error {
 	changed := map[topology.Ref]bool{}
 	for _, c := range changesOf[topology.LaunchTemplate](in) {
 		if !c.removes() && (c.has("image") || c.has("blockDevices")) {

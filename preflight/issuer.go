@@ -16,7 +16,7 @@ import (
 
 // checkIssuer checks that the documents of a new issuer of tokens can be made public: by their bucket's policy, or by an ACL.
 // A new bucket allows neither, and the documents are written when most of a cluster is there.
-func checkIssuer(ctx context.Context, c Clients, in Input, f *Findings) error {
+func checkIssuer(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	files := map[string]topology.Ref{}
 	for _, file := range changesOf[topology.StoreFile](in) {
 		if rest, elsewhere := strings.CutPrefix(file.want.Path, "s3://"); elsewhere && file.want.Public && file.creates() {

@@ -24,7 +24,7 @@ func TestABucketThatCannotPublishAnIssuerIsFoundBeforehand(t *testing.T) {
 	for bucket, want := range map[string]string{"abroad": "", "bare": "bucket bare takes no ACL", "logs": "bucket logs takes no ACL"} {
 		file := topology.StoreFile{Path: "s3://" + bucket + "/ha.example.com/openid/v1/jwks", Public: true, Ownership: topology.Owned}
 		var f Findings
-		if err := checkIssuer(t.Context(), FromClients(clients), Input{Changes: []Change{{Ref: file.Ref(), Want: file}}}, &f); err != nil {
+		if err := checkIssuer(t.Context(), clients, Input{Changes: []Change{{Ref: file.Ref(), Want: file}}}, &f); err != nil {
 			t.Fatal(err)
 		}
 		if got := told(f); (got == "") != (want == "") || !strings.Contains(got, want) {

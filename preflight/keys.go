@@ -16,15 +16,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type keyReader interface {
-	DescribeKey(context.Context, *kms.DescribeKeyInput, ...func(*kms.Options)) (*kms.DescribeKeyOutput, error)
-	GetKeyPolicy(context.Context, *kms.GetKeyPolicyInput, ...func(*kms.Options)) (*kms.GetKeyPolicyOutput, error)
-	ListGrants(context.Context, *kms.ListGrantsInput, ...func(*kms.Options)) (*kms.ListGrantsOutput, error)
-}
-
 // checkKeys checks the keys that new disks are to be encrypted with. EC2 takes any key, and tells of a bad one by a
 // volume that breaks, or an instance that ends at once.
-func checkKeys(ctx context.Context, c Clients, in Input, f *Findings) error {
+func checkKeys(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	users, templates := map[string]topology.Ref{}, map[string]topology.Ref{}
 	for _, v := range changesOf[topology.Volume](in) {
 		if v.creates() && v.want.KMSKey != "" {
@@ -71,7 +65,7 @@ const scalingRole = "AWSServiceRoleForAutoScaling"
 
 // judgeLaunches checks whether Auto Scaling may use a customer's key: by the key's own policy, or by a grant. If not, every
 // instance ends while it starts, and says "Client.InternalError" or "Client.InvalidKMSKey.InvalidState".
-func judgeLaunches(ctx context.Context, api keyReader, template topology.Ref, is *kmstypes.KeyMetadata, f *Findings) error {
+func judgeLaunches(ctx context.Context, api *kms.Client, template topology.Ref, is *kmstypes.KeyMetadata, f *Findings) error {
 	has, err := api.GetKeyPolicy(ctx, &kms.GetKeyPolicyInput{KeyId: is.KeyId})
 	if err != nil {
 		return err

@@ -43,7 +43,7 @@ func (l locksmith) ListGrants(_ context.Context, in *kms.ListGrantsInput, _ ...f
 func toldOf(t *testing.T, keys locksmith, user topology.Resource) string {
 	t.Helper()
 	var found Findings
-	if err := checkKeys(t.Context(), Clients{KMS: keys}, creating(t, actual.Facts{}, user), &found); err != nil {
+	if err := checkKeys(t.Context(), answeredBy(keys), creating(t, actual.Facts{}, user), &found); err != nil {
 		t.Fatal(err)
 	}
 	return strings.Join(reasons(found), "\n")

@@ -30,14 +30,10 @@ type launch struct {
 	group    topology.AutoScalingGroup
 }
 
-type launcher interface {
-	RunInstances(context.Context, *ec2.RunInstancesInput, ...func(*ec2.Options)) (*ec2.RunInstancesOutput, error)
-}
-
 // checkLaunches asks EC2 whether it would start instances from the templates that change. It takes a template without
 // checking what is in it, and Auto Scaling would tell when everything else is made.
-func checkLaunches(ctx context.Context, c Clients, in Input, f *Findings) error {
-	return ask(ctx, launchesOf(in), f, func(ctx context.Context, l launch, f *Findings) error { return l.try(ctx, c.Launches, in, f) })
+func checkLaunches(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
+	return ask(ctx, launchesOf(in), f, func(ctx context.Context, l launch, f *Findings) error { return l.try(ctx, c.EC2, in, f) })
 }
 
 // launchesOf has one for each template, and only one where the subnets are not there yet: of those EC2 tells no more than
@@ -70,7 +66,7 @@ func userOf(in Input, template topology.Ref) topology.AutoScalingGroup {
 }
 
 // try asks for one instance in a dry run.
-func (l launch) try(ctx context.Context, api launcher, in Input, f *Findings) error {
+func (l launch) try(ctx context.Context, api *ec2.Client, in Input, f *Findings) error {
 	subnet, there := in.Have.Bindings.ID(l.group.Subnets[0])
 	_, err := api.RunInstances(ctx, l.request(in.Have.Bindings, cmp.Or(subnet, noSubnet)))
 	action, denied := awsapi.Denied(err)

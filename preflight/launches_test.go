@@ -35,7 +35,7 @@ func TestATemplateThatMakesNoInstanceIsFoundByADryRun(t *testing.T) {
 		problem, warn string
 	}{
 		"it would":                           {answer: trier{code: "DryRunOperation"}},
-		"the image has to be bought first":   {answer: trier{code: "OptInRequired", message: "subscribe to this product"}, problem: "EC2 would start no instance from it: OptInRequired: subscribe to this product"},
+		"the image has to be bought first":   {answer: trier{code: "OptInRequired", message: "subscribe to this product"}, problem: "EC2 would start no instance from it: AWS refused RunInstances: OptInRequired: subscribe to this product"},
 		"a quota is used up until one goes":  {answer: trier{code: "VcpuLimitExceeded"}, warn: "EC2 would start no instance of g at the moment"},
 		"nothing can be told of new subnets": {answer: trier{code: "InvalidSubnetID.NotFound"}, fresh: true},
 		"nobody may": {answer: trier{code: "UnauthorizedOperation", message: "You are not authorized to perform: iam:PassRole on resource: x "},
@@ -50,7 +50,7 @@ func TestATemplateThatMakesNoInstanceIsFoundByADryRun(t *testing.T) {
 				in.Have.Bindings[subnet.Ref()] = "subnet-1"
 			}
 			var found Findings
-			if err := checkLaunches(t.Context(), Clients{Launches: c.answer}, in, &found); err != nil {
+			if err := checkLaunches(t.Context(), answeredBy(c.answer), in, &found); err != nil {
 				t.Fatal(err)
 			}
 			for _, told := range []struct{ is, want string }{{strings.Join(reasons(found), "\n"), c.problem}, {strings.Join(found.Warnings, "\n"), c.warn}} {

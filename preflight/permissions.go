@@ -18,15 +18,6 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type identityReader interface {
-	GetCallerIdentity(context.Context, *sts.GetCallerIdentityInput, ...func(*sts.Options)) (*sts.GetCallerIdentityOutput, error)
-}
-
-type policyReader interface {
-	GetRole(context.Context, *iam.GetRoleInput, ...func(*iam.Options)) (*iam.GetRoleOutput, error)
-	SimulatePrincipalPolicy(context.Context, *iam.SimulatePrincipalPolicyInput, ...func(*iam.Options)) (*iam.SimulatePrincipalPolicyOutput, error)
-}
-
 // A permit is what a role must be allowed for the changes of a kind.
 type permit struct {
 	// on names the resource as policies do: SERVICE:NAME. Where the name ends in a slash, the id comes behind it.
@@ -202,7 +193,7 @@ func (t tasks) roll(c Change, group topology.AutoScalingGroup, want topology.Top
 }
 
 // checkPermissions asks IAM once for every kind.
-func checkPermissions(ctx context.Context, c Clients, in Input, f *Findings) error {
+func checkPermissions(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	tasks := tasksOf(in)
 	if len(tasks) == 0 {
 		return nil
@@ -232,8 +223,8 @@ func checkPermissions(ctx context.Context, c Clients, in Input, f *Findings) err
 }
 
 // principal is whose policies count: of an assumed role, the role. It is empty for who has none, as the root user.
-func principal(ctx context.Context, c Clients) (string, error) {
-	out, err := c.Identity.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
+func principal(ctx context.Context, c awsapi.Clients) (string, error) {
+	out, err := c.STS.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 	if err != nil {
 		return "", err
 	}
@@ -255,7 +246,7 @@ func principal(ctx context.Context, c Clients) (string, error) {
 
 // ask tells the actions that IAM would deny. One that depends on something that cannot be known beforehand, as the address
 // of the caller, is not among them.
-func (t *task) ask(ctx context.Context, api policyReader, in Input, who string) ([]string, error) {
+func (t *task) ask(ctx context.Context, api *iam.Client, in Input, who string) ([]string, error) {
 	r := t.change.either()
 	part := strings.SplitN(who, ":", 6) // arn:PARTITION:iam::ACCOUNT:NAME
 	service, name, _ := strings.Cut(t.on, ":")

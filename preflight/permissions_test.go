@@ -84,7 +84,7 @@ func TestAMissingPermissionIsToldBeforehand(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var found Findings
-			if err := checkPermissions(t.Context(), Clients{IAM: &c.judge, Identity: &c.judge}, Input{Region: "us-east-1", Changes: c.changes}, &found); err != nil {
+			if err := checkPermissions(t.Context(), answeredBy(&c.judge), Input{Region: "us-east-1", Changes: c.changes}, &found); err != nil {
 				t.Fatal(err)
 			}
 			if d := cmp.Diff(c.want, reasons(found)); d != "" {
@@ -98,7 +98,7 @@ func TestARoleThatMayChangeNothingOnlyPlans(t *testing.T) {
 	vpc := topology.VPC{Name: "ha.example.com", Ownership: topology.Owned}
 	iam := &judge{caller: "arn:aws:iam::123456789012:user/ann", denied: "ec2:CreateVpc ec2:AssociateDhcpOptions"}
 	var found Findings
-	err := checkPermissions(t.Context(), Clients{IAM: iam, Identity: iam}, Input{Region: "us-east-1", ReadOnly: true, Changes: []Change{{Ref: vpc.Ref(), Want: vpc}}}, &found)
+	err := checkPermissions(t.Context(), answeredBy(iam), Input{Region: "us-east-1", ReadOnly: true, Changes: []Change{{Ref: vpc.Ref(), Want: vpc}}}, &found)
 	if err != nil || len(found.Problems) > 0 || len(found.Warnings) != 1 {
 		t.Errorf("%v %+v", err, found)
 	}
@@ -117,7 +117,7 @@ func TestARollDoesNotBeginWithoutWhatItNeedsOnItsWay(t *testing.T) {
 		group := topology.AutoScalingGroup{Name: "group", Role: role, TargetGroups: []topology.Ref{target.Ref()}, Ownership: topology.Owned}
 		in := Input{Want: want, Changes: []Change{{Ref: group.Ref(), Want: group, Have: group, Fields: []string{"instances"}}}}
 		j, found := &judge{caller: "arn:aws:iam::123456789012:user/ada", denied: action}, Findings{}
-		err := checkPermissions(t.Context(), Clients{Identity: j, IAM: j}, in, &found)
+		err := checkPermissions(t.Context(), answeredBy(j), in, &found)
 		if err != nil || len(found.Problems) != 1 || !strings.Contains(found.Problems[0].Reason.String(), action) {
 			t.Errorf("without %s: %v, %v", action, found.Problems, err)
 		}

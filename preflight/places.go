@@ -20,7 +20,7 @@ type place struct{ typ, zone string }
 
 // checkPlaces asks which zones there are and what they offer. That a zone does not exist is said once,
 // and not again for each type that is not offered there.
-func checkPlaces(ctx context.Context, c Clients, in Input, f *Findings) error {
+func checkPlaces(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	users, moves := zoneUsers(in), movedGroups(in)
 	if len(users) == 0 && len(moves) == 0 {
 		return nil

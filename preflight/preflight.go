@@ -65,7 +65,7 @@ func (f *Findings) warn(format string, args ...any) {
 // A check asks AWS about one thing. Its error says that AWS could not be asked.
 type check struct {
 	what string
-	run  func(ctx context.Context, c Clients, in Input, f *Findings) error
+	run  func(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error
 }
 
 var checks = []check{
@@ -85,8 +85,8 @@ var checks = []check{
 }
 
 // Check asks everything side by side. It makes no call for a plan without changes. What cannot be asked
-// becomes a warning, never a problem; the error is that of ctx alone.
-func Check(ctx context.Context, c Clients, in Input) (Findings, error) {
+// becomes a warning, never a problem; the error is that of ctx alone. The clients need no guard.
+func Check(ctx context.Context, c awsapi.Clients, in Input) (Findings, error) {
 	if len(in.Changes) == 0 {
 		return Findings{}, nil
 	}

@@ -43,7 +43,7 @@ func (d *demand) add(ref topology.Ref, n int) {
 }
 
 // checkQuotas compares limits with what is used and what is to come, for what is to come only.
-func checkQuotas(ctx context.Context, c Clients, in Input, f *Findings) error {
+func checkQuotas(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	demands := append(networkDemands(ctx, c, in), computeDemands(ctx, c, in)...)
 	return ask(ctx, demands, f, func(ctx context.Context, d demand, f *Findings) error { return d.judge(ctx, c.Quotas, in.Region, f) })
 }
@@ -80,7 +80,7 @@ func limitOf(ctx context.Context, api *servicequotas.Client, q quota) (int, erro
 }
 
 // networkDemands count what is created of the kinds that AWS limits most tightly.
-func networkDemands(ctx context.Context, c Clients, in Input) []demand {
+func networkDemands(ctx context.Context, c awsapi.Clients, in Input) []demand {
 	vpcs := demand{quota: vpcQuota, used: func() (int, error) { return usedVPCs(ctx, c.EC2) }}
 	addresses := demand{quota: elasticIPQuota, used: func() (int, error) { return usedAddresses(ctx, c.EC2) }}
 	balancers := demand{quota: loadBalancerQuota, used: func() (int, error) { return in.Have.Facts.NetworkLoadBalancers, nil }}

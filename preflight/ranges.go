@@ -15,7 +15,7 @@ import (
 )
 
 // checkRanges searches for subnets of others where new ones are to be made, in VPCs that are there.
-func checkRanges(ctx context.Context, c Clients, in Input, f *Findings) error {
+func checkRanges(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	coming := map[string][]topology.Subnet{} // by the id of the VPC
 	leaving := map[string]bool{}
 	for _, s := range changesOf[topology.Subnet](in) {

@@ -10,6 +10,7 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -52,7 +53,7 @@ func TestARangeThatIsTakenInASharedVPCIsFoundBeforeAnythingIsCreated(t *testing.
 				c.plan(&in)
 			}
 			var found Findings
-			if err := checkRanges(t.Context(), Clients{EC2: api}, in, &found); err != nil {
+			if err := checkRanges(t.Context(), awsapi.Clients{EC2: api}, in, &found); err != nil {
 				t.Fatal(err)
 			}
 			got := strings.Join(reasons(found), "\n")

@@ -16,7 +16,7 @@ import (
 
 // checkSecurityGroups verifies the security groups that templates have by their ids. AWS takes a template without
 // checking them, and then launches nothing.
-func checkSecurityGroups(ctx context.Context, c Clients, in Input, f *Findings) error {
+func checkSecurityGroups(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	users := map[string]topology.Ref{}
 	for _, t := range changesOf[topology.LaunchTemplate](in) {
 		for _, group := range t.want.SecurityGroups {

@@ -55,7 +55,7 @@ func bucketOf(name string, spot bool) (b bucket, vcpus int, ok bool) {
 }
 
 // computeDemands count the vCPUs of the instances to come. They share one check of the instances that run.
-func computeDemands(ctx context.Context, c Clients, in Input) []demand {
+func computeDemands(ctx context.Context, c awsapi.Clients, in Input) []demand {
 	demands := map[string]*demand{}
 	used := sync.OnceValues(func() (map[bucket]int, error) { return usedVCPUs(ctx, c.EC2) })
 	for _, a := range arrivals(in) {

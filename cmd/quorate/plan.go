@@ -63,7 +63,7 @@ func (r *reach) planner(ctx context.Context, cluster desired.Cluster) (reconcile
 		},
 		Preflight: func(ctx context.Context, in preflight.Input) (preflight.Findings, error) {
 			in.ReadOnly = r.readOnly
-			return preflight.Check(ctx, preflight.FromClients(a.reader), in)
+			return preflight.Check(ctx, a.reader, in)
 		},
 	}
 	p.Home = &home.Keeper{

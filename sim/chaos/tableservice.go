@@ -79,7 +79,7 @@ func (t *table) reconcile(ctx context.Context) error {
 				return actual.Observe(ctx, t.clients, scope)
 			},
 			Preflight: func(ctx context.Context, in preflight.Input) (preflight.Findings, error) {
-				return preflight.Check(ctx, preflight.FromClients(t.clients), in)
+				return preflight.Check(ctx, t.clients, in)
 			},
 			Home: &home.Keeper{
 				Account: func(context.Context) (string, error) { return accountID, nil },

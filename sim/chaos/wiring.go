@@ -114,7 +114,7 @@ func (w wiring) reconcile(ctx context.Context, c desired.Cluster, commit string)
 			},
 			Kops: furnisher,
 			Preflight: func(ctx context.Context, in preflight.Input) (preflight.Findings, error) {
-				return preflight.Check(ctx, preflight.FromClients(w.look), in)
+				return preflight.Check(ctx, w.look, in)
 			},
 			Home: &home.Keeper{
 				Account: func(context.Context) (string, error) { return account.ID, nil },

@@ -125,7 +125,7 @@ func (l *life) planner(t testing.TB, c desired.Cluster) reconcile.Planner {
 			return actual.Observe(ctx, clients, scope)
 		},
 		Preflight: func(ctx context.Context, in preflight.Input) (preflight.Findings, error) {
-			return preflight.Check(ctx, preflight.FromClients(clients), in)
+			return preflight.Check(ctx, clients, in)
 		},
 	}
 }

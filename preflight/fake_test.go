@@ -1,0 +1,27 @@
+package preflight
+
+import (
+	"context"
+	"reflect"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/acm"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	"github.com/aws/aws-sdk-go-v2/service/iam"
+	"github.com/aws/aws-sdk-go-v2/service/kms"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"github.com/aws/smithy-go/middleware"
+
+	"github.com/quorate/quorate/internal/awsapi"
+)
+
+// answeredBy are clients that send nothing: each call goes to the fake's method of the same name.
+func answeredBy(fake any) awsapi.Clients {
+	answer := middleware.InitializeMiddlewareFunc("fake", func(ctx context.Context, in middleware.InitializeInput, _ middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
+		got := reflect.ValueOf(fake).MethodByName(middleware.GetOperationName(ctx)).Call([]reflect.Value{reflect.ValueOf(ctx), reflect.ValueOf(in.Parameters)})
+		err, _ := reflect.TypeAssert[error](got[1])
+		return middleware.InitializeOutput{Result: got[0].Interface()}, middleware.Metadata{}, err
+	})
+	c := aws.Config{APIOptions: []func(*middleware.Stack) error{func(s *middleware.Stack) error { return s.Initialize.Add(answer, middleware.Before) }}}
+	return awsapi.Clients{ACM: acm.NewFromConfig(c), EC2: ec2.NewFromConfig(c), IAM: iam.NewFromConfig(c), KMS: kms.NewFromConfig(c), STS: sts.NewFromConfig(c)}
+}
