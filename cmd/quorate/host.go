@@ -62,8 +62,8 @@ func hooksOf(r repositories.Repository, deliver func(host.Heard), log *slog.Logg
 }
 
 // listenTo serves what others tell the service until ctx ends, if it has an address to be told at. The
-// returned function waits for what is in progress.
-func (s serving) listenTo(ctx context.Context, handler http.Handler) (wait func(), err error) {
+// returned function is that of [serve].
+func (s serving) listenTo(ctx context.Context, handler http.Handler) (stop func(), err error) {
 	if s.listen == "" {
 		return func() {}, nil
 	}
@@ -75,8 +75,10 @@ func (s serving) listenTo(ctx context.Context, handler http.Handler) (wait func(
 	return serve(ctx, listener, handler), nil
 }
 
-// serve answers until ctx ends. Slow clients are dropped: the handlers behind it take milliseconds.
-func serve(ctx context.Context, listener net.Listener, handler http.Handler) (wait func()) {
+// serve answers until ctx ends or stop is called, which waits for what is in progress. Slow clients are dropped: the
+// handlers behind it take milliseconds.
+func serve(ctx context.Context, listener net.Listener, handler http.Handler) (stop func()) {
+	ctx, end := context.WithCancel(ctx)
 	server := &http.Server{
 		Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second, WriteTimeout: 15 * time.Second,
 		IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
@@ -92,7 +94,7 @@ func serve(ctx context.Context, listener net.Listener, handler http.Handler) (wa
 			_ = server.Close() // the remaining clients have had their time
 		}
 	})
-	return tasks.Wait
+	return func() { end(); tasks.Wait() }
 }
 
 // catchUp posts what could not be posted before, at the start and from time to time, until ctx ends. What

@@ -140,13 +140,10 @@ func (s serving) run(ctx context.Context) error {
 	}
 	defer unlock()
 	s.leader.service = s
-	hearing, deaf := context.WithCancel(ctx)
-	heard, err := s.listenTo(hearing, &s.leader.webhooks)
+	deaf, err := s.listenTo(ctx, &s.leader.webhooks)
 	if err != nil {
-		deaf()
 		return err
 	}
-	defer heard()
 	defer deaf()
 	for ctx.Err() == nil {
 		if err := s.serve(ctx); err != nil {

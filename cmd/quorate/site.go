@@ -103,14 +103,12 @@ func (s *serving) show() (hide func(), err error) {
 	if s.site.onPages != nil {
 		s.site.onPages("http://" + listener.Addr().String())
 	}
-	ctx, stop := context.WithCancel(context.Background()) // until the last reconcile has ended
 	s.leader.web.show(web.Handler(web.Config{
 		Health: s.site.health, Board: s.site.board, Plans: s.site.plans, Metrics: s.site.metrics.Handler(), Public: s.site.base,
 		SignIn: s.site.signingIn(), Check: s.leader.check,
 		Names: append(namesAt(listener.Addr()), s.site.names...),
 	}))
-	wait := serve(ctx, listener, &s.leader.web)
-	return func() { stop(); wait() }, nil
+	return serve(context.Background(), listener, &s.leader.web), nil // until the last reconcile has ended
 }
 
 // signingIn is who may see the pages, and how that is found out; nil if only this host may.
