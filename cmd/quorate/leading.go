@@ -33,8 +33,6 @@ type leading struct {
 	holds   holds
 	// web and webhooks are what is shown and heard, here or by the leader.
 	web, webhooks front
-	// secret is by what the leader knows the others: what they vouch for was asked from their own host.
-	secret string
 
 	// notes are those among which the leader is named.
 	notes kopsstore.Notes
@@ -150,7 +148,7 @@ func (l *leading) attempt(ctx context.Context, waits func(lease.Record, time.Tim
 		return nil, err
 	}
 	by := thisProcess("quorate run")
-	by.Secret = l.secret
+	by.Secret = l.web.secret // by it the leader knows the others: what they vouch for was asked from their own host
 	by.Web, by.Webhooks = reachable(ctx, l.service.site.listen), reachable(ctx, l.service.listen)
 	return lease.Take(ctx, kopsstore.Note{Notes: l.notes, Key: l.folder() + "leader.json"}, lease.Claim{Of: "the leader", Holder: by, Time: leaseTime(), Now: leaseClock, Waits: waits})
 }

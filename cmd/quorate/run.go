@@ -127,8 +127,7 @@ func (s serving) run(ctx context.Context) error {
 		}
 		s.state = filepath.Join(cache, "quorate")
 	}
-	secret := rand.Text()
-	s.leader = &leading{secret: secret, web: front{secret: secret}}
+	s.leader = &leading{web: front{secret: rand.Text()}}
 	hide, err := s.show()
 	if err != nil {
 		return err

@@ -56,8 +56,8 @@ func (s *site) flags(c *cobra.Command) {
 	f.StringSliceVar(&s.signIn.Viewers, "viewers", nil, "groups that may see the pages; \"*\" is all who can sign in")
 	f.StringSliceVar(&s.signIn.Operators, "operators", nil, "groups that may also press Check now")
 	f.StringSliceVar(&s.names, "listen-name", nil, "further name that browsers may ask --listen by, besides localhost, addresses and that of --public-url")
-	refuse(c, func() error {
-		_, wrong := publicURL(s.public)
+	refuse(c, func() (wrong error) {
+		s.base, wrong = publicURL(s.public)
 		for _, name := range []string{"public-url", "oidc-issuer", "oidc-client-id", "oidc-client-secret-file", "oidc-groups-claim", "viewers", "operators", "listen-name"} {
 			if s.listen == "" && f.Changed(name) {
 				wrong = errors.Join(wrong, fmt.Errorf("--%s needs --listen", name))
@@ -86,9 +86,6 @@ func (s *site) unsigned() error {
 func (s *serving) show() (hide func(), err error) {
 	if s.site.listen == "" {
 		return func() {}, nil
-	}
-	if s.site.base, err = publicURL(s.site.public); err != nil {
-		return nil, err
 	}
 	listener, err := net.Listen("tcp", s.site.listen)
 	if err != nil {
@@ -151,9 +148,7 @@ func (s *serving) hear() {
 	}
 	s.progress = func(cluster string, o apply.Outcome) {
 		site.board.Progress(cluster, o)
-		if progress != nil {
-			progress(cluster, o)
-		}
+		progress(cluster, o)
 	}
 	s.onResult = func(reason schedule.Reason, c desired.Cluster, r reconcile.Result) {
 		if reason == schedule.Drift && r.Err == nil {
