@@ -163,16 +163,12 @@ func (r *reach) connect(ctx context.Context, cluster desired.Cluster) (c connect
 }
 
 // watcher sees the control plane of a cluster, and can change nothing.
-func (r *reach) watcher(ctx context.Context, cluster desired.Cluster) (apply.Watcher, error) {
-	c, err := r.connect(ctx, cluster)
-	if err != nil {
-		return apply.Watcher{}, err
-	}
+func (c connection) watcher(cluster desired.Cluster) apply.Watcher {
 	config := apply.WatchConfig{Clients: c.reader, Cluster: cluster.Name, Etcd: c.members, Rolling: cluster.Rolling}
 	if c.nodes != nil {
 		config.Nodes = c.nodes
 	}
-	return apply.NewWatcher(config), nil
+	return apply.NewWatcher(config)
 }
 
 // sources ask AWS with clients that refuse every changing call.
@@ -182,13 +178,12 @@ func (r *reach) sources(ctx context.Context, cluster desired.Cluster) (checkup.S
 		return checkup.Sources{}, err
 	}
 	planner.Preflight = nil // whether a plan could happen says nothing of what is there
-	watcher, err := r.watcher(ctx, cluster)
+	c, err := r.connect(ctx, cluster)
 	if err != nil {
 		return checkup.Sources{}, err
 	}
-	c, err := r.connect(ctx, cluster)
 	s := checkup.Sources{
-		Plan: planner.Plan, Advise: watcher.Advise, Holder: r.holder, Now: awsapi.Now,
+		Plan: planner.Plan, Advise: c.watcher(cluster).Advise, Holder: r.holder, Now: awsapi.Now,
 		Groups: func(ctx context.Context, name string) ([]vitals.Group, error) {
 			return vitals.Groups(ctx, c.reader.AutoScaling, name)
 		},
@@ -207,7 +202,7 @@ func (r *reach) sources(ctx context.Context, cluster desired.Cluster) (checkup.S
 	if c.nodes != nil {
 		s.Kubernetes = c.nodes
 	}
-	return s, err
+	return s, nil
 }
 
 // authority is public: no key is opened.

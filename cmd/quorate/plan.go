@@ -77,11 +77,11 @@ func (r *reach) planner(ctx context.Context, cluster desired.Cluster) (reconcile
 		Stores: a.stores,
 	}
 	p.Status = func(ctx context.Context, c desired.Cluster, ids topology.Bindings) (controlplane.Status, error) {
-		watcher, err := r.watcher(ctx, c)
+		connected, err := r.connect(ctx, c)
 		if err != nil {
 			return controlplane.Status{}, err
 		}
-		return watcher.Observe(ctx, c.Topology, ids)
+		return connected.watcher(c).Observe(ctx, c.Topology, ids)
 	}
 	if p.Kops, err = r.furnisher(ctx, cluster); err != nil {
 		return p, err
