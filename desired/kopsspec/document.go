@@ -22,23 +22,18 @@ type chunk struct {
 // its document: the problems of the others are still found.
 func chunks(data []byte) iter.Seq[chunk] {
 	return func(yield func(chunk) bool) {
-		start, line := chunk{text: data}, 0
-		for offset := 0; offset < len(data); line++ {
-			rest := data[offset:]
-			if isMarker(rest) && offset > 0 {
-				start.text = start.text[:len(start.text)-len(rest)]
-				if !yield(start) {
+		current, before := chunk{}, 0
+		for line := range bytes.Lines(data) {
+			if isMarker(line) && before > 0 {
+				if !yield(current) {
 					return
 				}
-				start = chunk{text: rest, before: line}
+				current = chunk{before: before}
 			}
-			end := bytes.IndexByte(rest, '\n')
-			if end < 0 {
-				break
-			}
-			offset += end + 1
+			current.text = append(current.text, line...)
+			before++
 		}
-		yield(start)
+		yield(current)
 	}
 }
 

@@ -11,13 +11,9 @@ import (
 
 // checkScalar accepts what kops's own decoder accepts for a type, and says what was expected otherwise.
 func (c *checker) checkScalar(v *value, s *schema, path string) any {
-	if v.kind != yaml.ScalarNode {
-		c.problem(v, path, "expected %s, found %s", expected(s.scalar), v.describe())
-		return nil
-	}
 	got, ok := v.scalar(s.scalar)
 	switch {
-	case ok:
+	case ok && v.kind == yaml.ScalarNode:
 		return got
 	case s.scalar == "string" && v.plain:
 		c.problem(v, path, "expected a string, found %s; put it in quotes", v.describe())
