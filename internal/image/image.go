@@ -75,12 +75,8 @@ func Build(r Release, binaries map[string]Binaries) (v1.ImageIndex, error) {
 
 // build makes a layer of each program: the one around them stays the same over many releases.
 func build(r Release, platform v1.Platform, binaries Binaries) (v1.Image, error) {
-	root, err := around()
-	if err != nil {
-		return nil, err
-	}
 	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
-	base, err = mutate.ConfigFile(base, &v1.ConfigFile{
+	base, err := mutate.ConfigFile(base, &v1.ConfigFile{
 		OS: platform.OS, Architecture: platform.Architecture, Variant: platform.Variant,
 		Created: v1.Time{Time: r.Created.UTC()}, RootFS: v1.RootFS{Type: "layers"}, Config: config(r),
 	})
@@ -93,7 +89,7 @@ func build(r Release, platform v1.Platform, binaries Binaries) (v1.Image, error)
 		layers = append(layers, mutate.Addendum{Layer: layer, History: v1.History{Created: v1.Time{Time: r.Created.UTC()}, CreatedBy: "make image", Comment: says}})
 		return err
 	}
-	if err := add("certificates, user and folders", root...); err != nil {
+	if err := add("certificates, user and folders", around()...); err != nil {
 		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(binaries)) {

@@ -28,40 +28,32 @@ type file struct {
 
 // around is what is in the image besides the program. There are no time zones among it, since the program
 // brings its own, and no Git, which is built in.
-func around() ([]file, error) {
-	trusted, err := authorities()
-	if err != nil {
-		return nil, err
-	}
+func around() []file {
 	return []file{
 		{name: "/etc", mode: 0o755},
 		{name: "/etc/group", mode: 0o644, data: fmt.Appendf(nil, "root:x:0:\nquorate:x:%d:\n", User)},
 		{name: "/etc/passwd", mode: 0o644, data: fmt.Appendf(nil, "root:x:0:0:root:/:/sbin/nologin\nquorate:x:%[1]d:%[1]d:quorate:%[2]s:/sbin/nologin\n", User, State)},
 		{name: "/etc/ssl", mode: 0o755},
 		{name: "/etc/ssl/certs", mode: 0o755},
-		{name: certificates, mode: 0o644, data: trusted},
+		{name: certificates, mode: 0o644, data: authorities()},
 		{name: "/tmp", mode: 0o1777},
 		{name: "/var", mode: 0o755},
 		{name: "/var/lib", mode: 0o755},
 		{name: State, mode: 0o700, owner: User},
-	}, nil
+	}
 }
 
 // authorities are those that Mozilla trusts, as the Go team keeps them. Left out are the few whose trust
 // ends at a date, which a file cannot say: trusting them for ever would be more than Mozilla does.
 //
 // They are a file rather than built into the program, so that SSL_CERT_DIR can add others to them.
-func authorities() ([]byte, error) {
-	var all bytes.Buffer
+func authorities() (all []byte) {
 	for root := range bundle.Roots() {
-		if root.Constraint != nil {
-			continue
-		}
-		if err := pem.Encode(&all, &pem.Block{Type: "CERTIFICATE", Bytes: root.Certificate}); err != nil {
-			return nil, err
+		if root.Constraint == nil {
+			all = append(all, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: root.Certificate})...)
 		}
 	}
-	return all.Bytes(), nil
+	return all
 }
 
 // pack makes a layer of files, which stand in an order in which each folder comes before what is in it.
