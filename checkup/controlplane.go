@@ -13,8 +13,8 @@ func controlPlane(f Facts) []Finding {
 		return []Finding{unknown("", "how the control plane is: "+f.Control.Unknown, "")}
 	}
 	var found []Finding
-	back := 0
-	for _, n := range f.Control.Value.Status.Nodes {
+	nodes := f.Control.Value.Status.Nodes
+	for _, n := range nodes {
 		age := ""
 		if !n.Launched.IsZero() {
 			age = fmt.Sprintf(" (launched %s ago)", printable.Age(f.At.Sub(n.Launched)))
@@ -22,12 +22,9 @@ func controlPlane(f Facts) []Finding {
 		for _, missing := range n.Missing {
 			found = append(found, failure(n.Group.Name, missing.String()+age, "quorate explain says what it waits for, and until when").of(missing))
 		}
-		if len(n.Missing) == 0 {
-			back++
-		}
 	}
-	if len(found) == 0 && back > 0 {
-		return ok(fmt.Sprintf("%s in service, each with its volumes attached and healthy at its load balancers", printable.Count(back, "control-plane node")))
+	if len(found) == 0 && len(nodes) > 0 {
+		return ok(fmt.Sprintf("%s in service, each with its volumes attached and healthy at its load balancers", printable.Count(len(nodes), "control-plane node")))
 	}
 	return found
 }

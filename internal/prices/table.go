@@ -1,6 +1,7 @@
 package prices
 
 import (
+	"cmp"
 	_ "embed"
 	"encoding/json"
 	"fmt"
@@ -110,12 +111,7 @@ func (r Region) check() error {
 			return fmt.Errorf("%q is no rate", key)
 		}
 	}
-	for _, s := range []Section{r.Instances, r.Rates} {
-		if err := s.check(); err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(r.Instances.check(), r.Rates.check())
 }
 
 func (s Section) check() error {
