@@ -127,8 +127,7 @@ func (s serving) run(ctx context.Context) error {
 		}
 		s.state = filepath.Join(cache, "quorate")
 	}
-	secret := rand.Text()
-	s.leader = &leading{secret: secret, web: front{secret: secret}}
+	s.leader = &leading{web: front{secret: rand.Text()}}
 	hide, err := s.show()
 	if err != nil {
 		return err
@@ -140,13 +139,10 @@ func (s serving) run(ctx context.Context) error {
 	}
 	defer unlock()
 	s.leader.service = s
-	hearing, deaf := context.WithCancel(ctx)
-	heard, err := s.listenTo(hearing, &s.leader.webhooks)
+	deaf, err := s.listenTo(ctx, &s.leader.webhooks)
 	if err != nil {
-		deaf()
 		return err
 	}
-	defer heard()
 	defer deaf()
 	for ctx.Err() == nil {
 		if err := s.serve(ctx); err != nil {

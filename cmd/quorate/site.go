@@ -56,8 +56,8 @@ func (s *site) flags(c *cobra.Command) {
 	f.StringSliceVar(&s.signIn.Viewers, "viewers", nil, "groups that may see the pages; \"*\" is all who can sign in")
 	f.StringSliceVar(&s.signIn.Operators, "operators", nil, "groups that may also press Check now")
 	f.StringSliceVar(&s.names, "listen-name", nil, "further name that browsers may ask --listen by, besides localhost, addresses and that of --public-url")
-	refuse(c, func() error {
-		_, wrong := publicURL(s.public)
+	refuse(c, func() (wrong error) {
+		s.base, wrong = publicURL(s.public)
 		for _, name := range []string{"public-url", "oidc-issuer", "oidc-client-id", "oidc-client-secret-file", "oidc-groups-claim", "viewers", "operators", "listen-name"} {
 			if s.listen == "" && f.Changed(name) {
 				wrong = errors.Join(wrong, fmt.Errorf("--%s needs --listen", name))
@@ -87,9 +87,6 @@ func (s *serving) show() (hide func(), err error) {
 	if s.site.listen == "" {
 		return func() {}, nil
 	}
-	if s.site.base, err = publicURL(s.site.public); err != nil {
-		return nil, err
-	}
 	listener, err := net.Listen("tcp", s.site.listen)
 	if err != nil {
 		return nil, fmt.Errorf("listen for --listen: %w", err)
@@ -103,14 +100,12 @@ func (s *serving) show() (hide func(), err error) {
 	if s.site.onPages != nil {
 		s.site.onPages("http://" + listener.Addr().String())
 	}
-	ctx, stop := context.WithCancel(context.Background()) // until the last reconcile has ended
 	s.leader.web.show(web.Handler(web.Config{
 		Health: s.site.health, Board: s.site.board, Plans: s.site.plans, Metrics: s.site.metrics.Handler(), Public: s.site.base,
 		SignIn: s.site.signingIn(), Check: s.leader.check,
 		Names: append(namesAt(listener.Addr()), s.site.names...),
 	}))
-	wait := serve(ctx, listener, &s.leader.web)
-	return func() { stop(); wait() }, nil
+	return serve(context.Background(), listener, &s.leader.web), nil // until the last reconcile has ended
 }
 
 // signingIn is who may see the pages, and how that is found out; nil if only this host may.
@@ -153,9 +148,7 @@ func (s *serving) hear() {
 	}
 	s.progress = func(cluster string, o apply.Outcome) {
 		site.board.Progress(cluster, o)
-		if progress != nil {
-			progress(cluster, o)
-		}
+		progress(cluster, o)
 	}
 	s.onResult = func(reason schedule.Reason, c desired.Cluster, r reconcile.Result) {
 		if reason == schedule.Drift && r.Err == nil {
