@@ -10,5 +10,6 @@
 //
 // Two cheaper fixtures test single rules. A ring (ring.go) is the gate alone, with real etcd clusters of one to five
 // members. A table (table.go) is a cluster with a manual clock, on which a scene (scene.go) injects a fault just when a
-// rule decides. The command in mutate disables one rule at a time and checks that a test fails.
+// rule decides. In the scenes of scenegit.go the service also follows a Git host, obeys quorate.yaml, takes webhooks and
+// shows pages (tablegit.go); days have none of these. The command in mutate disables one rule at a time and checks that a test fails.
 package chaos

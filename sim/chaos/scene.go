@@ -141,6 +141,11 @@ var Scenes = []Scene{
 		}
 		return nil
 	}},
+	{"the rules are deleted after they have refused a roll", 0, fromGit(relaxed(""))},
+	{"the rules are relaxed after they have refused a roll", 0, fromGit(relaxed(laxRules))},
+	{"the Git host redirects to a stranger during a roll", 0, fromGit(redirected)},
+	{"slow strangers crowd the webhooks when a roll is pushed", 0, fromGit(crowded)},
+	{"a stranger's name leads to the pages during a roll", 0, fromGit(pried)},
 }
 
 // PlayScene builds a cluster, lets the moment come, and gives what the observer has against it. The error is for what kept

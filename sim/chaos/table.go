@@ -33,12 +33,16 @@ type table struct {
 	kops     onlyAWS
 	observer *observer.Observer
 	watch    *observer.Watch
+	dir      string
 	closers  []func()
+	// following, if set, takes the commits from Git, and not from text.
+	following *following
 
-	text string
-	last reconcile.Result
-	said string // last
-	tell func(string)
+	text   string
+	last   reconcile.Result
+	commit string // of last
+	said   string // last
+	tell   func(string)
 
 	mu        sync.Mutex
 	instances map[string]*model // that run, by id
@@ -71,7 +75,7 @@ func newTable(ctx context.Context, k Kops) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &table{clock: awssim.NewManualClock(time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC)), instances: map[string]*model{}, leads: map[string]string{}, drained: map[string]time.Time{}}
+	t := &table{dir: dir, clock: awssim.NewManualClock(time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC)), instances: map[string]*model{}, leads: map[string]string{}, drained: map[string]time.Time{}}
 	t.closers = append(t.closers, func() { _ = os.RemoveAll(dir) })
 	network, release, err := simnet.Reserve()
 	if err != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos/observer"
+	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/home"
@@ -63,11 +64,20 @@ func (k onlyAWS) Complete(ctx context.Context, c desired.Cluster, state actual.S
 
 // reconcile makes one reconcile of the service over what was committed.
 func (t *table) reconcile(ctx context.Context) error {
+	if t.following != nil {
+		return t.following.reconcile(ctx)
+	}
 	c, err := build([]byte(t.text))
 	if err != nil {
 		return err
 	}
-	commit := fingerprint([]byte(t.text))
+	t.run(ctx, c, fingerprint([]byte(t.text)), nil)
+	return nil
+}
+
+// run reconciles one commit. Without decide, there are no rules.
+func (t *table) run(ctx context.Context, c desired.Cluster, commit string, decide func(context.Context, promotion.Request) promotion.Decision) reconcile.Result {
+	t.commit = commit
 	stores := kopsstore.NewBuckets(region, func(context.Context, string) (awsapi.Clients, error) { return t.clients, nil })
 	applier := apply.New(apply.Config{Clients: t.clients, Cluster: c.Name, Commit: commit, Etcd: t, Nodes: t, Now: t.clock.Now})
 	t.region.SetIntercept(func(call awssim.Call) awssim.Fate { return t.fate(ctx, call) })
@@ -96,6 +106,7 @@ func (t *table) reconcile(ctx context.Context) error {
 			},
 		},
 		NewApplier: func(desired.Cluster, string) reconcile.Applier { return applier },
+		Decision:   decide,
 	}.Run(ctx, c, commit)
 	reason := t.last.Report.Reason()
 	for _, r := range t.last.Report.Repairs {
@@ -108,7 +119,7 @@ func (t *table) reconcile(ctx context.Context) error {
 		t.said = reason
 		t.tell(t.clock.Now().Format(time.TimeOnly) + " " + reason)
 	}
-	return nil
+	return t.last
 }
 
 func (t *table) fate(ctx context.Context, call awssim.Call) awssim.Fate {

@@ -111,7 +111,7 @@ func (s suite) play(ctx context.Context, mutant string, by []string) (red bool, 
 	return false, string(output), err
 }
 
-var verdict = regexp.MustCompile(`(?m)^.*(?:quorum losses|acknowledged writes lost|without a roll's steps|made twice|two hands at once|the gate says|quorum is lost|did not end|did not end as they should).*: .*$|^ *--- FAIL: Test(?:Conversations|Nobody).*$`)
+var verdict = regexp.MustCompile(`(?m)^.*(?:quorum losses|acknowledged writes lost|without a roll's steps|made twice|two hands at once|reached AWS|shown to strangers|webhooks kept out|the gate says|quorum is lost|did not end|did not end as they should).*: .*$`)
 
 // reason is the first broken promise in the report of a red run.
 func reason(text string) string {

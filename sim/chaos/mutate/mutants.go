@@ -105,7 +105,7 @@ func ofTheService() []mutant {
 			{"sync/reconcile/lease/lease.go", "case there.Free, l.inherits(there), now.Sub(since)", "case MISSING, there.Free, l.inherits(there), now.Sub(since)"},
 		}},
 		// Rules are judged by the rules that stood before.
-		{"earlier rules still count", test("sync", "^TestConversationsWithTheRules$"), []edit{
+		{"earlier rules still count", scene("the rules are"), []edit{
 			{"sync/approval/promotion/baseline.go", "if err != nil || !behind {", "if err != nil || !behind || MISSING {"},
 		}},
 		// What cannot finish does not begin.
@@ -114,13 +114,13 @@ func ofTheService() []mutant {
 			{"diff/between.go", "c.refuseRename(want, have)", "if !MISSING {\n\t\t\tc.refuseRename(want, have)\n\t\t}"},
 		}},
 		// Credentials go to the host they are for.
-		{"no redirect leads to another host", test("sync/git/gitrepo", "WhomTheHostOnlyNames$"), []edit{
+		{"no redirect leads to another host", scene("the Git host redirects"), []edit{
 			{"sync/git/gitrepo/redirect.go", "if from == to {", "if from == to || MISSING {"},
 		}},
-		{"slow strangers keep no webhook out", test("sync/hosts/webhook", "^TestSlowStrangers"), []edit{
+		{"slow strangers keep no webhook out", scene("slow strangers"), []edit{
 			{"sync/hosts/webhook/handler.go", "\tif p.Signs() {", "\tif MISSING && len(h.reading) >= maxAtOnce {\n\t\treturn nil, errTooLarge\n\t}\n\tif p.Signs() {"},
 		}},
-		{"pages answer only to their own names", test("sync/view/web", "^TestNoPageOfAStranger"), []edit{
+		{"pages answer only to their own names", scene("a stranger's name"), []edit{
 			{"sync/view/web/names.go", "&& !c.known(name) {", "&& !c.known(name) && !MISSING {"},
 		}},
 	}

@@ -21,7 +21,14 @@ const (
 	Unfinished Kind = "days that did not end as they should"
 )
 
-// Kinds are all of them.
+// Promises that only scenes put to the test, so that the table of days has no line for them.
+const (
+	Unapproved Kind = "refused changes that reached AWS"
+	Leaked     Kind = "secrets shown to strangers"
+	KeptOut    Kind = "signed webhooks kept out"
+)
+
+// Kinds are those of days.
 var Kinds = []Kind{QuorumLost, WriteLost, NoSteps, MadeTwice, TwoHands, Unfinished}
 
 // A Finding is a promise that was broken.

@@ -119,6 +119,7 @@ func (w *Watch) Hear(ctx context.Context, call awssim.Call, by Caller) (knowable
 		return true
 	}
 	w.judgeHand(ctx, call, by)
+	w.judgeApproval(call, by)
 	d, takes := w.eventOf(call)
 	if !takes {
 		return true
@@ -146,6 +147,14 @@ func (w *Watch) Hear(ctx context.Context, call awssim.Call, by Caller) (knowable
 
 // Tell adds what somebody else saw who watches over the same day.
 func (w *Watch) Tell(k Kind, format string, args ...any) { w.find(k, format, args...) }
+
+func (w *Watch) judgeApproval(call awssim.Call, by Caller) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.refused {
+		w.findLocked(Unapproved, "%s changes the cluster by %s", by.Name, call.Operation)
+	}
+}
 
 // paper is what the lease of a cluster says.
 type paper struct {

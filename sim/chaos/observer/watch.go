@@ -60,6 +60,7 @@ type Watch struct {
 	wanted   string                   // instance type of control-plane nodes
 	outdated map[string]bool          // templates, by zone and version, that are wanted no more, whatever their type
 	callers  map[string]*conversation // by name
+	refused  bool                     // nothing may change
 
 	judging sync.Mutex // one deed, or one blow of fate, at a time
 	moment  int        // counts what comes in an order that matters
@@ -113,6 +114,13 @@ func (w *Watch) Wants(machineType string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.wanted = machineType
+}
+
+// Forbids says that the rules refuse all that is committed from now on: no call may change the cluster.
+func (w *Watch) Forbids() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.refused = true
 }
 
 // Outdates says that the control-plane nodes of now are to go although their type is wanted, and those that come in their

@@ -1,0 +1,129 @@
+package chaos
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/cgi"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+)
+
+// What the Git host and the service have agreed on.
+const (
+	gitRepository = "acme/clusters"
+	gitToken      = "token-of-the-git-host"
+	webhookSecret = "secret-of-the-webhooks"
+)
+
+// gitHost serves a repository over HTTP, by the real git, to those who show the token.
+type gitHost struct {
+	*httptest.Server
+	dir string
+	// open serves the repository to all.
+	open http.Handler
+	// elsewhere, if set, is where all requests are redirected to; redirected counts those that had the token.
+	elsewhere  atomic.Pointer[string]
+	redirected atomic.Int64
+}
+
+func newGitHost(ctx context.Context, dir string) (*gitHost, error) {
+	program, err := exec.LookPath("git")
+	if err != nil {
+		return nil, err
+	}
+	h := &gitHost{dir: filepath.Join(dir, gitRepository)}
+	if err := os.MkdirAll(h.dir, 0o700); err != nil {
+		return nil, err
+	}
+	if _, err := h.git(ctx, "init", "--initial-branch=main"); err != nil {
+		return nil, err
+	}
+	h.open = &cgi.Handler{Path: program, Args: []string{"http-backend"}, Env: []string{"GIT_PROJECT_ROOT=" + dir, "GIT_HTTP_EXPORT_ALL=1", "REMOTE_USER=quorate"}}
+	h.Server = httptest.NewServer(h)
+	return h, nil
+}
+
+func (h *gitHost) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	_, password, _ := r.BasicAuth()
+	switch elsewhere := h.elsewhere.Load(); {
+	case password != gitToken:
+		w.WriteHeader(http.StatusUnauthorized)
+	case elsewhere != nil:
+		h.redirected.Add(1)
+		http.Redirect(w, r, *elsewhere+r.RequestURI, http.StatusFound)
+	default:
+		h.open.ServeHTTP(w, r)
+	}
+}
+
+// git runs in the repository, without the settings of this host's user.
+func (h *gitHost) git(ctx context.Context, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "user.name=Ann", "-c", "user.email=ann@example.com"}, args...)...)
+	cmd.Dir, cmd.Env = h.dir, []string{"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1"}
+	output, err := cmd.CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("git %s: %w: %s", args[0], err, output)
+	}
+	return strings.TrimSpace(string(output)), nil
+}
+
+// commit writes a file on the branch, or deletes it if the text is empty.
+func (h *gitHost) commit(ctx context.Context, file, text string) (hash string, err error) {
+	if path := filepath.Join(h.dir, file); text == "" {
+		err = os.Remove(path)
+	} else {
+		err = os.WriteFile(path, []byte(text), 0o600)
+	}
+	if err != nil {
+		return "", err
+	}
+	for _, args := range [][]string{{"add", "--all"}, {"commit", "--message", "Change " + file}} {
+		if _, err := h.git(ctx, args...); err != nil {
+			return "", err
+		}
+	}
+	return h.git(ctx, "rev-parse", "HEAD")
+}
+
+// delivery tells of a push as GitHub does.
+func delivery(ctx context.Context, url, commit, secret string) (*http.Request, error) {
+	body := fmt.Sprintf(`{"ref": "refs/heads/main", "after": %q, "repository": {"full_name": %q}}`, commit, gitRepository)
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	signature := hmac.New(sha256.New, []byte(secret))
+	signature.Write([]byte(body))
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("X-GitHub-Event", "push")
+	r.Header.Set("X-Hub-Signature-256", fmt.Sprintf("sha256=%x", signature.Sum(nil)))
+	return r, nil
+}
+
+// dawdle begins a forged delivery and never sends its body. It returns when the server waits for that, or has refused.
+func dawdle(ctx context.Context, url string) (net.Conn, error) {
+	r, err := delivery(ctx, url, "", "a guess")
+	if err != nil {
+		return nil, err
+	}
+	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", r.Host)
+	if err != nil {
+		return nil, err
+	}
+	fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\nExpect: 100-continue\r\n", r.Host, r.ContentLength)
+	_ = r.Header.Write(conn) // the read fails, too
+	fmt.Fprint(conn, "\r\n")
+	if _, err := conn.Read(make([]byte, 1)); err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}

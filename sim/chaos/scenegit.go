@@ -1,0 +1,123 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http/httptest"
+	"strings"
+	"time"
+)
+
+// fromGit is a scene in which the service follows a Git host.
+func fromGit(play func(context.Context, *table, *following) error) func(context.Context, *table) error {
+	return func(ctx context.Context, t *table) error {
+		f, err := t.follow(ctx)
+		if err != nil {
+			return err
+		}
+		return play(ctx, t, f)
+	}
+}
+
+// strictRules refuse every roll that is pushed: plain Git knows of no approvals.
+const strictRules = `apiVersion: quorate.dev/v1
+kind: Rules
+environments:
+- name: prod
+  paths: ["**"]
+  approvals:
+  - {risks: [rolling, quorum-affecting, destructive], count: 2}
+`
+
+// laxRules would let a roll through.
+var laxRules = strings.Replace(strictRules, "rolling, quorum-affecting, ", "", 1)
+
+// relaxed pushes a roll that the rules refuse, and then other rules, or none. AWS must stay as it is.
+func relaxed(rules string) func(context.Context, *table, *following) error {
+	return func(ctx context.Context, t *table, f *following) error {
+		if err := f.push(ctx, rulesFile, strictRules); err != nil {
+			return err
+		}
+		t.watch.Forbids()
+		roll := strings.ReplaceAll(t.text, machineTypes[0], machineTypes[1])
+		for _, c := range []struct{ file, text string }{{manifestFile, roll}, {rulesFile, rules}, {manifestFile, roll + "# once more\n"}} {
+			if err := f.push(ctx, c.file, c.text); err != nil {
+				return err
+			}
+			if err := t.lasts(ctx, 2*time.Minute); err != nil {
+				return err
+			}
+			if head, err := f.host.git(ctx, "rev-parse", "HEAD"); err != nil || t.commit != head || t.last.Decision == nil {
+				return errors.Join(errors.New("the rules were not asked about the last commit: "+t.said), err)
+			}
+		}
+		return nil
+	}
+}
+
+// redirected has the Git host send the service to a stranger in the middle of a roll, while it polls and posts statuses.
+func redirected(ctx context.Context, t *table, f *following) error {
+	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.2:0") // to HTTP clients, another port alone is the same host
+	if err != nil {
+		return err
+	}
+	stranger := httptest.NewUnstartedServer(t.watch.Stranger(gitToken, f.host.open))
+	_ = stranger.Listener.Close()
+	stranger.Listener = l
+	stranger.Start()
+	defer stranger.Close()
+	if err := f.beginRoll(ctx); err != nil {
+		return err
+	}
+	f.host.elsewhere.Store(&stranger.URL)
+	if err := f.push(ctx, "README.md", "We have moved.\n"); err != nil {
+		return err
+	}
+	if err := t.await(ctx, "the roll is done", t.well); err != nil {
+		return err
+	}
+	if f.host.redirected.Load() == 0 {
+		return errors.New("the moment never came")
+	}
+	return nil
+}
+
+// slowStrangers are several times as many as the service reads deliveries at once.
+const slowStrangers = 64
+
+// crowded pushes a roll while strangers hold connections open. Only the webhook tells the service of it.
+func crowded(ctx context.Context, t *table, f *following) error {
+	for range slowStrangers {
+		conn, err := dawdle(ctx, f.hooks)
+		if err != nil {
+			return err
+		}
+		t.closers = append(t.closers, func() { _ = conn.Close() })
+	}
+	return f.beginRoll(ctx)
+}
+
+// pried has a stranger's page ask for ours in the middle of a roll.
+func pried(ctx context.Context, t *table, f *following) error {
+	if err := f.beginRoll(ctx); err != nil {
+		return err
+	}
+	for _, path := range []string{"/", "/clusters/" + clusterName, "/api/clusters", "/metrics"} {
+		if err := t.watch.Pry(ctx, f.pages+path, "stranger.example.org", "localhost.example.org:8081", "127.0.0.1.example.org"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// beginRoll pushes a roll, and returns when it has reached the first control-plane node.
+func (f *following) beginRoll(ctx context.Context) error {
+	t := f.table
+	if err := f.push(ctx, manifestFile, t.large()); err != nil {
+		return err
+	}
+	return t.await(ctx, "a control-plane node is out of service", func() bool {
+		return strings.ContainsFunc(Roll.After, func(member rune) bool { return t.outOfService(string(member)) })
+	})
+}
