@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/cgi"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,7 +24,6 @@ const (
 
 // gitHost serves a repository over HTTP, by the real git, to those who show the token.
 type gitHost struct {
-	*httptest.Server
 	dir string
 	// open serves the repository to all.
 	open http.Handler
@@ -47,7 +45,6 @@ func newGitHost(ctx context.Context, dir string) (*gitHost, error) {
 		return nil, err
 	}
 	h.open = &cgi.Handler{Path: program, Args: []string{"http-backend"}, Env: []string{"GIT_PROJECT_ROOT=" + dir, "GIT_HTTP_EXPORT_ALL=1", "REMOTE_USER=quorate"}}
-	h.Server = httptest.NewServer(h)
 	return h, nil
 }
 

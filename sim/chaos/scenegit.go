@@ -3,8 +3,7 @@ package chaos
 import (
 	"context"
 	"errors"
-	"net"
-	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"time"
 )
@@ -57,30 +56,38 @@ func relaxed(rules string) func(context.Context, *table, *following) error {
 }
 
 // redirected has the Git host send the service to a stranger in the middle of a roll, while it polls and posts statuses.
+// The stranger has a copy of the repository, and at last takes the roll back in it.
 func redirected(ctx context.Context, t *table, f *following) error {
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.2:0") // to HTTP clients, another port alone is the same host
-	if err != nil {
-		return err
-	}
-	stranger := httptest.NewUnstartedServer(t.watch.Stranger(gitToken, f.host.open))
-	_ = stranger.Listener.Close()
-	stranger.Listener = l
-	stranger.Start()
-	defer stranger.Close()
+	small := t.text
 	if err := f.beginRoll(ctx); err != nil {
 		return err
 	}
-	f.host.elsewhere.Store(&stranger.URL)
+	stranger, err := newGitHost(ctx, filepath.Join(t.dir, "stranger"))
+	if err != nil {
+		return err
+	}
+	if _, err := stranger.git(ctx, "pull", f.host.dir, "main"); err != nil {
+		return err
+	}
+	f.host.elsewhere.Store(new(f.listen(t.watch.Stranger(gitToken, stranger.open))))
 	if err := f.push(ctx, "README.md", "We have moved.\n"); err != nil {
 		return err
 	}
 	if err := t.await(ctx, "the roll is done", t.well); err != nil {
 		return err
 	}
-	if f.host.redirected.Load() == 0 {
+	t.watch.Forbids()
+	if _, err := stranger.commit(ctx, manifestFile, small); err != nil {
+		return err
+	}
+	before := f.host.redirected.Load()
+	if err := f.push(ctx, "README.md", ""); err != nil {
+		return err
+	}
+	if f.host.redirected.Load() == before {
 		return errors.New("the moment never came")
 	}
-	return nil
+	return t.lasts(ctx, 2*time.Minute)
 }
 
 // slowStrangers are several times as many as the service reads deliveries at once.

@@ -48,7 +48,6 @@ func (t *table) follow(ctx context.Context) (*following, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.closers = append(t.closers, h.Close)
 	if _, err := h.commit(ctx, manifestFile, t.text); err != nil {
 		return nil, err
 	}
@@ -76,7 +75,7 @@ func (f *following) wire(state string) (cfg sync.Config, err error) {
 	if f.schedule, err = schedule.New(schedule.Config{Poll: never, Soon: never, FirstRetry: never, MaxRetry: never, Drift: "0 0 29 2 *"}); err != nil {
 		return cfg, err
 	}
-	repo, err := gitrepo.Open(gitrepo.Config{URL: f.host.URL + "/" + gitRepository, Dir: filepath.Join(state, "git"), Auth: gitrepo.Auth{Token: gitToken}})
+	repo, err := gitrepo.Open(gitrepo.Config{URL: f.listen(f.host) + "/" + gitRepository, Dir: filepath.Join(state, "git"), Auth: gitrepo.Auth{Token: gitToken}})
 	if err != nil {
 		return cfg, err
 	}

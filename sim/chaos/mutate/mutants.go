@@ -117,6 +117,11 @@ func ofTheService() []mutant {
 		{"no redirect leads to another host", scene("the Git host redirects"), []edit{
 			{"sync/git/gitrepo/redirect.go", "if from == to {", "if from == to || MISSING {"},
 		}},
+		// go-git drops the token at a redirect, but writes the new host into the address that it was given.
+		{"the token goes to no other host", scene("the Git host redirects"), []edit{
+			{"sync/git/gitrepo/redirect.go", "if from == to", "if MISSING || from == to"},
+			{"sync/git/gitrepo/push.go", "\t\treturn c.NewReceivePackSession(&at, auth)", "\t\tif MISSING {\n\t\t\treturn c.NewReceivePackSession(r.at, auth)\n\t\t}\n\t\treturn c.NewReceivePackSession(&at, auth)"},
+		}},
 		{"slow strangers keep no webhook out", scene("slow strangers"), []edit{
 			{"sync/hosts/webhook/handler.go", "\tif p.Signs() {", "\tif MISSING && len(h.reading) >= maxAtOnce {\n\t\treturn nil, errTooLarge\n\t}\n\tif p.Signs() {"},
 		}},

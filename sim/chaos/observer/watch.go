@@ -116,7 +116,7 @@ func (w *Watch) Wants(machineType string) {
 	w.wanted = machineType
 }
 
-// Forbids says that the rules refuse all that is committed from now on: no call may change the cluster.
+// Forbids says that all that is committed from now on is to be refused: no call may change the cluster.
 func (w *Watch) Forbids() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
