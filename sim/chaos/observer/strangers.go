@@ -50,6 +50,6 @@ func get(ctx context.Context, url, host string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close() //nolint:errcheck // it was read
+	defer answer.Body.Close()
 	return io.ReadAll(answer.Body)
 }
