@@ -88,7 +88,7 @@ func (r *run) endWorker(ctx context.Context, j controlplane.Judgement) error {
 		return err
 	}
 	i := slices.IndexFunc(workers, func(w worker) bool { return w.ID == j.Advice.Instance })
-	if i < 0 || workers[i].Ready {
+	if i < 0 || workers[i].Ready || workers[i].node.Ready {
 		return condition.Wait(condition.Of(condition.NoLongerBroken))
 	}
 	ctx = awsapi.Decided(ctx, workers[i].observed)
@@ -182,6 +182,15 @@ func (r *run) workerFacts(ctx context.Context, have topology.Resource, group top
 	}
 	facts.Group = r.control.FactsOf(group, groupOf(live))
 	facts.Needed = max(facts.Needed, facts.Desired)
+	for i, m := range facts.Instances {
+		if facts.Suspect(m) {
+			others, err := r.control.WorkerWitnesses(ctx, group, m.ID)
+			if err != nil {
+				return facts, err // a load balancer that was not heard may call it healthy
+			}
+			facts.Instances[i].Witnesses = append(m.Witnesses, others...)
+		}
+	}
 	if len(live.Instances) < facts.Desired {
 		facts.Launch, err = r.applier.groups.LastLaunch(ctx, group.Name)
 	}
@@ -194,6 +203,11 @@ func asWorker(m topology.Instance, group, pinned topology.AutoScalingGroup, node
 	w := repair.Worker{
 		ID: m.ID, Launched: m.Launched, New: m.Template == pinned.Template, Detached: m.Detached == group.Ref(), Leaving: m.Gone(),
 		Ready: m.InService(), Joined: !strings.HasPrefix(m.Lifecycle, "Pending"), Why: "is " + m.State + " and " + m.Lifecycle,
+	}
+	if node.Ready {
+		w.Witnesses = []repair.Witness{{Name: "node", Says: repair.Healthy, Why: "its node is ready"}}
+	} else if asked {
+		w.Witnesses = []repair.Witness{{Name: "node", Says: repair.Unhealthy}}
 	}
 	if !asked || !m.InService() {
 		return w

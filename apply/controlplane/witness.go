@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
@@ -12,6 +13,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
 )
 
 // witnessLimit bounds the question to one API server.
@@ -62,6 +64,17 @@ func (o Observer) witnesses(ctx context.Context, s Status, n Node) []repair.Witn
 		all = append(all, ask(ctx, s, n))
 	}
 	return all
+}
+
+// WorkerWitnesses are what AWS says of a worker: its load balancers, EC2 and Auto Scaling. The last two can only speak against it.
+func (o Observer) WorkerWitnesses(ctx context.Context, group topology.AutoScalingGroup, instance string) ([]repair.Witness, error) {
+	facts, err := o.Reader.Facts(ctx, []string{group.Name}, nil, balancersOf(group))
+	s, n := Status{facts: facts}, Node{Instance: instance, wanted: group}
+	all := []repair.Witness{s.balancersSay(n), o.cloudSays(ctx, s, n)}
+	if slices.ContainsFunc(facts.Groups[group.Name].Instances, func(i GroupInstance) bool { return i.ID == instance && strings.HasPrefix(i.Lifecycle, "Pending") }) {
+		all = append(all, repair.Witness{Name: "Auto Scaling", Says: repair.Unhealthy, Why: "its group has not put it into service"})
+	}
+	return all, err
 }
 
 func (s Status) doubtSilence(n Node) {

@@ -145,8 +145,9 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 			},
 		},
 		{
-			name: "a worker that never joins is ended, and the next one joins",
+			name: "a worker that never joins and fails its status checks is ended, and the next one joins",
 			breaks: func(n *scenario) {
+				n.life.answer = checksFail
 				n.sim.region.SetBoots(firstBootsNot(1))
 				n.terminate(n.instanceOf(workers))
 			},
@@ -155,8 +156,29 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 			mend:   func(*scenario) {},
 		},
 		{
+			name: "a worker that never joins in the middle of a roll is left to people, and then the roll goes on",
+			breaks: func(n *scenario) {
+				first := firstBootsNot(1)
+				n.commits(newer, "newer")
+				n.until("a new worker works", 2*time.Hour, func() bool {
+					return strings.Contains(n.versions(workers)[0][1:], "2") && len(n.strays()) == 0
+				})
+				n.sim.region.SetBoots(first)
+			},
+			within: 60 * time.Minute,
+			says:   "has no node in Kubernetes; no other witness confirms it…aws ec2 terminate-instances --instance-ids i-",
+			mend: func(n *scenario) {
+				stray := n.strays()
+				if n.reconciles(20); len(stray) != 1 || !slices.Equal(stray, n.strays()) || n.last.Why().Code != condition.WorkerMissed {
+					n.Fatalf("%v became %v: %s", stray, n.strays(), n.last.Reason())
+				}
+				n.terminate(stray[0])
+			},
+		},
+		{
 			name: "after three workers in a row people are told",
 			breaks: func(n *scenario) {
+				n.life.answer = checksFail
 				n.sim.region.SetBoots(func(l awssim.Launch) bool { return l.Template != workers })
 				n.terminate(n.instanceOf(workers))
 			},
@@ -245,6 +267,14 @@ func TestAPauseWaitsForTheZoneInProgress(t *testing.T) {
 	n.commits(large, "go on")
 	n.until("the roll is done", 2*time.Hour, n.well)
 	n.wantQuorum()
+}
+
+// checksFail has EC2 answer that the status checks of every instance fail, before any group has noticed.
+func checksFail(body string) string {
+	if !strings.Contains(body, "<DescribeInstanceStatusResponse") {
+		return body
+	}
+	return strings.ReplaceAll(body, "<status>ok</status>", "<status>impaired</status>")
 }
 
 // firstBootsNot lets that many workers come up with nothing on them.

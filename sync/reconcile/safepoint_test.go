@@ -1,6 +1,7 @@
 package reconcile_test
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -76,7 +77,46 @@ func TestAnOldWorkerIsNotEndedOnTheWordOfKubernetesAlone(t *testing.T) {
 	if zones := n.zones(); len(zones) != 3 || n.instanceOf(workers) != worker {
 		t.Errorf("it was ended: %s", n.said)
 	}
-	n.wantHeard("no other witness finds it broken…aws ec2 terminate-instances --instance-ids " + worker)
+	n.wantHeard("no other witness confirms it…aws ec2 terminate-instances --instance-ids " + worker)
+}
+
+func TestANewWorkerIsEndedOnTheWordOfTwoAndAgainstNone(t *testing.T) {
+	for name, c := range map[string]struct{ nodeless, outside, pending, impaired, ended bool }{
+		"Kubernetes alone":                         {nodeless: true},
+		"Kubernetes and EC2":                       {nodeless: true, impaired: true, ended: true},
+		"Kubernetes and Auto Scaling":              {nodeless: true, pending: true, ended: true},
+		"Auto Scaling alone, without Kubernetes":   {outside: true, pending: true},
+		"Auto Scaling and EC2, without Kubernetes": {outside: true, pending: true, impaired: true, ended: true},
+		"Auto Scaling and EC2, of a ready node":    {pending: true, impaired: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := newScenario(t, small)
+			worker := n.instanceOf(workers)
+			state := regexp.MustCompile(`(?s)(<InstanceId>` + worker + `</InstanceId>.*?<LifecycleState>)\w+`)
+			n.outside, n.life.answer = c.outside, func(body string) string {
+				if c.pending {
+					body = state.ReplaceAllString(body, "${1}Pending:Wait")
+				}
+				if c.impaired {
+					body = checksFail(body)
+				}
+				return body
+			}
+			if c.nodeless {
+				n.sim.change(func() { n.sim.nodeless = worker })
+			}
+			n.clock.Advance(20 * time.Minute)
+			n.reconciles(3)
+			first := n.group(workers).Instances[0]
+			if ended := aws.ToString(first.InstanceId) != worker || first.LifecycleState != "InService"; ended != c.ended {
+				t.Errorf("ended: %t; it was said: %s", ended, n.said)
+			}
+			if !c.ended {
+				n.wantHeard("aws ec2 terminate-instances --instance-ids " + worker)
+			}
+		})
+	}
 }
 
 func TestAWorkerThatWasReadyForAMomentIsDrainedBeforeItIsEnded(t *testing.T) {
@@ -88,6 +128,7 @@ func TestAWorkerThatWasReadyForAMomentIsDrainedBeforeItIsEnded(t *testing.T) {
 		return gone
 	}
 	n.sim.change(func() { n.sim.unready, n.sim.budget = worker, true })
+	n.life.answer = checksFail
 	n.clock.Advance(20 * time.Minute)
 	if n.reconciles(3); gone() {
 		t.Fatalf("it was ended with a pod that may not go: %s", n.said)

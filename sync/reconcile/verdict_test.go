@@ -188,7 +188,7 @@ func TestAWorkerThatJoinsAfterItWasJudgedStays(t *testing.T) {
 		if strings.Count(body, "<AutoScalingGroupARN>") == 1 && strings.Contains(body, worker) {
 			n.sim.change(func() { n.sim.nodeless = "" })
 		}
-		return body
+		return checksFail(body)
 	}
 	n.reconcile()
 	n.wantHeard("no longer seems broken")

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// A Witness is one kind of observer of a control-plane node, and what it says of its instance. They check different things, and
+// A Witness is one kind of observer of a node, and what it says of its instance. They check different things, and
 // come to the instance by different ways; only the members of etcd are asked over our own.
 type Witness struct {
 	Name string // "etcd", "load balancer"

@@ -31,6 +31,8 @@ type Worker struct {
 	Why      string
 	Detached bool
 	Leaving  bool
+	// Witnesses other than its node are heard only if it is a [Workers.Suspect].
+	Witnesses []Witness
 }
 
 var workerRows = []row[Workers]{
@@ -126,11 +128,17 @@ func (w Workers) waits() Advice {
 	return Advice{}
 }
 
-// established is the age, in limits, at which an instance that never joined would have been ended long ago.
+// established is the age, in limits, at which an instance has probably worked. It may have pods that cannot be drained.
 const established = 4
 
-// neverJoined ends one instance at a time, when no other is on its way, and only a few in a row: what
-// keeps every new one from joining is not repaired by more of them.
+// Suspect reports that an instance has had its time to join, and is ended if its witnesses condemn it.
+func (w Workers) Suspect(m Worker) bool {
+	age := w.Now.Sub(m.Launched)
+	return w.Judged && !m.Joined && age > w.limit() && (age <= established*w.limit() || w.Marks.Ended.Instance == m.ID)
+}
+
+// neverJoined ends one instance at a time, on the word of two witnesses, when no other is on its way, and only a few in a
+// row: what keeps every new one from joining is not repaired by more of them.
 func (w Workers) neverJoined() Advice {
 	var late []Worker
 	otherwise := Advice{Verb: none}
@@ -139,11 +147,10 @@ func (w Workers) neverJoined() Advice {
 		case m.Joined, w.Rolls && !m.New: // the roll replaces what does no work first
 		case w.Now.Sub(m.Launched) <= w.Limit:
 			return Advice{Verb: none} // it is on its way, and shows whether the next one may go
-		case w.Now.Sub(m.Launched) > established*w.Limit && w.Marks.Ended.Instance != m.ID && w.Marks.Ended.Count < endings:
-			// It has probably worked, and one witness says that it does not. If EC2 agrees, its group replaces it.
-			otherwise = Advice{Verb: Wait, Instance: m.ID, Reason: condition.Of(condition.WorkerMissed, "instance", m.ID, "group", w.Ref, "why", m.Why)}
-		default:
+		case w.Suspect(m) && Condemned(m.Witnesses), w.Marks.Ended.Count >= endings && w.Marks.Ended.Instance != m.ID:
 			late = append(late, m)
+		default:
+			otherwise = Advice{Verb: Wait, Instance: m.ID, Reason: condition.Of(condition.WorkerMissed, "instance", m.ID, "group", w.Ref, "why", m.Why, "doubt", doubt(m.Witnesses))}
 		}
 	}
 	if len(late) == 0 {

@@ -28,11 +28,20 @@ func pool(instances []Worker, change ...func(*Workers)) Workers {
 var (
 	working  = Worker{New: true, Ready: true, Joined: true, Launched: now.Add(-time.Hour)}
 	notReady = Worker{New: true, Joined: true, Launched: now.Add(-time.Hour)}
-	booting  = Worker{New: true, Launched: now.Add(-14 * time.Minute)}
-	overdue  = Worker{New: true, Launched: now.Add(-16 * time.Minute)}
-	stuck    = Worker{New: true, Launched: now.Add(-time.Hour)}
-	missed   = Worker{New: true, Launched: now.Add(-61 * time.Minute)}
+	booting  = Worker{New: true, Launched: now.Add(-14 * time.Minute), Witnesses: saying(Unhealthy, Unhealthy)}
+	overdue  = Worker{New: true, Launched: now.Add(-16 * time.Minute), Witnesses: saying(Unhealthy, Unhealthy)}
+	stuck    = Worker{New: true, Launched: now.Add(-time.Hour), Witnesses: saying(Unhealthy, Unhealthy)}
+	missed   = Worker{New: true, Launched: now.Add(-61 * time.Minute), Witnesses: saying(Unhealthy, Unhealthy)}
 )
+
+func saying(words ...Word) (all []Witness) {
+	for _, word := range words {
+		all = append(all, Witness{Says: word})
+	}
+	return all
+}
+
+func judgedBy(w Worker, words ...Word) Worker { w.Witnesses = saying(words...); return w }
 
 func outdated(w Worker) Worker { w.New = false; return w }
 func detached(w Worker) Worker { w.Detached = true; return w }
@@ -73,6 +82,10 @@ func TestWhatIsDoneAboutAWorkerGroup(t *testing.T) {
 		{"a healthy group is left alone", pool(of{working, working}), "", "", ""},
 		{"an instance gets time to join", pool(of{working, booting}), "", "", ""},
 		{"then it is terminated", pool(of{working, overdue}), End, "i-1", condition.WorkerEnded},
+		{"not on the word of one witness", pool(of{judgedBy(overdue, Unhealthy, Unknown)}), Wait, "i-0", condition.WorkerMissed},
+		{"nor against the word of one", pool(of{judgedBy(overdue, Unhealthy, Unhealthy, Healthy)}), Wait, "i-0", condition.WorkerMissed},
+		{"nor if the second takes its word back during the drain", pool(of{judgedBy(overdue, Unhealthy)}, terminated(3, "i-0")), Wait, "i-0", condition.WorkerMissed},
+		{"one in doubt holds up no other repair", pool(of{judgedBy(stuck, Unhealthy), overdue}), End, "i-1", condition.WorkerEnded},
 		{"the manifest can give it longer", pool(of{overdue}, func(w *Workers) { w.Limit = time.Hour }), "", "", ""},
 		{"the oldest goes first", pool(of{overdue, stuck, overdue}), End, "i-1", condition.WorkerEnded},
 		{"an outdated one is left to its roll", pool(of{outdated(stuck), overdue}, rolling), End, "i-1", condition.WorkerEnded},
@@ -94,6 +107,7 @@ func TestWhatIsDoneAboutAWorkerGroup(t *testing.T) {
 
 		{"a canary gets time", pool(of{outdated(working), booting}, onTrial), "", "", ""},
 		{"then the roll halts", pool(of{outdated(working), overdue}, onTrial), Halt, "i-1", condition.RollHalts},
+		{"one witness is enough to halt", pool(of{outdated(working), judgedBy(overdue, Unhealthy)}, onTrial), Halt, "i-1", condition.RollHalts},
 		{"an old instance says nothing of the new template", pool(of{outdated(stuck)}, onTrial), "", "", ""},
 		{"one ready instance proves the template", pool(of{overdue, working}, onTrial), Forget, "", ""},
 		{"a group of size zero has nothing to prove", pool(nil, onTrial), Forget, "", ""},
@@ -167,7 +181,8 @@ func workerRules(w Workers, a Advice) []rule {
 	halted, trial := w.Marks.Halt.Set(), w.Marks.From.Set() && w.Pinned == "7"
 	return []rule{
 		{"an instance that has joined may run pods, and is not terminated", a.Verb == End && target.Joined},
-		{"an instance that has run for long is not terminated on one word", a.Verb == End && target.Launched.Equal(missed.Launched)},
+		{"no instance is terminated on one word", a.Verb == End && len(target.Witnesses) < 2},
+		{"an instance that has run for long is not terminated", a.Verb == End && target.Launched.Equal(missed.Launched)},
 		{"only an instance of the group is terminated", a.Verb == End && (target.ID == "" || target.Detached || target.Leaving)},
 		{"none is terminated while one boots", a.Verb == End && coming},
 		{"at most three are terminated in a row", a.Verb == End && w.Marks.Ended.Count == 3},
@@ -183,7 +198,7 @@ func workerRules(w Workers, a Advice) []rule {
 }
 
 func TestNoAdviceAboutTwoWorkersViolatesARule(t *testing.T) {
-	kinds := []Worker{working, notReady, booting, overdue, missed, outdated(working), outdated(stuck), detached(stuck), leaving(stuck), leaving(working)}
+	kinds := []Worker{working, notReady, booting, overdue, judgedBy(overdue, Unhealthy), missed, outdated(working), outdated(stuck), detached(stuck), leaving(stuck), leaving(working)}
 	advised := map[Verb]bool{}
 	for _, changes := range subsets(controlPlaneDown, rolling, onTrial, rollHalted, steppedBack, oneShort, terminated(3, "i-gone"), noCapacityFor(time.Hour)) {
 		for _, first := range kinds {
