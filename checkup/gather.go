@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
@@ -107,8 +108,8 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 func learn[T any](ctx context.Context, ask func(context.Context) (T, error)) Fact[T] {
 	ctx, cancel := context.WithTimeout(ctx, 3*patience)
 	defer cancel()
-	value, err := ask(ctx)
-	if err != nil {
+	var value T
+	if err := awsapi.Together(func() (err error) { value, err = ask(ctx); return }); err != nil { // a panic is an error, too
 		return Fact[T]{Unknown: cmp.Or(apply.ReasonOf(err).String(), "it is not known why")}
 	}
 	return Fact[T]{Value: value}

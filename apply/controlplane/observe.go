@@ -8,12 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -113,21 +112,18 @@ func (o Observer) ask(ctx context.Context, s *Status, want topology.Topology) er
 	for _, v := range topology.EtcdVolumes(want) {
 		volumes = append(volumes, v.Ref())
 	}
-	side, ctx := errgroup.WithContext(ctx)
-	side.Go(func() (err error) {
+	return awsapi.Together(func() (err error) {
 		s.facts, err = o.Reader.Facts(ctx, groups, volumes, topology.SortRefs(balancers))
 		return err
-	})
-	if o.Nodes != nil {
-		side.Go(func() error {
-			nodes, err := o.Nodes.Nodes(ctx)
-			if s.joined = nodes; err != nil {
-				s.joined, s.silent = map[string]kube.Node{}, err.Error()
-			}
+	}, func() (err error) {
+		if o.Nodes == nil {
 			return nil
-		})
-	}
-	return side.Wait()
+		}
+		if s.joined, err = o.Nodes.Nodes(ctx); err != nil {
+			s.joined, s.silent = map[string]kube.Node{}, err.Error()
+		}
+		return nil
+	})
 }
 
 // seat finds out which members are on which node, and how AWS and Kubernetes find its instance.

@@ -19,6 +19,8 @@ import (
 	"k8s.io/client-go/tools/portforward"
 	"k8s.io/client-go/transport/spdy"
 	"k8s.io/streaming/pkg/httpstream"
+
+	"github.com/quorate/quorate/condition"
 )
 
 // errForward is the error for credentials that do not reach etcd.
@@ -98,8 +100,10 @@ func upgrade(ctx context.Context, config *rest.Config, target *url.URL) (httpstr
 	}
 	answers := make(chan answer, 1)
 	go func() {
-		conn, _, err := dialer.Dial(portforward.PortForwardProtocolV1Name)
-		answers <- answer{conn, err}
+		var a answer
+		defer func() { answers <- a }()
+		defer condition.Recover(&a.err)
+		a.conn, _, a.err = dialer.Dial(portforward.PortForwardProtocolV1Name)
 	}()
 	select {
 	case a := <-answers:

@@ -15,6 +15,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+
+	"github.com/quorate/quorate/condition"
 )
 
 // answer is what one member said of itself and its cluster in one round.
@@ -96,7 +98,8 @@ func (s *session) adviseRoute() {
 	}
 }
 
-func (p Prober) client(m Member, conn net.Conn) (*clientv3.Client, error) {
+func (p Prober) client(m Member, conn net.Conn) (_ *clientv3.Client, err error) {
+	defer condition.Recover(&err)
 	fence := &fenced{Conn: conn}
 	return clientv3.New(clientv3.Config{
 		Endpoints:       []string{"http://" + m.Address.String()}, // the connection has its TLS already
@@ -131,10 +134,7 @@ func (s *session) round(ctx context.Context) round {
 	var wg sync.WaitGroup
 	for name, c := range s.clients {
 		wg.Go(func() {
-			a := s.ask(ctx, c)
-			if a.err != nil && s.prober.TLS == nil && s.prober.wantsTLS(ctx, s.cluster.member(name)) {
-				a.err = errNoKey
-			}
+			a := s.hear(ctx, name, c)
 			mu.Lock()
 			defer mu.Unlock()
 			answers[name] = a
@@ -143,6 +143,15 @@ func (s *session) round(ctx context.Context) round {
 	wg.Wait()
 	answers.name(s.cluster)
 	return answers
+}
+
+// hear asks a member, and finds out whether it is silent for want of a certificate.
+func (s *session) hear(ctx context.Context, name string, c *clientv3.Client) (a answer) {
+	defer condition.Recover(&a.err)
+	if a = s.ask(ctx, c); a.err != nil && s.prober.TLS == nil && s.prober.wantsTLS(ctx, s.cluster.member(name)) {
+		a.err = errNoKey
+	}
+	return a
 }
 
 // ask wants to know the member list that a majority agrees on now, and the member's own state. The list comes

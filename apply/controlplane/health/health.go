@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/condition"
 )
 
 // Prober asks etcd members how they are. The zero value asks over the ordinary network, without TLS, and
@@ -100,13 +101,22 @@ func (p Prober) Observe(ctx context.Context, clusters []Cluster) []Report {
 	reports := make([]Report, len(clusters))
 	var wg sync.WaitGroup
 	for i, c := range clusters {
-		wg.Go(func() { reports[i] = p.observe(ctx, c) })
+		wg.Go(func() {
+			var bug error
+			if reports[i], bug = p.observe(ctx, c); bug != nil {
+				reports[i] = judge(c, nil, nil, alarms{}, 0) // nothing was heard
+				for name := range reports[i].Reasons {
+					reports[i].Reasons[name] = bug.Error()
+				}
+			}
+		})
 	}
 	wg.Wait()
 	return reports
 }
 
-func (p Prober) observe(ctx context.Context, c Cluster) Report {
+func (p Prober) observe(ctx context.Context, c Cluster) (_ Report, bug error) {
+	defer condition.Recover(&bug)
 	s := p.connect(ctx, c)
 	defer s.close()
 	first := s.round(ctx)
@@ -116,5 +126,5 @@ func (p Prober) observe(ctx context.Context, c Cluster) Report {
 	}
 	second := s.round(ctx)
 	alarms := s.alarms(ctx, second)
-	return judge(c, first, second, alarms, cmp.Or(p.Lag, 100))
+	return judge(c, first, second, alarms, cmp.Or(p.Lag, 100)), nil
 }

@@ -280,6 +280,27 @@ func TestAMemberAtTheAddressOfAnotherIsNotMistakenForIt(t *testing.T) {
 	}
 }
 
+func TestABugInAskingMakesAMemberUnknown(t *testing.T) {
+	r := newRing(t, "a", "b", "c")
+	p := Prober{Pause: time.Millisecond, Timeout: time.Minute, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+		if address == r.Members[0].Address.String() {
+			panic("a bug")
+		}
+		return (&net.Dialer{}).DialContext(ctx, network, address)
+	}}
+	got := p.Observe(t.Context(), []Cluster{r.Cluster})[0]
+	if got.Members[0].Health != quorum.Unknown || !strings.Contains(got.Reasons["a"], "a bug") {
+		t.Errorf("a is %v: %s", got.Members[0].Health, got.Reasons["a"])
+	}
+	// Without a context the goroutine of the whole cluster panics, too.
+	got = p.Observe(nil, []Cluster{r.Cluster})[0] //nolint:staticcheck // it is the bug
+	for _, m := range got.Members {
+		if m.Health != quorum.Unknown || !strings.Contains(got.Reasons[m.Name], "nil pointer") {
+			t.Errorf("%s is %v: %s", m.Name, m.Health, got.Reasons[m.Name])
+		}
+	}
+}
+
 func TestACancelledObservationKnowsNoMember(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, "a", "b", "c")

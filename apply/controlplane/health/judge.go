@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/condition"
 )
 
 // judge turns two rounds of answers into a report. It trusts nothing that only one member says.
@@ -168,10 +169,11 @@ type trial struct {
 
 func (t trial) of(m Member) (quorum.Health, string) {
 	reason := cmp.Or(t.unheard(m), t.against(m))
+	_, bug := errors.AsType[*condition.FailureError](errors.Join(t.first[m.Name].err, t.second[m.Name].err))
 	switch {
 	case !m.Address.IsValid():
 		return quorum.Unhealthy, "no live instance carries it"
-	case errors.Is(t.first[m.Name].err, errQuarantined):
+	case bug, errors.Is(t.first[m.Name].err, errQuarantined):
 		return quorum.Unknown, reason
 	case t.unsettled != "" && reason != "":
 		return quorum.Unknown, t.unsettled + "; " + reason

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/condition"
 )
 
 // loopback is in the certificate of every member that etcd-manager runs.
@@ -57,7 +59,8 @@ func (p Prober) direct(m Member) way {
 
 // reach connects to a member, by the first way that leads to its instance. The error names every way that was
 // tried.
-func (p Prober) reach(ctx context.Context, c Cluster, m Member) (net.Conn, error) {
+func (p Prober) reach(ctx context.Context, c Cluster, m Member) (_ net.Conn, err error) {
+	defer condition.Recover(&err)
 	var tried []string
 	for _, w := range p.ways(c, m) {
 		conn, err := p.through(ctx, w, m.Address.Port())
