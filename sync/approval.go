@@ -59,7 +59,9 @@ func (s *Service) takeRules(commit gitrepo.Commit, book promotion.Rulebook) []st
 	}
 	var clusters []promotion.Cluster
 	for name, m := range s.clusters {
-		clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Digest: m.want.Digest})
+		if m.lastValid == "" {
+			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Digest: m.want.Digest})
+		}
 	}
 	for path, u := range s.units {
 		if problems := u.Errors(); len(problems) > 0 {

@@ -79,6 +79,7 @@ func (s *Service) take(ctx context.Context, commit gitrepo.Commit, book promotio
 		old, _ = s.manifests.At(commit.Previous, book.Rules.StateStore)
 		s.keepOwn(old)
 	}
+	s.fallBack(commit.Hash, book.Rules.StateStore, units)
 	refuseTwins(units)
 	s.keepOwn(units)
 	if err := s.refuseRivals(units); err != nil {
@@ -97,6 +98,45 @@ func (s *Service) take(ctx context.Context, commit gitrepo.Commit, book promotio
 	changed = append(changed, s.takeRules(commit, book)...)
 	slices.Sort(changed)
 	return slices.Compact(changed)
+}
+
+// maxInvalid bounds the invalid versions of a unit that are read in search of a valid one.
+const maxInvalid = 10
+
+// fallBack gives each unit with errors the clusters of its last valid version, so that a typo strands no roll and stops no
+// repair (ADR 24). They come from Git, where a restarted service and a standby find them, too.
+func (s *Service) fallBack(commit, store string, units map[string]manifests.Unit) {
+	described := manifests.Paths(units)
+	for path, u := range units {
+		elsewhere := func(c desired.Cluster) bool {
+			return slices.ContainsFunc(described[c.Name], func(other string) bool { return other != path })
+		}
+		if len(u.Errors()) == 0 || slices.ContainsFunc(u.Clusters, elsewhere) {
+			continue
+		}
+		valid, at, err := s.lastValid(commit, store, path)
+		if err != nil {
+			s.cfg.Log.Error("cannot read the last valid manifests, so their clusters are not repaired", "path", path, "error", err)
+		} else if len(valid.Clusters) > 0 {
+			u.Clusters, u.LastValid = slices.DeleteFunc(slices.Clone(valid.Clusters), elsewhere), at
+			units[path] = u
+		}
+	}
+}
+
+// lastValid is a unit at the newest earlier commit where it has no error. It is zero if there is none.
+func (s *Service) lastValid(commit, store, path string) (_ manifests.Unit, at string, err error) {
+	for range maxInvalid {
+		last, err := s.cfg.Repository.Landings("", commit, promotion.Cluster{Unit: path}.Has)
+		if err != nil || len(last) == 0 || last[0].Parent == "" {
+			return manifests.Unit{}, "", err
+		}
+		commit = last[0].Parent
+		if units, err := s.manifests.At(commit, store); len(units[path].Errors()) == 0 {
+			return units[path], commit, err
+		}
+	}
+	return manifests.Unit{}, "", fmt.Errorf("its last %d versions are invalid", maxInvalid)
 }
 
 // refuseTwins refuses every unit that holds a cluster of a name that another one
@@ -185,7 +225,7 @@ func (s *Service) replace(units map[string]manifests.Unit) []string {
 	var changed []string
 	clusters := map[string]*member{}
 	for path, u := range units {
-		if len(u.Errors()) > 0 {
+		if len(u.Errors()) > 0 && u.LastValid == "" {
 			continue
 		}
 		for _, c := range u.Clusters {
@@ -196,7 +236,7 @@ func (s *Service) replace(units map[string]manifests.Unit) []string {
 			if !known || m.unit != path || s.units[path].Hash != u.Hash {
 				changed = append(changed, c.Name)
 			}
-			m.want, m.unit = c, path
+			m.want, m.unit, m.lastValid = c, path, u.LastValid
 			clusters[c.Name] = m
 			s.checkDrift(c.Name, c.Policy.DriftSchedule)
 		}

@@ -3,6 +3,7 @@ package sync
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -26,6 +27,7 @@ import (
 type Repository interface {
 	Head(ctx context.Context) (gitrepo.Commit, error)
 	Units(commit, dir string) (gitrepo.Listing, error)
+	Landings(older, newer string, touches func(path string) bool) ([]gitrepo.Landing, error)
 }
 
 // Config is what a [Service] works with.
@@ -90,9 +92,11 @@ type Service struct {
 
 // member is a cluster that the head of the branch asks for.
 type member struct {
-	want    desired.Cluster
-	unit    string
-	running bool
+	want desired.Cluster
+	unit string
+	// lastValid, if set, is the commit that want is from. Reconciles are about it, and not about the head.
+	lastValid string
+	running   bool
 	// again is the reason for another reconcile right after the one that runs.
 	again schedule.Reason
 	// wait is what its last reconcile waited for; only the reconcile that runs has it in hand.
@@ -182,12 +186,17 @@ func (s *Service) work(ctx context.Context, m *member, reason schedule.Reason) {
 func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reason) {
 	s.mu.Lock()
 	want, head, began := m.want, s.head, time.Now()
+	valid := m.lastValid == ""
+	if !valid {
+		want.Policy.Paused = fmt.Sprintf("until a commit corrects the invalid manifests of %.10s", head.Hash)
+		head = gitrepo.Commit{Hash: m.lastValid}
+	}
 	commit, gone := head.Hash, s.clusters[want.Name] != m
 	s.mu.Unlock()
 	if gone {
 		return // its manifest went while it waited for its turn, and that is told
 	}
-	if reason != schedule.Drift && reason != schedule.Retry {
+	if valid && reason != schedule.Drift && reason != schedule.Retry {
 		s.say(ctx, commitstatus.Status{Commit: commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.observed})
 	}
 	m.observed = true
@@ -200,9 +209,11 @@ func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reas
 	if state == commitstatus.Pending && s.vanishedMeanwhile(m) {
 		state, text = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
 	}
-	s.post(ctx, commit, want.Name, state, text)
-	s.endPending(ctx, commit, want, state, text)
-	s.tellDrift(ctx, m, commit, want, result)
+	if valid { // a pause must not overwrite what an earlier commit was told: it may have been refused
+		s.post(ctx, commit, want.Name, state, text)
+		s.endPending(ctx, commit, want, state, text)
+		s.tellDrift(ctx, m, commit, want, result)
+	}
 	s.audit(ctx, head, reason, want, result, began)
 	s.plan(want.Name, result)
 	s.learn(ctx, head, want, result)

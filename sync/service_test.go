@@ -33,10 +33,11 @@ import (
 
 // branch is a repository in memory.
 type branch struct {
-	mu      sync.Mutex
-	commits map[string]map[string]string // commit → unit path → manifest
-	head    gitrepo.Commit
-	err     error
+	mu       sync.Mutex
+	commits  map[string]map[string]string // commit → unit path → manifest
+	landings []gitrepo.Landing
+	head     gitrepo.Commit
+	err      error
 }
 
 func (b *branch) push(hash string, units map[string]string) {
@@ -46,6 +47,9 @@ func (b *branch) push(hash string, units map[string]string) {
 		b.commits = map[string]map[string]string{}
 	}
 	hash = strings.Repeat(hash, 40)
+	if _, known := b.commits[hash]; !known {
+		b.landings = append(b.landings, gitrepo.Landing{Hash: hash, Parent: b.head.Hash})
+	}
 	b.commits[hash] = units
 	b.head = gitrepo.Commit{Hash: hash, Previous: b.head.Hash}
 }
@@ -64,6 +68,13 @@ func (b *branch) Units(commit, _ string) (gitrepo.Listing, error) {
 		listing.Units = append(listing.Units, gitrepo.Unit{Path: path, TreeHash: path + manifest, Files: []gitrepo.File{{Path: path + "/cluster.yaml", Data: []byte(manifest)}}})
 	}
 	return listing, nil
+}
+
+// Landings takes every commit to touch every file.
+func (b *branch) Landings(_, newer string, _ func(string) bool) ([]gitrepo.Landing, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(b.landings), func(l gitrepo.Landing) bool { return l.Hash != newer }), nil
 }
 
 // wall is where statuses are posted.
@@ -371,6 +382,34 @@ func TestABrokenManifestStopsOnlyItsOwnCluster(t *testing.T) {
 			t.Errorf("status: %+v", got)
 		}
 	})
+}
+
+func TestAClusterWithInvalidManifestsIsRunAtItsLastValidCommit(t *testing.T) {
+	type units = map[string]string
+	const typo = "kind: ["
+	valid := named("one.example.com")
+	for name, c := range map[string]struct {
+		commits []units
+		runs    []string
+	}{
+		"after a typo":                     {[]units{{"one": valid}, {"one": typo}}, []string{"a one.example.com"}},
+		"after two":                        {[]units{{"one": valid}, {"one": valid + "#"}, {"one": typo}, {"one": typo + "["}}, []string{"b one.example.com"}},
+		"not if it was removed in between": {[]units{{"one": valid}, {}, {"one": typo}}, nil},
+		"not if it has moved":              {[]units{{"one": valid}, {"one": typo, "new": valid}}, []string{"b one.example.com"}},
+		"not if it has a twin":             {[]units{{"one": valid}, {"one": valid, "copy": valid}}, nil},
+		"not if its twin has a typo, too":  {[]units{{"one": valid, "copy": valid}, {"one": typo, "copy": typo}}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := &world{}
+				for i, commit := range c.commits {
+					w.branch.push(string(rune('a'+i)), commit)
+				}
+				serve(t, w)
+				after(t, w, time.Second, c.runs...)
+			})
+		})
+	}
 }
 
 func TestAForbiddenChangeIsRefusedAndNotTriedOverAndOver(t *testing.T) {

@@ -56,8 +56,8 @@ type change struct {
 	codeowners *string
 }
 
-// has reports whether a file is among the cluster's manifests.
-func (c Cluster) has(path string) bool {
+// Has reports whether a file is among the cluster's manifests.
+func (c Cluster) Has(path string) bool {
 	return c.Unit == "" || c.Unit == "." || path == c.Path || path == c.Unit || strings.HasPrefix(path, c.Unit+"/")
 }
 

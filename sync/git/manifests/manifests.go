@@ -18,9 +18,11 @@ type Unit struct {
 	Hash     string // of the files
 	Clusters []desired.Cluster
 	Problems []desired.Problem
+	// LastValid, if set, is the earlier commit that Clusters are from: the service sets it for a unit with errors.
+	LastValid string
 }
 
-// Errors are the problems that keep all clusters of the unit from being reconciled.
+// Errors are the problems that keep all manifests of the unit from being applied.
 func (u Unit) Errors() []desired.Problem {
 	return slices.DeleteFunc(slices.Clone(u.Problems), func(p desired.Problem) bool { return p.Severity != desired.Error })
 }
@@ -28,6 +30,7 @@ func (u Unit) Errors() []desired.Problem {
 // Refuse keeps the clusters of a unit from being run until whatever is in their way is gone.
 func (u Unit) Refuse(path, why string) Unit {
 	u.Problems = append(slices.Clone(u.Problems), desired.Problem{File: path, Path: "metadata.name", Severity: desired.Error, Message: why})
+	u.LastValid = ""
 	return u
 }
 
@@ -84,7 +87,7 @@ func (m *Reader) read(u gitrepo.Unit, store string) Unit {
 	for _, r := range u.Refused {
 		problems = append(problems, desired.Problem{File: r.Path, Severity: desired.Error, Message: r.Reason})
 	}
-	return Unit{u.TreeHash, clusters, problems}
+	return Unit{Hash: u.TreeHash, Clusters: clusters, Problems: problems}
 }
 
 // Clusters are the clusters of units by their names.
