@@ -169,7 +169,7 @@ func (a *Applier) begun(ctx context.Context, in Input) bool {
 			return true
 		}
 	}
-	nodes, _, _ := a.nodesToJudgeBy(ctx) // without an answer no node can be uncordoned either
+	nodes, _ := a.nodesToJudgeBy(ctx) // without an answer no node can be uncordoned either
 	return slices.ContainsFunc(slices.Collect(maps.Values(nodes)), func(n kube.Node) bool { return !n.Draining.IsZero() })
 }
 

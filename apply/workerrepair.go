@@ -123,7 +123,7 @@ func (r *run) returnWorkers(ctx context.Context, group topology.AutoScalingGroup
 // is paused, no instance of theirs is touched.
 func (r *run) judgeWorkers(ctx context.Context, whole bool) iter.Seq[controlplane.Judgement] {
 	return func(yield func(controlplane.Judgement) bool) {
-		nodes, asked, err := r.applier.nodesToJudgeBy(ctx)
+		nodes, err := r.applier.nodesToJudgeBy(ctx)
 		whole := whole && err == nil
 		r.nodes = nodes
 		for _, group := range topology.Of[topology.AutoScalingGroup](r.in.Want) {
@@ -131,43 +131,38 @@ func (r *run) judgeWorkers(ctx context.Context, whole bool) iter.Seq[controlplan
 			if group.Role == topology.ControlPlane || !exists {
 				continue
 			}
-			if !yield(r.judgeGroup(ctx, have, group, nodes, asked, whole)) {
+			facts, err := r.workerFacts(ctx, have, group, nodes, whole)
+			j := controlplane.NotJudged(group, err)
+			if err == nil {
+				j = controlplane.Judgement{Group: group, Facts: facts.Group, Advice: facts.Judge()}
+			}
+			if j.Advice.Verb == repair.End && r.in.Paused.Code != "" {
+				j.Advice.Verb, j.Advice.Reason = repair.Wait, j.Advice.Reason.Suffix("; but not while the cluster is paused").By(condition.Author)
+			}
+			if !yield(j) {
 				return
 			}
 		}
 	}
 }
 
-func (r *run) judgeGroup(ctx context.Context, have topology.Resource, group topology.AutoScalingGroup, nodes map[string]kube.Node, asked, whole bool) controlplane.Judgement {
-	facts, err := r.workerFacts(ctx, have, group, nodes, asked, whole)
-	if err != nil {
-		return controlplane.NotJudged(group, err)
-	}
-	advice := facts.Judge()
-	if advice.Verb == repair.End && r.in.Paused.Code != "" {
-		advice.Verb, advice.Reason = repair.Wait, advice.Reason.Suffix("; but not while the cluster is paused").By(condition.Author)
-	}
-	return controlplane.Judgement{Group: group, Facts: facts.Group, Advice: advice}
-}
-
 // nodesToJudgeBy are asked of Kubernetes; who cannot ask it goes by AWS's word.
-func (a *Applier) nodesToJudgeBy(ctx context.Context) (map[string]kube.Node, bool, error) {
+func (a *Applier) nodesToJudgeBy(ctx context.Context) (map[string]kube.Node, error) {
 	if a.nodes == nil {
-		return nil, false, nil
+		return nil, nil
 	}
-	nodes, err := a.nodes.Nodes(ctx)
-	return nodes, len(nodes) > 0, err
+	return a.nodes.Nodes(ctx)
 }
 
 // workerFacts goes by what the plan was made from, and checks the group only if something is wrong.
-func (r *run) workerFacts(ctx context.Context, have topology.Resource, group topology.AutoScalingGroup, nodes map[string]kube.Node, asked, whole bool) (repair.Workers, error) {
+func (r *run) workerFacts(ctx context.Context, have topology.Resource, group topology.AutoScalingGroup, nodes map[string]kube.Node, whole bool) (repair.Workers, error) {
 	pinned, _ := have.(topology.AutoScalingGroup)
 	limit := r.in.Rolling[group.Ref()].RecoveryLimit()
 	facts := repair.Workers{Judged: whole, Needed: strength(have, group, r.in.Plan.Change(group.Ref()))}
 	for _, m := range r.in.Instances {
 		if m.Group == group.Ref() && !m.Warm() || m.Detached == group.Ref() {
 			node, known := nodes[m.ID]
-			facts.Instances = append(facts.Instances, asWorker(m, group, pinned, node, known, asked && group.Role != topology.Bastion, limit))
+			facts.Instances = append(facts.Instances, asWorker(m, group, pinned, node, known, len(nodes) > 0 && group.Role != topology.Bastion, limit))
 		}
 	}
 	marks := r.in.Marks[group.Ref()]

@@ -116,6 +116,9 @@ func TestAManifestThatBrokeGivesNothingUp(t *testing.T) {
 		if ran := green.ran(); len(ran) > 0 {
 			t.Errorf("green took over: %v", ran)
 		}
+		blue.ran()
+		blue.branch.push("3", map[string]string{"x": "kind: ["})
+		after(t, &blue, time.Minute) // nor does blue go on with its last valid manifests
 	})
 }
 

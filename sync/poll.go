@@ -114,29 +114,28 @@ func (s *Service) fallBack(commit, store string, units map[string]manifests.Unit
 		if len(u.Errors()) == 0 || slices.ContainsFunc(u.Clusters, elsewhere) {
 			continue
 		}
-		valid, at, err := s.lastValid(commit, store, path)
-		if err != nil {
+		if clusters, at, err := s.lastValid(commit, store, path); err != nil {
 			s.cfg.Log.Error("cannot read the last valid manifests, so their clusters are not repaired", "path", path, "error", err)
-		} else if len(valid.Clusters) > 0 {
-			u.Clusters, u.LastValid = slices.DeleteFunc(slices.Clone(valid.Clusters), elsewhere), at
+		} else if len(clusters) > 0 {
+			u.Clusters, u.LastValid = slices.DeleteFunc(slices.Clone(clusters), elsewhere), at
 			units[path] = u
 		}
 	}
 }
 
-// lastValid is a unit at the newest earlier commit where it has no error. It is zero if there is none.
-func (s *Service) lastValid(commit, store, path string) (_ manifests.Unit, at string, err error) {
+// lastValid are the clusters of a unit at the newest earlier commit where it has no error.
+func (s *Service) lastValid(commit, store, path string) (_ []desired.Cluster, at string, err error) {
 	for range maxInvalid {
 		last, err := s.cfg.Repository.Landings("", commit, promotion.Cluster{Unit: path}.Has)
 		if err != nil || len(last) == 0 || last[0].Parent == "" {
-			return manifests.Unit{}, "", err
+			return nil, "", err
 		}
 		commit = last[0].Parent
 		if units, err := s.manifests.At(commit, store); len(units[path].Errors()) == 0 {
-			return units[path], commit, err
+			return units[path].Clusters, commit, err
 		}
 	}
-	return manifests.Unit{}, "", fmt.Errorf("its last %d versions are invalid", maxInvalid)
+	return nil, "", fmt.Errorf("its last %d versions are invalid", maxInvalid)
 }
 
 // refuseTwins refuses every unit that holds a cluster of a name that another one
@@ -168,15 +167,8 @@ func (s *Service) keepOwn(units map[string]manifests.Unit) {
 
 // refuseRivals refuses every unit with a cluster that another repository of this service describes, too.
 func (s *Service) refuseRivals(units map[string]manifests.Unit) error {
-	var names []string
-	unreadable := false
-	for _, u := range units {
-		unreadable = unreadable || len(u.Errors()) > 0
-		for _, c := range u.Clusters {
-			names = append(names, c.Name)
-		}
-	}
-	rivals, err := s.cfg.Claimant.claim(names, unreadable)
+	unreadable := slices.ContainsFunc(slices.Collect(maps.Values(units)), func(u manifests.Unit) bool { return len(u.Errors()) > 0 })
+	rivals, err := s.cfg.Claimant.claim(slices.Collect(maps.Keys(manifests.Clusters(units))), unreadable)
 	if err != nil {
 		return err
 	}
@@ -206,14 +198,8 @@ func (s *Service) report(ctx context.Context, commit string, old, units map[stri
 		s.say(ctx, status)
 	}
 	now, before := manifests.Clusters(units), manifests.Clusters(old)
-	broken := map[string]bool{} // their manifests are there, and say nothing that can be gone by
-	for path, u := range old {
-		for _, c := range u.Clusters {
-			broken[c.Name] = len(units[path].Errors()) > 0
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if _, stays := now[name]; !stays && !broken[name] {
+	for name, paths := range manifests.Paths(old) {
+		if _, stays := now[name]; !stays && len(units[paths[0]].Errors()) == 0 { // manifests with errors may still describe it
 			s.tasks.Go(func() { s.tellVanished(ctx, commit, before[name]) })
 		}
 	}

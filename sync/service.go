@@ -206,7 +206,10 @@ func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reas
 	if ctx.Err() != nil && errors.Is(result.Err, context.Canceled) {
 		state, text = commitstatus.Pending, commitstatus.Describe(condition.Of(condition.ServiceStopping))
 	}
-	if state == commitstatus.Pending && s.vanishedMeanwhile(m) {
+	s.mu.Lock()
+	gone = s.clusters[want.Name] != m
+	s.mu.Unlock()
+	if state == commitstatus.Pending && gone {
 		state, text = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
 	}
 	if valid { // a pause must not overwrite what an earlier commit was told: it may have been refused
@@ -225,13 +228,6 @@ func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reas
 	if s.cfg.OnResult != nil {
 		s.cfg.OnResult(reason, want, result)
 	}
-}
-
-// vanishedMeanwhile reports that the branch has no manifest of the cluster any more.
-func (s *Service) vanishedMeanwhile(m *member) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.clusters[m.want.Name] != m
 }
 
 // guarded keeps a bug in one cluster's reconcile from ending the whole service.
