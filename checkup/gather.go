@@ -22,8 +22,8 @@ import (
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
@@ -108,8 +108,8 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 func learn[T any](ctx context.Context, ask func(context.Context) (T, error)) Fact[T] {
 	ctx, cancel := context.WithTimeout(ctx, 3*patience)
 	defer cancel()
-	var value T
-	if err := awsapi.Together(func() (err error) { value, err = ask(ctx); return }); err != nil { // a panic is an error, too
+	value, err := func() (_ T, err error) { defer condition.Recover(&err); return ask(ctx) }()
+	if err != nil {
 		return Fact[T]{Unknown: cmp.Or(apply.ReasonOf(err).String(), "it is not known why")}
 	}
 	return Fact[T]{Value: value}

@@ -148,3 +148,33 @@ func TestANodeThatIsOutOfServiceStaysUnknownWhileAWitnessCanBeAsked(t *testing.T
 		})
 	}
 }
+
+// balanced is an AWS whose load balancers say this.
+type balanced struct {
+	checked
+	targets map[topology.Ref]map[string]TargetState
+}
+
+func (b balanced) Facts(context.Context, []string, []topology.Ref, []topology.Ref) (Facts, error) {
+	return Facts{Targets: b.targets}, nil
+}
+
+func TestAWorkerWithoutANodeIsCondemnedByItsLoadBalancersUnlessOneCallsItHealthy(t *testing.T) {
+	web, api := topology.Ref{Kind: topology.KindTargetGroup, Name: "web"}, topology.Ref{Kind: topology.KindTargetGroup, Name: "api"}
+	for name, c := range map[string]struct {
+		web, api  TargetState
+		checks    checks
+		condemned bool
+	}{
+		"unhealthy at both":          {TargetUnhealthy, TargetUnhealthy, passed, true},
+		"healthy at one":             {TargetUnhealthy, TargetHealthy, passed, false},
+		"healthy, whatever EC2 says": {TargetHealthy, TargetHealthy, impaired, false},
+		"unknown to all":             {"", "", denied, false},
+	} {
+		o := Observer{Reader: balanced{checked{checks: c.checks}, map[topology.Ref]map[string]TargetState{web: {"i-1": c.web}, api: {"i-1": c.api}}}}
+		all, err := o.WorkerWitnesses(t.Context(), topology.AutoScalingGroup{TargetGroups: []topology.Ref{web, api}}, "i-1")
+		if err != nil || repair.Condemned(append(all, repair.Witness{Name: "node", Says: repair.Unhealthy})) != c.condemned {
+			t.Errorf("%s: %+v, %v", name, all, err)
+		}
+	}
+}
