@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
@@ -107,7 +108,7 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 func learn[T any](ctx context.Context, ask func(context.Context) (T, error)) Fact[T] {
 	ctx, cancel := context.WithTimeout(ctx, 3*patience)
 	defer cancel()
-	value, err := ask(ctx)
+	value, err := func() (_ T, err error) { defer condition.Recover(&err); return ask(ctx) }()
 	if err != nil {
 		return Fact[T]{Unknown: cmp.Or(apply.ReasonOf(err).String(), "it is not known why")}
 	}

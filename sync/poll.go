@@ -79,6 +79,7 @@ func (s *Service) take(ctx context.Context, commit gitrepo.Commit, book promotio
 		old, _ = s.manifests.At(commit.Previous, book.Rules.StateStore)
 		s.keepOwn(old)
 	}
+	s.fallBack(commit.Hash, book.Rules.StateStore, units)
 	refuseTwins(units)
 	s.keepOwn(units)
 	if err := s.refuseRivals(units); err != nil {
@@ -97,6 +98,44 @@ func (s *Service) take(ctx context.Context, commit gitrepo.Commit, book promotio
 	changed = append(changed, s.takeRules(commit, book)...)
 	slices.Sort(changed)
 	return slices.Compact(changed)
+}
+
+// maxInvalid bounds the invalid versions of a unit that are read in search of a valid one.
+const maxInvalid = 10
+
+// fallBack gives each unit with errors the clusters of its last valid version, so that a typo strands no roll and stops no
+// repair (ADR 24). They come from Git, where a restarted service and a standby find them, too.
+func (s *Service) fallBack(commit, store string, units map[string]manifests.Unit) {
+	described := manifests.Paths(units)
+	for path, u := range units {
+		elsewhere := func(c desired.Cluster) bool {
+			return slices.ContainsFunc(described[c.Name], func(other string) bool { return other != path })
+		}
+		if len(u.Errors()) == 0 || slices.ContainsFunc(u.Clusters, elsewhere) {
+			continue
+		}
+		if clusters, at, err := s.lastValid(commit, store, path); err != nil {
+			s.cfg.Log.Error("cannot read the last valid manifests, so their clusters are not repaired", "path", path, "error", err)
+		} else if len(clusters) > 0 {
+			u.Clusters, u.LastValid = slices.DeleteFunc(slices.Clone(clusters), elsewhere), at
+			units[path] = u
+		}
+	}
+}
+
+// lastValid are the clusters of a unit at the newest earlier commit where it has no error.
+func (s *Service) lastValid(commit, store, path string) (_ []desired.Cluster, at string, err error) {
+	for range maxInvalid {
+		last, err := s.cfg.Repository.Landings("", commit, promotion.Cluster{Unit: path}.Has)
+		if err != nil || len(last) == 0 || last[0].Parent == "" {
+			return nil, "", err
+		}
+		commit = last[0].Parent
+		if units, err := s.manifests.At(commit, store); len(units[path].Errors()) == 0 {
+			return units[path].Clusters, commit, err
+		}
+	}
+	return nil, "", fmt.Errorf("its last %d versions are invalid", maxInvalid)
 }
 
 // refuseTwins refuses every unit that holds a cluster of a name that another one
@@ -128,15 +167,8 @@ func (s *Service) keepOwn(units map[string]manifests.Unit) {
 
 // refuseRivals refuses every unit with a cluster that another repository of this service describes, too.
 func (s *Service) refuseRivals(units map[string]manifests.Unit) error {
-	var names []string
-	unreadable := false
-	for _, u := range units {
-		unreadable = unreadable || len(u.Errors()) > 0
-		for _, c := range u.Clusters {
-			names = append(names, c.Name)
-		}
-	}
-	rivals, err := s.cfg.Claimant.claim(names, unreadable)
+	unreadable := slices.ContainsFunc(slices.Collect(maps.Values(units)), func(u manifests.Unit) bool { return len(u.Errors()) > 0 })
+	rivals, err := s.cfg.Claimant.claim(slices.Collect(maps.Keys(manifests.Clusters(units))), unreadable)
 	if err != nil {
 		return err
 	}
@@ -166,14 +198,8 @@ func (s *Service) report(ctx context.Context, commit string, old, units map[stri
 		s.say(ctx, status)
 	}
 	now, before := manifests.Clusters(units), manifests.Clusters(old)
-	broken := map[string]bool{} // their manifests are there, and say nothing that can be gone by
-	for path, u := range old {
-		for _, c := range u.Clusters {
-			broken[c.Name] = len(units[path].Errors()) > 0
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if _, stays := now[name]; !stays && !broken[name] {
+	for name, paths := range manifests.Paths(old) {
+		if _, stays := now[name]; !stays && len(units[paths[0]].Errors()) == 0 { // manifests with errors may still describe it
 			s.tasks.Go(func() { s.tellVanished(ctx, commit, before[name]) })
 		}
 	}
@@ -185,7 +211,7 @@ func (s *Service) replace(units map[string]manifests.Unit) []string {
 	var changed []string
 	clusters := map[string]*member{}
 	for path, u := range units {
-		if len(u.Errors()) > 0 {
+		if len(u.Errors()) > 0 && u.LastValid == "" {
 			continue
 		}
 		for _, c := range u.Clusters {
@@ -196,7 +222,7 @@ func (s *Service) replace(units map[string]manifests.Unit) []string {
 			if !known || m.unit != path || s.units[path].Hash != u.Hash {
 				changed = append(changed, c.Name)
 			}
-			m.want, m.unit = c, path
+			m.want, m.unit, m.lastValid = c, path, u.LastValid
 			clusters[c.Name] = m
 			s.checkDrift(c.Name, c.Policy.DriftSchedule)
 		}
