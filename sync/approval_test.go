@@ -61,7 +61,7 @@ func converse(t *testing.T, file string) {
 		t.Fatal(err)
 	}
 	last := len(archive.Files) - 1
-	k := &talk{t: t, state: filepath.Join(t.TempDir(), "promotion.json"), land: map[string]*pretended{}, moved: map[string]string{}, files: map[string]string{}, repo: map[string]string{}, seen: map[string]string{}, comments: map[approved][]promotion.Approval{}}
+	k := &talk{t: t, log: new(notes).log(t), state: filepath.Join(t.TempDir(), "promotion.json"), land: map[string]*pretended{}, moved: map[string]string{}, files: map[string]string{}, repo: map[string]string{}, seen: map[string]string{}, comments: map[approved][]promotion.Approval{}}
 	for _, f := range archive.Files[:last] {
 		k.files[f.Name] = string(f.Data)
 	}
@@ -100,6 +100,7 @@ func converse(t *testing.T, file string) {
 type talk struct {
 	t     *testing.T
 	state string // file
+	log   *audit.Log
 	zone  *time.Location
 	stop  context.CancelFunc
 	done  chan struct{}
@@ -297,7 +298,7 @@ func (k *talk) change(name, how string) error {
 // push commits the working copy. Without a pull request it is eve's.
 func (k *talk) push(trailers gitrepo.Trailers, by *pull) {
 	l := landed{files: maps.Clone(k.repo), trailers: trailers, pull: by}
-	l.Hash, l.Author, l.When = fmt.Sprintf("%x", k.made+10)+strings.Repeat("0", 39), "eve", time.Now()
+	l.Hash, l.Author, l.When = (fmt.Sprintf("%x", k.made+10) + strings.Repeat("0", 39))[:40], "eve", time.Now()
 	k.made++
 	var before map[string]string
 	if len(k.line) > 0 {
@@ -498,11 +499,15 @@ func (k *talk) InTeam(_ context.Context, team, user string) (bool, error) {
 // The trail.
 
 func (k *talk) Begin(audit.Record) error { return nil }
-func (k *talk) Record(_ context.Context, r audit.Record) error {
+func (k *talk) Record(ctx context.Context, r audit.Record) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.trail = append(k.trail, r)
-	return nil
+	return k.log.Record(ctx, r)
+}
+
+func (k *talk) Changes(ctx context.Context, cluster string, commits ...string) (int, error) {
+	return k.log.Changes(ctx, cluster, commits...)
 }
 func (k *talk) Forget(string) error                             { return nil }
 func (k *talk) Interrupt(context.Context, string, string) error { return nil }
@@ -550,7 +555,14 @@ func (g *pretended) Run(_ context.Context, in apply.Input) apply.Report {
 	if in.Plan.EndsCluster() {
 		g.have.Topology = topology.Topology{}
 	}
-	return apply.Report{Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Done, Acted: true}}}
+	return carriedOut(in.Plan)
+}
+
+func carriedOut(plan diff.Plan) (r apply.Report) {
+	for _, c := range plan.Changes {
+		r.Outcomes = append(r.Outcomes, apply.Outcome{Ref: c.Ref, State: apply.Done, Acted: true})
+	}
+	return r
 }
 
 // roll takes zone after zone, and none more while it is paused.
@@ -561,7 +573,7 @@ func (g *pretended) roll(in apply.Input) apply.Report {
 	switch {
 	case g.rolled == 3:
 		g.rolled, g.have.Topology = 0, in.Want
-		return apply.Report{Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Done, Acted: true}}}
+		return carriedOut(in.Plan)
 	case !g.out.IsZero():
 		return g.waits(in, because(fmt.Sprintf("zone %d of 3 comes back", g.rolled+1)), false)
 	case in.Paused.Code != "":

@@ -101,6 +101,8 @@ type member struct {
 	// else was said since. Only the reconcile at work touches the two.
 	calmOf string
 	calmAt time.Time
+	// changes is what the trail said last of the commit changesOf. Only the reconcile at work touches the two.
+	changesOf, changes string
 	// observed says that a reconcile was made since the service started. Only the reconcile at work touches it.
 	observed bool
 }
@@ -200,7 +202,10 @@ func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reas
 	if state == commitstatus.Pending && s.vanishedMeanwhile(m) {
 		state, text = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
 	}
-	s.post(ctx, commit, want.Name, state, text)
+	if changes := s.changes(ctx, want, state, commit); changes != "" || m.changesOf != commit || state != commitstatus.Success {
+		m.changesOf, m.changes = commit, changes // otherwise the trail cannot be read, and a success stays as it is
+	}
+	s.post(ctx, commit, want.Name, state, m.changes+text)
 	s.endPending(ctx, commit, want, state, text)
 	s.tellDrift(ctx, m, commit, want, result)
 	s.audit(ctx, head, reason, want, result, began)

@@ -3,11 +3,13 @@ package sync
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -57,15 +59,35 @@ func (s *Service) endPending(ctx context.Context, commit string, want desired.Cl
 	if s.cfg.Pending == nil || state == commitstatus.Pending {
 		return
 	}
-	for _, old := range s.cfg.Pending() {
+	commits := []string{commit}
+	for _, old := range slices.Backward(s.cfg.Pending()) {
 		switch {
 		case old.Context != applyContext(want.Name) || old.Commit == commit:
 		case s.digestAt(old.Commit, want.Name) == want.Digest:
-			s.post(ctx, old.Commit, want.Name, state, text)
+			commits = append(commits, old.Commit) // its change may have been applied while later commits counted
+			s.post(ctx, old.Commit, want.Name, state, s.changes(ctx, want, state, commits...)+text)
 		default:
 			s.post(ctx, old.Commit, want.Name, commitstatus.Success, fmt.Sprintf("superseded by commit %.10s before it was applied", commit))
 		}
 	}
+}
+
+// changes begins a success with what the commits changed, or with nothing if that is unknown. Only the trail knows: the
+// last reconcile of a change has an empty plan, and may be another process's.
+func (s *Service) changes(ctx context.Context, want desired.Cluster, state commitstatus.State, commits ...string) string {
+	if state != commitstatus.Success || s.cfg.Auditor == nil || want.Policy.Deletion {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
+	defer cancel()
+	switch n, err := s.cfg.Auditor.Changes(ctx, want.Name, commits...); {
+	case err != nil:
+		s.cfg.Log.Warn("cannot read in the audit trail what the commit changed", "cluster", want.Name, "error", err)
+		return ""
+	case n > 0:
+		return "applied " + printable.Count(n, "change") + "; "
+	}
+	return "no changes; "
 }
 
 // digestAt stands for what a commit says of a cluster; empty if that cannot be read any more.

@@ -2,6 +2,7 @@ package sync
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/apply"
@@ -9,6 +10,7 @@ import (
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/audit"
 )
@@ -59,8 +61,11 @@ func (s *Service) writeTrail(ctx context.Context, cluster string, write func(con
 
 // about fills in what a record tells of a cluster whatever a reconcile comes to.
 func about(r reconcile.Result, record *audit.Record, c desired.Cluster, commit string, reason schedule.Reason) {
-	if drifted := r.Planned.Drift; drifted != nil && drifted.Fixing() > 0 {
-		reason = schedule.Drift // whatever the reconcile was made for
+	if d := r.Planned.Drift; d != nil {
+		record.Upkeep = d.Known && !slices.ContainsFunc(d.Findings, func(f drift.Finding) bool { return f.Released })
+		if d.Fixing() > 0 {
+			reason = schedule.Drift // whatever the reconcile was made for
+		}
 	}
 	record.Cluster, record.Commit, record.Trigger = c.Name, commit, string(reason)
 	record.Manifest, record.Plan, record.Home = c.Digest, r.Planned.Plan.Digest(), homeOf(r.Planned)

@@ -64,6 +64,8 @@ func (c *clerk) Interrupt(_ context.Context, cluster, reason string) error {
 	return nil
 }
 
+func (c *clerk) Changes(context.Context, string, ...string) (int, error) { return 0, nil }
+
 func (c *clerk) Flush(context.Context) error { return nil }
 
 func TestAReconcileIsRecordedIfItChangedOrRefusedAnything(t *testing.T) {

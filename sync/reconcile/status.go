@@ -59,7 +59,7 @@ func (p Planned) done() (commitstatus.State, string) {
 	}
 	text := fmt.Sprintf("%d resources as the manifest says", p.State.Topology.Len())
 	if n := p.blocked(); n > 0 {
-		text = fmt.Sprintf("applied; %d drifted since and left as found, see %s", n, DriftContext(p.Cluster.Name))
+		text = fmt.Sprintf("%d drifted and left as found, see %s", n, DriftContext(p.Cluster.Name))
 	}
 	if why := p.Cluster.Policy.Paused; why != "" {
 		text = "paused: " + why + "; " + text

@@ -29,6 +29,7 @@ type Recorder interface {
 	Interrupt(ctx context.Context, cluster, reason string) error
 	// Flush pushes what could not be pushed before.
 	Flush(ctx context.Context) error
+	Changes(ctx context.Context, cluster string, commits ...string) (int, error)
 }
 
 // Config is what a [Log] works with.
@@ -172,6 +173,33 @@ func (l *Log) Home(ctx context.Context, cluster string) (Home, error) {
 		return Home{}, fmt.Errorf("read the trail of %s: %w", cluster, err)
 	}
 	return home, nil
+}
+
+// Changes counts the resources of a cluster that were changed to apply its latest commits, by whichever service.
+// Records that wait to be pushed count, too. Refusals, repairs and upkeep do not.
+func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (int, error) {
+	l.mu.Lock()
+	all, unread := l.spool.list("wait-*.json") // before the notes, to which they may move meanwhile
+	l.mu.Unlock()
+	err := l.cfg.Write(ctx, func(t Tree) error { // and changes nothing
+		w, err := head(t, cluster)
+		for err == nil && w.Sequence > 0 && (w.Manifest == "" || slices.Contains(commits, w.Commit)) {
+			if all = append(all, w.Record); w.Sequence == 1 {
+				break
+			}
+			w, err = readRecord(t, recordPath(cluster, w.Sequence-1))
+		}
+		return err
+	})
+	changed := map[string]bool{}
+	for _, r := range all {
+		for _, s := range r.Steps {
+			if r.Cluster == cluster && slices.Contains(commits, r.Commit) && !r.Upkeep && r.Result != Refused && s.Effect != "repair" {
+				changed[s.Ref] = true
+			}
+		}
+	}
+	return len(changed), errors.Join(unread, err)
 }
 
 // addressed says why there is no place for the record.

@@ -69,6 +69,8 @@ type Record struct {
 	Override string `json:"override,omitempty"`
 	// Trigger is why the reconcile ran: poll, webhook, drift, retry, …
 	Trigger string `json:"trigger,omitempty"`
+	// Upkeep is set if the manifests had been applied to their end before, and no author asked for what was done.
+	Upkeep bool `json:"upkeep,omitempty"`
 	// Manifest and Plan are digests, in hexadecimal: of what the manifests say, and of what the
 	// plan would change.
 	Manifest string `json:"manifestDigest,omitempty"`

@@ -51,9 +51,10 @@ func (p *paper) Record(_ context.Context, r audit.Record) error {
 	p.records = append(p.records, r)
 	return p.err
 }
-func (p *paper) Forget(string) error                             { return p.err }
-func (p *paper) Interrupt(context.Context, string, string) error { return p.err }
-func (p *paper) Flush(context.Context) error                     { return p.err }
+func (p *paper) Changes(context.Context, string, ...string) (int, error) { return 0, p.err }
+func (p *paper) Forget(string) error                                     { return p.err }
+func (p *paper) Interrupt(context.Context, string, string) error         { return p.err }
+func (p *paper) Flush(context.Context) error                             { return p.err }
 
 func board(t *testing.T) *Board { return boardIn(t, t.TempDir()) }
 
