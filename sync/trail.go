@@ -2,7 +2,6 @@ package sync
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/apply"
@@ -10,7 +9,6 @@ import (
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/audit"
 )
@@ -62,7 +60,7 @@ func (s *Service) writeTrail(ctx context.Context, cluster string, write func(con
 // about fills in what a record tells of a cluster whatever a reconcile comes to.
 func about(r reconcile.Result, record *audit.Record, c desired.Cluster, commit string, reason schedule.Reason) {
 	if d := r.Planned.Drift; d != nil {
-		record.Upkeep = d.Known && !slices.ContainsFunc(d.Findings, func(f drift.Finding) bool { return f.Released })
+		record.Upkeep = d.Known && !d.Answered()
 		if d.Fixing() > 0 {
 			reason = schedule.Drift // whatever the reconcile was made for
 		}

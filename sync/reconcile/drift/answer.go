@@ -29,6 +29,11 @@ func (r Report) Answer() string {
 	return hex.EncodeToString(sum[:6])
 }
 
+// Answered reports that a user answered one of the findings.
+func (r Report) Answered() bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Released })
+}
+
 // release is the memory after an answer: what waits is put back.
 func (m Memory) release(findings []Finding) Memory {
 	seen := map[string]Sighting{}
