@@ -104,7 +104,7 @@ func convertInstances(o *observation) {
 		if i.Placement != nil {
 			instance.Zone = aws.ToString(i.Placement.AvailabilityZone)
 		}
-		instance.BackAfter, _ = time.ParseDuration(tags[topology.TagBackAfter])   // none, or no reliable source
+		instance.ReadyAfter, _ = time.ParseDuration(tags[topology.TagReadyAfter]) // none, or no reliable source
 		instance.PrivateIP, _ = netip.ParseAddr(aws.ToString(i.PrivateIpAddress)) // none yet while pending
 		o.instances = append(o.instances, instance)
 	}

@@ -95,7 +95,7 @@ func instanceOf(i ec2types.Instance) controlplane.Instance {
 		Instance: repair.Instance{
 			ID: aws.ToString(i.InstanceId), Version: awsapi.TagOf(i.Tags, tagTemplateVersion), Image: aws.ToString(i.ImageId), Launched: aws.ToTime(i.LaunchTime),
 		},
-		Timed: awsapi.TagOf(i.Tags, topology.TagBackAfter) != "",
+		Timed: awsapi.TagOf(i.Tags, topology.TagReadyAfter) != "",
 	}
 	if i.Placement != nil {
 		instance.Zone = aws.ToString(i.Placement.AvailabilityZone)

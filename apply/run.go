@@ -197,7 +197,7 @@ func (in Input) onlyBegun() Input {
 		pace.AllowDowntime = pace.AllowDowntime && proposed[group].AllowDowntime
 		pace.SurgeOnly = pace.SurgeOnly || proposed[group].SurgeOnly
 		pace.ForceAfter, pace.Unmanaged = 0, false
-		pace.BackWithin = cmp.Or(repair.Read(in.Marks[group], "").From.Limit, pace.RecoveryLimit())
+		pace.ReadyWithin = cmp.Or(repair.Read(in.Marks[group], "").From.Limit, pace.RecoveryLimit())
 		in.Rolling[group] = pace
 	}
 	return in

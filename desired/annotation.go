@@ -44,8 +44,8 @@ var (
 		rollAt: {isMoment, "a time: `\"2026-11-21T22:00:00Z\"`", "from then on, all instances launched before it are replaced"},
 		maxInstanceAge: {isAge, "a time of at least 24 hours: `\"720h\"`",
 			"older instances are replaced, one after another as in every roll. Its former name, `max-machine-age`, still works"},
-		backWithin: {isRecoveryTime, "a time of at least five minutes: `\"20m\"`",
-			"how long a new instance may take to become ready before its roll halts; without it 15 minutes, as with kops"},
+		readyWithin: {isRecoveryTime, "a time of at least five minutes: `\"20m\"`",
+			"how long a new instance may take to become ready before its roll halts; without it 15 minutes, as with kops. Its former name, `back-within`, still works"},
 		upgradeStepVersions: {isUpgradeSteps, "versions: `\"1.32.9,1.33.5\"`",
 			"the versions on the way of an upgrade over several minor versions of Kubernetes, instead of the newest patches that Quorate knows. Its former name, `hop-versions`, still works"},
 		lost: {isLost, "ids: `\"vol-0a1b2c3d\"`",
@@ -69,15 +69,15 @@ var (
 		scalingSchedule: {isScalingSchedule, "entries, one per line or separated by `;`", "AWS sets the group's bounds at these times"},
 		rollAt:          {isMoment, "as on the Cluster", "the same, for this group; the cluster's counts, too"},
 		maxInstanceAge:  {isAge, "as on the Cluster", "the same, for this group"},
-		backWithin:      {isRecoveryTime, "as on the Cluster", "the same, for this group"},
+		readyWithin:     {isRecoveryTime, "as on the Cluster", "the same, for this group"},
 		allowDowntime:   {isBool, "as on the Cluster", "the same, on the instance group of the only control-plane node"},
 	}
 )
 
 // renamed maps the former names of annotations, which manifests may still use, to the current ones.
-var renamed = map[string]string{"max-machine-age": maxInstanceAge, "hop-versions": upgradeStepVersions}
+var renamed = map[string]string{"max-machine-age": maxInstanceAge, "hop-versions": upgradeStepVersions, "back-within": readyWithin}
 
-// annotated returns the value of an annotation. Its current name wins over its former one.
+// annotated returns the value of an annotation, under its current name or its former one.
 func annotated(annotations map[string]string, name string) string {
 	value := annotations[annotationPrefix+name]
 	for former, current := range renamed {
@@ -220,6 +220,8 @@ func checkAnnotations(m manifest, s kopsspec.Source, written map[string]string, 
 			r.errorf(s, path, "%s", unknownAnnotation(ours, known))
 		} else if complaint := a.check(m, written[name]); complaint != "" {
 			r.errorf(s, path, "%s", complaint)
+		} else if now, both := written[annotationPrefix+renamed[ours]]; both && renamed[ours] != "" && now != written[name] {
+			r.errorf(s, path, "this is the former name of %s, which says %q; remove one of them", annotationPrefix+renamed[ours], now)
 		}
 	}
 }

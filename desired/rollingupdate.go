@@ -42,11 +42,11 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 	ends := cmp.Or(own.DrainAndTerminate, all.DrainAndTerminate)
 	return topology.RollingUpdate{
 		MaxSurge: surge, MaxUnavailable: missing, SurgeOnly: ends != nil && !*ends,
-		Unmanaged:  g.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
-		ForceAfter: duration(g.Metadata.Annotations, drainForceAfter),
-		RollAt:     m.rollTimes(g),
-		MaxAge:     cmp.Or(duration(g.Metadata.Annotations, maxInstanceAge), duration(m.Metadata.Annotations, maxInstanceAge)),
-		BackWithin: cmp.Or(duration(g.Metadata.Annotations, backWithin), duration(m.Metadata.Annotations, backWithin), topology.DefaultBackWithin),
+		Unmanaged:   g.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
+		ForceAfter:  duration(g.Metadata.Annotations, drainForceAfter),
+		RollAt:      m.rollTimes(g),
+		MaxAge:      cmp.Or(duration(g.Metadata.Annotations, maxInstanceAge), duration(m.Metadata.Annotations, maxInstanceAge)),
+		ReadyWithin: cmp.Or(duration(g.Metadata.Annotations, readyWithin), duration(m.Metadata.Annotations, readyWithin), topology.DefaultReadyWithin),
 
 		AllowDowntime:  g.Role() == kopsspec.ControlPlane && (m.Metadata.Annotations[annotationPrefix+allowDowntime] == "true" || g.Metadata.Annotations[annotationPrefix+allowDowntime] == "true"),
 		SnapshotMaxAge: m.snapshotMaxAge(g),
@@ -76,7 +76,7 @@ func (m manifest) rollTimes(g kopsspec.InstanceGroup) []time.Time {
 const (
 	rollAt         = "roll-at"
 	maxInstanceAge = "max-instance-age"
-	backWithin     = "back-within"
+	readyWithin    = "ready-within"
 )
 
 // leastAge keeps instances from being replaced for most of their time: a large group takes hours.
@@ -104,10 +104,10 @@ func isDuration(least, most time.Duration, complaint string) func(manifest, stri
 
 var isAge = isDuration(leastAge, unbounded, `is no time of at least 24 hours; write hours, such as "720h" for 30 days`)
 
-var isRecoveryTime = isDuration(leastBack, unbounded, `is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
+var isRecoveryTime = isDuration(leastReady, unbounded, `is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
 
-// leastBack is about what an instance takes that boots well; a limit below it would halt every roll.
-const leastBack = 5 * time.Minute
+// leastReady is about what an instance takes that boots well; a limit below it would halt every roll.
+const leastReady = 5 * time.Minute
 
 // Annotations about replacing control-plane nodes.
 const (

@@ -24,12 +24,10 @@ func TestRenamedAnnotationsWorkUnderTheirFormerNames(t *testing.T) {
 	with := func(annotations string) Cluster {
 		return buildOne(t, edit{"  name: k.example.com\n", "  name: k.example.com\n  annotations: {" + annotations + "}\n"})
 	}
-	const current = "quorate.dev/upgrade-steps: v1.33.5, quorate.dev/max-instance-age: 48h"
+	const current = "quorate.dev/upgrade-steps: v1.33.5, quorate.dev/max-instance-age: 48h, quorate.dev/ready-within: 7m"
+	const former = "quorate.dev/hop-versions: v1.33.5, quorate.dev/max-machine-age: 48h, quorate.dev/back-within: 7m"
 	want := with(current)
-	for _, annotations := range []string{
-		"quorate.dev/hop-versions: v1.33.5, quorate.dev/max-machine-age: 48h",
-		"quorate.dev/hop-versions: v1.33.4, quorate.dev/max-machine-age: 72h, " + current,
-	} {
+	for _, annotations := range []string{former, former + ", " + current} {
 		got := with(annotations)
 		if diff := cmp.Diff(want.UpgradeSteps, got.UpgradeSteps) + cmp.Diff(want.Rolling, got.Rolling); diff != "" {
 			t.Errorf("%s:\n%s", annotations, diff)

@@ -73,7 +73,7 @@ func (f Facts) forbidden() []condition.Condition {
 func (f Facts) withoutQuorum() (all []condition.Condition) {
 	status := f.Control.Value.Status
 	down := slices.ContainsFunc(status.Nodes, func(n controlplane.Node) bool { return f.there(n.Group) && !n.Ready() && !n.Unseen() })
-	established := slices.ContainsFunc(f.State.Instances, func(m topology.Instance) bool { return f.At.Sub(m.Launched) > topology.DefaultBackWithin })
+	established := slices.ContainsFunc(f.State.Instances, func(m topology.Instance) bool { return f.At.Sub(m.Launched) > topology.DefaultReadyWithin })
 	for _, v := range status.Quorum() {
 		if m := v.Margin; down && established && m.Voters > m.Majority && m.HealthyNow < m.Majority {
 			all = append(all, condition.Of(condition.QuorumUnproven, "etcd", v.Cluster, "healthy", m.HealthyNow, "voters", m.Voters))

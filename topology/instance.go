@@ -38,9 +38,9 @@ type Instance struct {
 	Healthy   bool       `json:"healthy"`
 	PrivateIP netip.Addr `json:"privateIP"`
 	Launched  time.Time  `json:"launched"`
-	// BackAfter is how long after its launch the instance was first seen to do its part of the work
-	// ([TagBackAfter]); zero where that has not been observed yet.
-	BackAfter time.Duration `json:"backAfter,omitzero"`
+	// ReadyAfter is how long after its launch the instance was first seen to do its part of the work
+	// ([TagReadyAfter]); zero where that has not been observed yet.
+	ReadyAfter time.Duration `json:"readyAfter,omitzero"`
 }
 
 // InService reports whether AWS counts the instance as a working part of its group.

@@ -119,9 +119,9 @@ const (
 // TagNodePool is on the instances that Karpenter launches, beside the cluster's own tags.
 const TagNodePool = "karpenter.sh/nodepool"
 
-// TagBackAfter is the key of the tag on an instance that says how long after its launch it was first seen to do
+// TagReadyAfter is the key of the tag on an instance that says how long after its launch it was first seen to do
 // its part of the work: a [time.Duration] such as 4m12s. Plans learn from it how long a replacement takes.
-const TagBackAfter = "quorate.dev/back-after"
+const TagReadyAfter = "quorate.dev/ready-after"
 
 // TagRetired marks an etcd volume of a cluster that is being deleted, and the snapshot
 // taken of it since. Both have the same value, the moment at which the volume was seen

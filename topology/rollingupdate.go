@@ -25,23 +25,23 @@ type RollingUpdate struct {
 	RollAt []time.Time `json:"rollAt,omitzero"`
 	// MaxAge is how old an instance may become before it is replaced. Zero is as old as it likes.
 	MaxAge time.Duration `json:"maxAge,omitzero"`
-	// BackWithin is how long an instance made anew may take until it does its part of the work; a roll halts
-	// after that. Zero is [DefaultBackWithin].
-	BackWithin time.Duration `json:"backWithin,omitzero"`
+	// ReadyWithin is how long an instance made anew may take until it does its part of the work; a roll halts
+	// after that. Zero is [DefaultReadyWithin].
+	ReadyWithin time.Duration `json:"backWithin,omitzero"` // as earlier builds stored it
 	// AllowDowntime lets the instance of the only control-plane node be replaced: the API and etcd are away meanwhile.
 	AllowDowntime bool `json:"allowDowntime,omitzero"`
 	// SnapshotMaxAge is how old a snapshot of etcd may be when a control-plane node goes. Zero is [DefaultSnapshotMaxAge].
 	SnapshotMaxAge time.Duration `json:"snapshotMaxAge,omitzero"`
 }
 
-// DefaultBackWithin is how long kops waits for a cluster to validate (--validation-timeout).
-const DefaultBackWithin = 15 * time.Minute
+// DefaultReadyWithin is how long kops waits for a cluster to validate (--validation-timeout).
+const DefaultReadyWithin = 15 * time.Minute
 
 // DefaultSnapshotMaxAge is about what the roll of one zone takes, so that each zone has a snapshot of its own.
 const DefaultSnapshotMaxAge = 30 * time.Minute
 
 // Relaxes reports whether the settings let a roll or a repair of a group of that size do anything that the earlier ones did
-// not. Any other BackWithin does: a shorter one ends instances sooner, and a longer one delays a halt.
+// not. Any other ReadyWithin does: a shorter one ends instances sooner, and a longer one delays a halt.
 func (u RollingUpdate) Relaxes(earlier RollingUpdate, size int) bool {
 	sooner := func(is, was time.Duration) bool { return is > 0 && (was == 0 || is < was) }
 	_, missing := u.Pace(size)
@@ -54,7 +54,9 @@ func (u RollingUpdate) Relaxes(earlier RollingUpdate, size int) bool {
 }
 
 // RecoveryLimit is how long an instance made anew may take to become ready; what happens then is the business of repair.
-func (u RollingUpdate) RecoveryLimit() time.Duration { return cmp.Or(u.BackWithin, DefaultBackWithin) }
+func (u RollingUpdate) RecoveryLimit() time.Duration {
+	return cmp.Or(u.ReadyWithin, DefaultReadyWithin)
+}
 
 // Count is a number of instances, or a share of a group's in percent.
 type Count struct {

@@ -46,7 +46,7 @@ func (r *Run) Begin(ctx context.Context, group topology.AutoScalingGroup) error 
 	if err := r.Writer.KeepBootFiles(ctx, group.Ref(), live.Pinned); err != nil {
 		return err
 	}
-	return r.Writer.Mark(ctx, group.Name, topology.TagRolledFrom, repair.Mark{At: r.Now(), Version: live.Pinned, Limit: r.Rolling[group.Ref()].BackWithin})
+	return r.Writer.Mark(ctx, group.Name, topology.TagRolledFrom, repair.Mark{At: r.Now(), Version: live.Pinned, Limit: r.Rolling[group.Ref()].ReadyWithin})
 }
 
 // MayRoll is an error while nothing rolls in this run. A halt of a group that could not be checked counts by what the plan

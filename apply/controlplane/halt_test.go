@@ -39,7 +39,7 @@ func TestAHaltStepsBackOnceWhicheverCallFails(t *testing.T) {
 func TestAHaltIsRecordedAtTheLimitAndBeforeAnythingIsUndone(t *testing.T) {
 	for setting, limit := range map[time.Duration]time.Duration{0: 15 * time.Minute, time.Hour: time.Hour} {
 		s := newScene(t, "2")
-		s.pace.BackWithin = setting
+		s.pace.ReadyWithin = setting
 		s.halt()
 		a := s.sites["a"]
 		want := repair.Mark{Digest: "first", At: a.launched.Add(limit), Instance: "i-4a", Version: "2", Good: "1", Image: "ami-2"}

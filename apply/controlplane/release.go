@@ -71,7 +71,7 @@ func (r *Run) noteReady(ctx context.Context, s Status) error {
 		if n.Instance == "" || n.timed || !n.Ready() || took <= 0 || took > learnsFrom {
 			continue
 		}
-		if err := r.Writer.TagInstance(ctx, n.Instance, topology.TagBackAfter, took.String()); err != nil {
+		if err := r.Writer.TagInstance(ctx, n.Instance, topology.TagReadyAfter, took.String()); err != nil {
 			return err
 		}
 	}

@@ -125,7 +125,7 @@ func TestANodeThatEtcdManagerHasNotAddedYetIsNotBroken(t *testing.T) {
 func TestEachOutageGetsTheWholeLimit(t *testing.T) {
 	for _, limit := range []time.Duration{5 * time.Minute, 40 * time.Minute} {
 		s := newScene(t, "1")
-		s.pace.BackWithin = limit
+		s.pace.ReadyWithin = limit
 		s.sites["b"].dead = true
 		s.minutes(int(limit.Minutes()) - 1)
 		s.sites["b"].dead = false

@@ -260,7 +260,7 @@ func TestStepsThatIgnoreTheOrderStillRollOneZoneAtATime(t *testing.T) {
 
 func TestAWaitForAnotherZoneTellsItsProgressAndItsDeadline(t *testing.T) {
 	s := newScene(t, "2")
-	s.pace.BackWithin = 20 * time.Minute
+	s.pace.ReadyWithin = 20 * time.Minute
 	s.reach(func() bool { return len(s.ended) == 2 })
 	launched := s.sites["b"].launched
 	reason := reasonOf(s.minutes(1))

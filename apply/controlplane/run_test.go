@@ -90,7 +90,7 @@ func TestABrokenNodeIsEndedOnceAndTheOthersStay(t *testing.T) {
 	w.sites["b"].dead = true
 	died := w.now
 	w.until(t, "1", func() bool { return len(w.ended) > 0 })
-	if after := w.now.Sub(died); after < topology.DefaultBackWithin {
+	if after := w.now.Sub(died); after < topology.DefaultReadyWithin {
 		t.Errorf("it was given %s", after)
 	}
 	w.until(t, "1", w.all("1"))

@@ -166,7 +166,7 @@ func atEveryChange(t *testing.T, version string, all map[string]mishap, story fu
 			hit = false
 			t.Run(fmt.Sprintf("change %d %s", n, name), func(t *testing.T) {
 				s, count := newScene(t, version), 0
-				s.pace.BackWithin = 5 * time.Minute // fewer reconciles that only wait
+				s.pace.ReadyWithin = 5 * time.Minute // fewer reconciles that only wait
 				s.around = func(change func()) error {
 					if count++; count == n {
 						hit = true

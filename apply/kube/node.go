@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -74,7 +75,7 @@ type Node struct {
 	Schedulable bool
 	// Version is the kubelet's.
 	Version string
-	// Draining is when Quorate began to empty the node; zero if it did not.
+	// Draining is when Quorate began to drain the node; zero if it did not.
 	Draining time.Time
 	// SetAside means that it could not be drained, and waits until others are done.
 	SetAside bool
@@ -82,12 +83,12 @@ type Node struct {
 	Marked bool
 }
 
-// annotations of nodes. The first two are ours; the next is the cluster autoscaler's; the last is kops's.
+// annotations of nodes. The first two are ours, each with the name that earlier builds wrote; the next is the cluster autoscaler's; the last is kops's.
 const (
-	drainingSince     = "quorate.dev/emptying-since"
-	drainingSetAside  = "quorate.dev/emptying-set-aside"
-	scaleDownDisabled = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
-	needsUpdate       = "kops.k8s.io/needs-update"
+	drainingSince, formerSince       = "quorate.dev/draining-since", "quorate.dev/emptying-since"
+	drainingSetAside, formerSetAside = "quorate.dev/drain-set-aside", "quorate.dev/emptying-set-aside"
+	scaleDownDisabled                = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
+	needsUpdate                      = "kops.k8s.io/needs-update"
 )
 
 // nodePage bounds the answers of the API server; it is kubectl's default.
@@ -131,8 +132,8 @@ func nodeOf(n corev1.Node) Node {
 			node.Reason, node.Since = notReady(condition), condition.LastTransitionTime.Time
 		}
 	}
-	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSince])
-	_, node.SetAside = n.Annotations[drainingSetAside]
+	node.Draining, _ = time.Parse(time.RFC3339, cmp.Or(n.Annotations[drainingSince], n.Annotations[formerSince]))
+	node.SetAside = n.Annotations[drainingSetAside]+n.Annotations[formerSetAside] != ""
 	_, node.Marked = n.Annotations[needsUpdate]
 	return node
 }

@@ -19,14 +19,17 @@ var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	{anyPath, regexp.MustCompile("[mM]achineType|[mM]asterPublicName|RoleMaster|role:.*Master|[\"`][mM]asters?[\"`]|[.:]masters|master-us-|HopLimit|PassRole")},
 	// Ordinary English, and the field's own expressions.
 	{anyPath, regexp.MustCompile(`\blooks? (like|up)\b|(tests?|checks?) (that )?pass(es)?\b|virtual machine|standing by`)},
+	{anyPath, regexp.MustCompile(`\bback (within|after)\b`)}, // rejected only as a name
 	// A lease is held. Variables that have one are named so.
 	{anyPath, regexp.MustCompile(`lease (is|that was) (not )?held|held the lease|ErrHeld|HeldError|LeaseHeld`)},
 	{regexp.MustCompile(`^(cmd/quorate|sync/reconcile/lease)/`), regexp.MustCompile(`\bheld\b`)},
-	// Keys of what Quorate has stored in its state folder, in leases, in tags and on nodes.
+	// Keys of what Quorate has stored in its state folder, in leases and beside the state store.
 	{regexp.MustCompile(`^sync/(approval/promotion|reconcile/(drift|lease))/`), regexp.MustCompile(`json:"(standing|deed|pass)\b`)},
-	{regexp.MustCompile(`^apply/(controlplane/repair|kube)/`), regexp.MustCompile(`"machine"|quorate\.dev/emptying-`)},
-	// Former names of annotations, which are still accepted.
-	{regexp.MustCompile(`^(desired|docs)/annotation`), regexp.MustCompile(`max-machine-age|hop-versions`)},
+	{regexp.MustCompile(`^topology/rollingupdate\.go$`), regexp.MustCompile(`json:"backWithin,`)},
+	// Former names of marks and annotations, which are still read.
+	{regexp.MustCompile(`^apply/controlplane/repair/mark\.go$`), regexp.MustCompile(`"machine": &`)},
+	{regexp.MustCompile(`^apply/kube/node\.go$`), regexp.MustCompile(`", "quorate\.dev/emptying-(since|set-aside)"$`)},
+	{regexp.MustCompile(`^(desired|docs)/annotation`), regexp.MustCompile(`max-machine-age|hop-versions|back-within`)},
 	// These pages quote the words to say what replaces them.
 	{regexp.MustCompile(`^(CHANGELOG|docs/glossary)\.md$`), backquoted},
 	// The test suite that boots virtual machines.
@@ -48,7 +51,7 @@ func TestTheProductUsesTheWordsOfItsField(t *testing.T) {
 }
 
 func TestTheLintFindsAPlantedWord(t *testing.T) {
-	const glossary = "## Words to avoid\n| `gizmo`, `held`, `is back` | this |\n"
+	const glossary = "## Words to avoid\n| `gizmo`, `held`, `is back`, `back-after`, `emptying`, `machine` | this |\n"
 	for _, c := range []struct{ name, path, text, want string }{
 		{"a string of one word", "apply/a.go", "package a\nvar s = \"gizmo\"", `apply/a.go:2: "gizmo"`},
 		{"after an escape", "apply/a.go", `"\ngizmo"`, `apply/a.go:1: "gizmo"`},
@@ -57,6 +60,9 @@ func TestTheLintFindsAPlantedWord(t *testing.T) {
 		{"a file name", "sync/gizmo.go", "", `sync/gizmo.go:0: "gizmo"`},
 		{"documentation", "README.md", "Gizmo", `README.md:1: "gizmo"`},
 		{"a metric in the chart", "charts/a/rules.yaml", "quorate_gizmo_total", `charts/a/rules.yaml:1: "gizmo"`},
+		{"a tag", "topology/a.go", `"quorate.dev/back-after"`, `topology/a.go:1: "back after"`},
+		{"an annotation of a node", "apply/kube/node.go", `since = "quorate.dev/emptying-since"`, `apply/kube/node.go:1: "emptying"`},
+		{"a mark that is written", "apply/controlplane/repair/mark.go", `{"machine", m.Instance}`, `apply/controlplane/repair/mark.go:1: "machine"`},
 		{"the demo", "sim/demo/a.go", "gizmo", `sim/demo/a.go:1: "gizmo"`},
 		{"beside an exception", "docs/a.md", "the lease is held, and the plan is held", `docs/a.md:1: "held"`},
 		{"not in an exception", "docs/a.md", "the lease is held", ""},
@@ -117,7 +123,7 @@ func wordsToAvoid(t *testing.T, root fs.FS) map[string]string {
 	for row := range strings.Lines(table) {
 		if cells := strings.Split(row, "|"); len(cells) == 4 {
 			for _, word := range backquoted.FindAllString(cells[1], -1) {
-				avoid[strings.Trim(word, "`")] = strings.TrimSpace(cells[2])
+				avoid[strings.ReplaceAll(strings.Trim(word, "`"), "-", " ")] = strings.TrimSpace(cells[2])
 			}
 		}
 	}

@@ -170,7 +170,7 @@ func TestAControlPlaneNodeGoesOnlyWhenNothingNeedsItAnyMore(t *testing.T) {
 			}
 			n.sim.check(t, rolledZones...)
 			for _, zone := range []string{"a", "b", "c"} {
-				if took, err := time.ParseDuration(n.tagsOf(n.instanceOf(masterIn(zone)))[topology.TagBackAfter]); err != nil || took <= 0 || took > 30*time.Minute {
+				if took, err := time.ParseDuration(n.tagsOf(n.instanceOf(masterIn(zone)))[topology.TagReadyAfter]); err != nil || took <= 0 || took > 30*time.Minute {
 					t.Errorf("the instance in %s was back after %v (%v)", zone, took, err)
 				}
 			}

@@ -162,7 +162,7 @@ func (l *life) reconcile(t testing.TB, sim *sim, c desired.Cluster, commit strin
 func unhurriedly(c desired.Cluster) desired.Cluster {
 	c.Rolling = maps.Clone(c.Rolling)
 	for ref, pace := range c.Rolling {
-		pace.BackWithin, pace.SnapshotMaxAge = unhurried, unhurried
+		pace.ReadyWithin, pace.SnapshotMaxAge = unhurried, unhurried
 		c.Rolling[ref] = pace
 	}
 	return c

@@ -110,7 +110,7 @@ func TestAMomentThatHasComeReplacesEveryInstanceOnce(t *testing.T) {
 	if again := o.ids(); !result.Converged() || !maps.Equal(after, again) {
 		t.Errorf("it goes on: %v, then %v", after, again)
 	}
-	if !slices.ContainsFunc(result.Planned.State.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && m.BackAfter > 0 }) {
+	if !slices.ContainsFunc(result.Planned.State.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && m.ReadyAfter > 0 }) {
 		t.Error("no control-plane node says how long it took to come back")
 	}
 }

@@ -62,10 +62,10 @@ func (p Planned) stage(step order.Step, group topology.AutoScalingGroup) render.
 	slices.SortFunc(s.Instances, func(a, b render.Going) int {
 		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.ID, b.ID))
 	})
-	each, learned := backAfter(p.State.Instances, group.Role)
+	each, learned := readyAfter(p.State.Instances, group.Role)
 	limits := p.Cluster.Rolling[group.Ref()]
 	s.Each, s.Learned = render.Seconds(each), learned
-	s.Within = render.Seconds(cmp.Or(limits.BackWithin, topology.DefaultBackWithin))
+	s.Within = render.Seconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
 	turns := len(s.Instances)
 	if group.Role != topology.ControlPlane {
 		s.Pace, turns = p.pace(step.Change, limits, len(s.Instances))
@@ -74,13 +74,13 @@ func (p Planned) stage(step order.Step, group topology.AutoScalingGroup) render.
 	return s
 }
 
-// backAfter is the median of what instances of a role took until they did their work, and of how many that
+// readyAfter is the median of what instances of a role took until they did their work, and of how many that
 // is known.
-func backAfter(instances []topology.Instance, role topology.Role) (typical time.Duration, learned int) {
+func readyAfter(instances []topology.Instance, role topology.Role) (typical time.Duration, learned int) {
 	var took []time.Duration
 	for _, m := range instances {
-		if m.Role == role && m.BackAfter > 0 {
-			took = append(took, m.BackAfter)
+		if m.Role == role && m.ReadyAfter > 0 {
+			took = append(took, m.ReadyAfter)
 		}
 	}
 	if len(took) == 0 {

@@ -76,7 +76,7 @@ func TestThePlanTellsTheWholeRollout(t *testing.T) {
 	took := []time.Duration{4 * time.Minute, 0, 6 * time.Minute, 3 * time.Minute, 2 * time.Minute, 90 * time.Second}
 	have, instances := instancesOf(t, 6, func(i int, m *topology.Instance) {
 		if i < len(took) {
-			m.BackAfter = took[i]
+			m.ReadyAfter = took[i]
 		}
 	})
 	p := planned(t, rollNow, have, instances)

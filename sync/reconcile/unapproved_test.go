@@ -77,9 +77,9 @@ func TestAnUnapprovedCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 	t.Parallel()
 	n := newScenario(t, small)
 	n.sim.region.SetBoots(notVersion(2))
-	n.commits(withAnnotation(newer, "ha.example.com", "back-within: 8m"), "newer")
+	n.commits(withAnnotation(newer, "ha.example.com", "ready-within: 8m"), "newer")
 	n.untilTheFirstInstanceHasEnded()
-	fix := withAnnotation(newest, "ha.example.com", "back-within: 100h")
+	fix := withAnnotation(newest, "ha.example.com", "ready-within: 100h")
 	n.proposes(fix)
 	n.comesToRest(30 * time.Minute)
 	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
@@ -276,7 +276,7 @@ func TestSettingsThatAllowMoreNeedTheApprovalOfARoll(t *testing.T) {
 	}{
 		"downtime":              {whereDowntimeIsAllowed(cautious), diff.RiskQuorum},
 		"an older snapshot":     {forAll("snapshot-max-age: 24h"), diff.RiskQuorum},
-		"less time to recover":  {forAll("back-within: 5m"), diff.RiskQuorum},
+		"less time to recover":  {forAll("ready-within: 5m"), diff.RiskQuorum},
 		"a roll to come":        {forAll(`roll-at: "2030-01-01T00:00:00Z"`), diff.RiskQuorum},
 		"a shorter life":        {forWorkers("max-instance-age: 24h"), diff.RiskRolling},
 		"an earlier force":      {forWorkers("drain-force-after: 5m"), diff.RiskRolling},

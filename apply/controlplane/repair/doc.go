@@ -19,8 +19,6 @@ import (
 )
 
 const (
-	// BackLimit is how long an instance may take to become ready, unless the manifest says otherwise.
-	BackLimit = topology.DefaultBackWithin
 	// DetachAfter is how long an instance waits for a volume before a dead instance is told to give it up:
 	// AWS takes seconds, and a minute or two on a bad day.
 	DetachAfter = 5 * time.Minute

@@ -13,12 +13,12 @@ import (
 type Marks struct {
 	// Halt is zero unless the roll of this group halted the cluster.
 	Halt Mark
-	// From is the template version that the group made instances from before the roll that is under
-	// way; zero when its instance has recovered since.
+	// From is the template version that the group made instances from before the roll in
+	// progress; zero when its instance has recovered since.
 	From Mark
 	// Ended is the instance that was ended last, and how many were in a row.
 	Ended Mark
-	// Unhealthy is the instance that was seen to be away although it had been back.
+	// Unhealthy is the instance that was seen to be away although it had been ready.
 	Unhealthy Mark
 	// Old reports that there are marks, of whatever manifests.
 	Old []string
@@ -37,7 +37,7 @@ type Mark struct {
 	Image string
 	// Count is how many instances were ended in a row.
 	Count int
-	// Limit is the back-within of the manifests that began a roll.
+	// Limit is the ready-within of the manifests that began a roll.
 	Limit time.Duration
 	// Doubt is set while it is unknown whether the instance is broken.
 	Doubt bool
@@ -50,7 +50,7 @@ func (m Mark) Set() bool { return !m.At.IsZero() }
 func (m Mark) String() string {
 	words := []string{"at=" + m.At.UTC().Format(time.RFC3339)}
 	for _, w := range []struct{ key, value string }{
-		{"for", m.Digest}, {"machine", m.Instance}, {"version", m.Version}, {"good", m.Good}, {"image", m.Image}, {"count", strconv.Itoa(m.Count)},
+		{"for", m.Digest}, {"instance", m.Instance}, {"version", m.Version}, {"good", m.Good}, {"image", m.Image}, {"count", strconv.Itoa(m.Count)},
 		{"limit", m.Limit.String()},
 	} {
 		if w.value != "" && w.value != "0" && w.value != "0s" {
@@ -63,10 +63,10 @@ func (m Mark) String() string {
 	return strings.Join(words, " ")
 }
 
-// parse reads what String wrote. Any other value is not a mark.
+// parse reads what String wrote, also under the former key for the instance. Any other value is not a mark.
 func parse(value string) Mark {
 	var m Mark
-	fields := map[string]*string{"for": &m.Digest, "machine": &m.Instance, "version": &m.Version, "good": &m.Good, "image": &m.Image}
+	fields := map[string]*string{"for": &m.Digest, "instance": &m.Instance, "machine": &m.Instance, "version": &m.Version, "good": &m.Good, "image": &m.Image}
 	for word := range strings.FieldsSeq(value) {
 		key, text, _ := strings.Cut(word, "=")
 		switch field := fields[key]; {

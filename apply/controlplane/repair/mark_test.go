@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -12,16 +13,19 @@ import (
 // These values are on the groups of running clusters, so every later version must read them.
 func TestTagsKeepTheirStoredFormat(t *testing.T) {
 	for text, mark := range map[string]Mark{
-		"at=2026-11-21T04:00:00Z version=10":                                      {At: now.In(time.FixedZone("", 3600)), Version: "10"},
-		"at=2026-11-21T04:00:00Z machine=i-1 doubt=true":                          {At: now, Instance: "i-1", Doubt: true},
-		"at=2026-11-21T04:00:00Z for=d1 machine=i-1 count=3":                      {At: now, Digest: "d1", Instance: "i-1", Count: 3},
-		"at=2026-11-21T04:00:00Z for=d1 machine=i-1 version=7 good=6 image=ami-7": {At: now, Digest: "d1", Instance: "i-1", Version: "7", Good: "6", Image: "ami-7"},
+		"at=2026-11-21T04:00:00Z version=10":                                       {At: now.In(time.FixedZone("", 3600)), Version: "10"},
+		"at=2026-11-21T04:00:00Z instance=i-1 doubt=true":                          {At: now, Instance: "i-1", Doubt: true},
+		"at=2026-11-21T04:00:00Z for=d1 instance=i-1 count=3":                      {At: now, Digest: "d1", Instance: "i-1", Count: 3},
+		"at=2026-11-21T04:00:00Z for=d1 instance=i-1 version=7 good=6 image=ami-7": {At: now, Digest: "d1", Instance: "i-1", Version: "7", Good: "6", Image: "ami-7"},
 	} {
 		if got := mark.String(); got != text {
 			t.Errorf("written as %q, want %q", got, text)
 		}
 		if d := cmp.Diff(mark, parse(text+" field=of-a-later-version")); d != "" {
 			t.Errorf("%q is read as (-want +got):\n%s", text, d)
+		}
+		if former := strings.Replace(text, "instance=", "machine=", 1); !cmp.Equal(mark, parse(former)) {
+			t.Errorf("%q of an earlier build is read as %+v", former, parse(former))
 		}
 	}
 }

@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
 )
 
 func TestWhatIsDoneAboutAMemberThatDoesNotStart(t *testing.T) {
 	now := time.Date(2026, 11, 21, 4, 0, 0, 0, time.UTC)
-	long, short := now.Add(-2*BackLimit), now.Add(-time.Minute)
+	long, short := now.Add(-2*topology.DefaultReadyWithin), now.Add(-time.Minute)
 	events, main := Member{Etcd: "events", Name: "b"}, Member{Etcd: "main", Name: "b"}
 	corrupt := Member{Etcd: "main", Name: "b", Corrupt: true}
 	unhealthy := func(at time.Time) Marks { return Marks{Unhealthy: Mark{At: at, Instance: "i-2"}} }

@@ -13,7 +13,7 @@ import (
 type Group struct {
 	Ref topology.Ref
 	Now time.Time
-	// Limit is how long an instance may take to become ready; zero means [BackLimit].
+	// Limit is how long an instance may take to become ready; zero means [topology.DefaultReadyWithin].
 	Limit time.Duration
 	Made  Made
 	// Digest stands for what the manifests say.
@@ -185,7 +185,7 @@ func (g Group) launchFails(where string) Advice {
 	return Advice{Verb: Wait, Reason: reason}
 }
 
-func (g Group) limit() time.Duration { return cmp.Or(g.Limit, BackLimit) }
+func (g Group) limit() time.Duration { return cmp.Or(g.Limit, topology.DefaultReadyWithin) }
 
 // unproven reports that the group rolls to a version that no instance of it has become ready with.
 func (g Group) unproven() bool {
