@@ -4,7 +4,7 @@ package condition
 var (
 	BranchRewritten      = code("BranchRewritten", Operator, "the branch was force-pushed: it no longer holds {commit}, its former head", "Commits that were applied may be missing from the history.", "protect the branch")
 	ClusterNotPlanned    = code("ClusterNotPlanned", Author, "no plan: its manifests are not valid; {do}", "The comment on the pull request lists the problems.", "run quorate validate")
-	CommitUnreadable     = code("CommitUnreadable", Operator, "{why}", "Git could not give the files of the commit, or they exceed a limit.", "correct what the error names, and push again")
+	CommitUnreadable     = code("CommitUnreadable", Operator, "Quorate cannot read the commit: {why}", "Git could not give the files of the commit, or they exceed a limit.", "correct this and push again")
 	CommitUnsigned       = code("CommitUnsigned", Author, "commit {commit} is not signed; {do}", "quorate.yaml requires a signature on every commit. A signed commit on top does not help.", "sign it and force-push")
 	DeletionUnfinished   = code("DeletionUnfinished", Author, "its manifest is gone before its deletion was finished: {resources} resources and {instances} instances are still there; {do}", "Quorate deletes nothing without a manifest.", "put the folder back to finish it")
 	ForkNotPlanned       = code("ForkNotPlanned", Reviewer, "it comes from a fork, so it is not planned yet: {do}", "A plan shows what the AWS account has.", "have a user with write access comment /quorate plan")
