@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 
@@ -36,10 +37,7 @@ func (c Cluster) Problem(group, path, message string) Problem {
 	if group != "" {
 		source = c.manifest.group(group).Source
 	}
-	if path == "" {
-		path = source.Quoted(message)
-	}
-	return source.Problem(Error, source.Find(path), message)
+	return source.Problem(Error, source.Find(cmp.Or(path, source.Quoted(message))), message)
 }
 
 // manifestDocument is JSON, which every reader of YAML reads.

@@ -72,15 +72,17 @@ func (m manifest) rollTimes(g kopsspec.InstanceGroup) []time.Time {
 	return times
 }
 
-// Annotations of Cluster and InstanceGroup about which instances are replaced, and how long that may take.
+// Annotations about which instances are replaced, and how. kops decides the last two alone: it deletes pods that nothing
+// would make again, and gives up after 15 minutes.
 const (
-	rollAt         = "roll-at"
-	maxInstanceAge = "max-instance-age"
-	readyWithin    = "ready-within"
+	rollAt          = "roll-at"
+	maxInstanceAge  = "max-instance-age"
+	readyWithin     = "ready-within"
+	allowDowntime   = "allow-downtime"
+	snapshotMaxAge  = "snapshot-max-age"
+	drainUnmanaged  = "drain-unmanaged"
+	drainForceAfter = "drain-force-after"
 )
-
-// leastAge keeps instances from being replaced for most of their time: a large group takes hours.
-const leastAge = 24 * time.Hour
 
 func isMoment(_ manifest, value string) string {
 	if _, err := time.Parse(time.RFC3339, value); err != nil {
@@ -102,17 +104,15 @@ func isDuration(least, most time.Duration, complaint string) func(manifest, stri
 	}
 }
 
-var isAge = isDuration(leastAge, unbounded, `is no time of at least 24 hours; write hours, such as "720h" for 30 days`)
-
-var isRecoveryTime = isDuration(leastReady, unbounded, `is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
-
-// leastReady is about what an instance takes that boots well; a limit below it would halt every roll.
-const leastReady = 5 * time.Minute
-
-// Annotations about replacing control-plane nodes.
-const (
-	allowDowntime  = "allow-downtime"
-	snapshotMaxAge = "snapshot-max-age"
+var (
+	// With less, instances would be replaced for most of their time: a large group takes hours.
+	isAge = isDuration(24*time.Hour, unbounded, `is no time of at least 24 hours; write hours, such as "720h" for 30 days`)
+	// An instance that boots well takes about five minutes; a limit below that would halt every roll.
+	isRecoveryTime = isDuration(5*time.Minute, unbounded, `is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
+	// With less, a snapshot would be old before it is completed; a day is the greatest age of a nightly backup.
+	isSnapshotAge = isDuration(5*time.Minute, 24*time.Hour, `is no time from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`)
+	// With less, pods that merely start slowly would be taken for blocked.
+	isDrainTime = isDuration(5*time.Minute, unbounded, `is no time of at least 5 minutes; write one such as "2h", or remove the annotation to wait for ever`)
 )
 
 func (m manifest) snapshotMaxAge(g kopsspec.InstanceGroup) time.Duration {
@@ -121,28 +121,6 @@ func (m manifest) snapshotMaxAge(g kopsspec.InstanceGroup) time.Duration {
 	}
 	return duration(m.Metadata.Annotations, snapshotMaxAge)
 }
-
-// The bounds of snapshot-max-age: below the least, a snapshot would be old before it is completed; a day is
-// the greatest age of a nightly backup.
-const (
-	leastSnapshotAge = 5 * time.Minute
-	mostSnapshotAge  = 24 * time.Hour
-)
-
-var isSnapshotAge = isDuration(leastSnapshotAge, mostSnapshotAge, `is no time from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`)
-
-// Annotations of an InstanceGroup for what kops decides alone: it deletes pods that nothing would make
-// again, and gives up after 15 minutes.
-const (
-	drainUnmanaged  = "drain-unmanaged"
-	drainForceAfter = "drain-force-after"
-)
-
-// leastForce is the least time that a budget gets: shorter than that, pods that merely start slowly would
-// be taken for blocked.
-const leastForce = 5 * time.Minute
-
-var isDrainTime = isDuration(leastForce, unbounded, `is no time of at least 5 minutes; write one such as "2h", or remove the annotation to wait for ever`)
 
 // count reads 3 or "25%".
 func count(value any) (c topology.Count, ok bool) {

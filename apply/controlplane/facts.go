@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -153,14 +154,9 @@ func (f Facts) volumesMissing(n Node) []condition.Condition {
 func (f Facts) targetsMissing(n Node) []condition.Condition {
 	var missing []condition.Condition
 	for _, ref := range balancersOf(n.wanted) {
-		state := f.Targets[ref][n.Instance]
-		if state == TargetHealthy {
-			continue
+		if state := cmp.Or(f.Targets[ref][n.Instance], "not registered"); state != TargetHealthy {
+			missing = append(missing, condition.Of(condition.InstanceUnhealthyAt, "instance", n.Instance, "state", state, "balancer", ref))
 		}
-		if state == "" {
-			state = "not registered"
-		}
-		missing = append(missing, condition.Of(condition.InstanceUnhealthyAt, "instance", n.Instance, "state", state, "balancer", ref))
 	}
 	return missing
 }

@@ -1,6 +1,7 @@
 package pricelist
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -64,12 +65,8 @@ func (o offer) published() string {
 // elsewhere tells whether the product is sold beside the region: in a local zone, a
 // wavelength zone or an Outpost.
 func (o offer) elsewhere() bool {
-	for _, field := range []string{"locationType", "fromLocationType"} {
-		if at := o.Product.Attributes[field]; at != "" && at != "AWS Region" {
-			return true
-		}
-	}
-	return false
+	beside := func(field string) bool { return cmp.Or(o.Product.Attributes[field], "AWS Region") != "AWS Region" }
+	return beside("locationType") || beside("fromLocationType")
 }
 
 // by are the values of some attributes.

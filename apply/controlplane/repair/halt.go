@@ -67,7 +67,7 @@ func (n Node) halted() Advice {
 	good := n.Marks.Halt.Good
 	switch {
 	case good == "":
-		return n.Group.haltAdvice(n.Zone, "it stays on that version, for no version is known to have worked"+n.others())
+		return n.Group.haltAdvice(n.Zone, n.andOthers("it stays on that version, for no version is known to have worked"))
 	case len(n.Missing) > 0 && (instance.Version == good || instance.ID == "" || n.Now.Sub(instance.Launched) < n.Limit):
 		a := n.Group.haltAdvice(n.Zone, fmt.Sprintf("it goes back to version %s: %s", good, n.Missing[0]))
 		if n.Now.Sub(instance.Launched) < n.Limit || instance.ID == "" {
@@ -81,14 +81,11 @@ func (n Node) halted() Advice {
 	if instance.Version == good {
 		state = "it runs version " + good + " again"
 	}
-	return n.Group.haltAdvice(n.Zone, state+n.others())
+	return n.Group.haltAdvice(n.Zone, n.andOthers(state))
 }
 
-func (n Node) others() string {
-	if len(n.Others) == 0 {
-		return ""
-	}
-	return ", " + strings.Join(n.Others, ", ")
+func (n Node) andOthers(state string) string {
+	return strings.Join(append([]string{state}, n.Others...), ", ")
 }
 
 // haltAdvice is the advice for a roll that only an author can resume.

@@ -69,7 +69,7 @@ var refusals = []refusal{
 			m.InstanceType, named[1], m.Image, named[2], m.InstanceGroup)
 	}, condition.Author},
 	{"InsufficientFreeAddressesInSubnet", regexp.MustCompile(`not enough free addresses in (?:the )?subnet(?: '(subnet-[0-9a-f]+)')?`), func(m Made, named []string) string {
-		return fmt.Sprintf("its subnet %shas no free addresses left: terminate what is not needed there, or give InstanceGroup %s more subnets", spaced(named[1]), m.InstanceGroup)
+		return fmt.Sprintf("its %s has no free addresses left: terminate what is not needed there, or give InstanceGroup %s more subnets", strings.TrimSpace("subnet "+named[1]), m.InstanceGroup)
 	}, condition.Operator},
 	{"InvalidKeyPair.NotFound", regexp.MustCompile(`key pair '([^']+)' does not exist`), func(_ Made, named []string) string {
 		return fmt.Sprintf("the key pair %s does not exist any more; the next reconcile makes it again if it is the cluster's own", named[1])
@@ -95,13 +95,6 @@ func called(name, id string) string {
 		return ""
 	}
 	return " (" + name + ")"
-}
-
-func spaced(id string) string {
-	if id == "" {
-		return ""
-	}
-	return id + " "
 }
 
 // vcpuQuota is the quota of on-demand instances that counts those of a type, by the letters that its

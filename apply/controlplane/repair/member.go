@@ -26,12 +26,7 @@ func (n Node) corrupt() Advice {
 }
 
 // waitsToJoin leaves a control-plane node alone whose instance stands ready for members that etcd does not list yet.
-func (n Node) waitsToJoin() Advice {
-	if n.Joins {
-		return Advice{Verb: none}
-	}
-	return Advice{}
-}
+func (n Node) waitsToJoin() Advice { return noneIf(n.Joins) }
 
 // oneIsLost tells a damaged data folder from a broken instance: the instance carries another member that is well.
 func (n Node) oneIsLost() Advice {

@@ -88,6 +88,14 @@ var nodeRows = []row[Node]{
 // none is the advice of a row that settles that there is nothing to do, so that no later one is asked.
 const none Verb = "nothing"
 
+// noneIf settles that, or leaves the group to the later rows.
+func noneIf(so bool) Advice {
+	if so {
+		return Advice{Verb: none}
+	}
+	return Advice{}
+}
+
 // Judge says what is to be done about a control-plane group now.
 func (n Node) Judge() Advice {
 	n.Limit = n.limit()
@@ -152,10 +160,8 @@ func (n Node) zoneDown() Advice {
 func (n Node) lost() Advice {
 	a := Advice{Verb: Wait}
 	switch {
-	case len(n.Instances) > 1:
-		return Advice{Verb: none} // one of them is about to go
-	case len(n.Instances) == 1:
-		return Advice{}
+	case len(n.Instances) > 0:
+		return noneIf(len(n.Instances) > 1) // of several, one is about to go
 	case n.Desired == 0:
 		a.Reason = condition.Of(condition.GroupWantsNone, "group", n.Ref, "name", n.Ref.Name)
 	case n.Suspended:
@@ -193,20 +199,12 @@ func (g Group) unproven() bool {
 }
 
 // rolls leaves an instance that is about to be replaced to its roll, which goes on from wherever it is.
-func (n Node) rolls() Advice {
-	if n.Rolls {
-		return Advice{Verb: none}
-	}
-	return Advice{}
-}
+func (n Node) rolls() Advice { return noneIf(n.Rolls) }
 
 // boots gives a new instance its time; settling tells what it misses.
 func (n Node) boots() Advice {
 	instance, _ := n.instance()
-	if n.Now.Sub(instance.Launched) < n.Limit {
-		return Advice{Verb: none}
-	}
-	return Advice{}
+	return noneIf(n.Now.Sub(instance.Launched) < n.Limit)
 }
 
 // unhealthy gives an instance that had been ready the same time, from when it was first missed. That Quorate could not

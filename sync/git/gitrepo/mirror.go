@@ -1,6 +1,7 @@
 package gitrepo
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -28,10 +29,7 @@ const (
 // mirrorDir names the mirror after the repository, so that two repositories never share one and
 // a person can tell them apart. The branch is part of the name because its head is remembered.
 func mirrorDir(cfg Config) string {
-	follows := cfg.Branch
-	if follows == "" {
-		follows = "\x00" + cfg.Follows() // no branch is called so
-	}
+	follows := cmp.Or(cfg.Branch, "\x00"+cfg.Follows()) // no branch is called so
 	sum := sha256.Sum256([]byte(redact(cfg.URL) + "\x00" + follows))
 	base := strings.TrimSuffix(filepath.Base(redact(cfg.URL)), ".git")
 	return filepath.Join(cfg.Dir, odd.ReplaceAllString(base, "-")+"-"+hex.EncodeToString(sum[:6])+".git")

@@ -91,11 +91,9 @@ func readRecord(t Tree, name string) (written, error) {
 	text := strings.TrimSuffix(string(data), "\n")
 	var r Record
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
-		// Verify reports the damage; the chain goes on behind it.
-		r = Record{}
+		r = Record{} // Verify reports the damage; the chain goes on behind it
 	}
-	cluster, sequence, _ := place(name)
-	r.Cluster, r.Sequence = cluster, sequence
+	r.Cluster, r.Sequence, _ = place(name)
 	return written{r, hash([]byte(text))}, nil
 }
 

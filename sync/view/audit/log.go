@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -183,11 +184,9 @@ func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (i
 	l.mu.Unlock()
 	err := l.cfg.Write(ctx, func(t Tree) error { // and changes nothing
 		w, err := head(t, cluster)
-		for err == nil && w.Sequence > 0 && (w.Manifest == "" || slices.Contains(commits, w.Commit)) {
-			if all = append(all, w.Record); w.Sequence == 1 {
-				break
-			}
-			w, err = readRecord(t, recordPath(cluster, w.Sequence-1))
+		for n := w.Sequence; n > 0 && err == nil && (w.Manifest == "" || slices.Contains(commits, w.Commit)); n-- {
+			w, err = readRecord(t, recordPath(cluster, n))
+			all = append(all, w.Record)
 		}
 		return err
 	})
@@ -234,10 +233,7 @@ func (l *Log) keep(r Record) error {
 
 // complete fills in what the caller need not know.
 func (l *Log) complete(r Record) Record {
-	if r.ID == "" {
-		r.ID = rand.Text()
-	}
-	r.Version, r.Holder = l.cfg.Version, l.cfg.Holder
+	r.ID, r.Version, r.Holder = cmp.Or(r.ID, rand.Text()), l.cfg.Version, l.cfg.Holder
 	return r.tidy()
 }
 
