@@ -91,7 +91,6 @@ func isMoment(_ manifest, value string) string {
 	return ""
 }
 
-// unbounded is the longest time that there is.
 const unbounded time.Duration = math.MaxInt64
 
 // isDuration checks for a time within bounds. The complaint stands behind the value.

@@ -56,3 +56,65 @@ func TestADamagedTagMovesNoPinAndIsRemoved(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryMarkIsReadAsItWasWrittenAndFitsATag(t *testing.T) {
+	for _, fields := range subsets(
+		func(m *Mark) { m.Digest = strings.Repeat("f", 20) },
+		func(m *Mark) { m.Instance = "i-0123456789abcdef0" },
+		func(m *Mark) { m.Version = "10000" },
+		func(m *Mark) { m.Good = "9999" },
+		func(m *Mark) { m.Image = "ami-0123456789abcdef0" },
+		func(m *Mark) { m.Count = 10 },
+		func(m *Mark) { m.Limit = 100*time.Hour + 30*time.Second },
+		func(m *Mark) { m.Doubt = true },
+	) {
+		mark := Mark{At: now}
+		for _, set := range fields {
+			set(&mark)
+		}
+		text := mark.String()
+		if d := cmp.Diff(mark, parse(text)); d != "" || len(text) > 256 || len(strings.Fields(text)) != len(fields)+1 {
+			t.Fatalf("%q is read as (-want +got):\n%s", text, d)
+		}
+	}
+}
+
+// Any user who may tag a group can write a mark. None of them replaces a witness.
+func TestNoTagEndsAnInstanceThatFewerThanTwoWitnessesAreAgainst(t *testing.T) {
+	values := []string{
+		"", "instance=i-new", "at=0001-01-01T00:00:00Z instance=i-new doubt=true",
+		"at=1970-01-01T00:00:00Z for=new instance=i-new version=6 good=7 count=-1 limit=-1h",
+		"at=1970-01-01T00:00:00Z for=new instance=i-new doubt=true",
+		"at=9999-12-31T23:59:59Z for=new instance=i-other version=7 good=6 count=99999999999999999999",
+	}
+	var tagged func(tags topology.Tags, keys []string)
+	tagged = func(tags topology.Tags, keys []string) {
+		if len(keys) > 0 {
+			for _, tags[keys[0]] = range values {
+				tagged(tags, keys[1:])
+			}
+			return
+		}
+		for _, seen := range []func(*Node){back, alone, unseen} {
+			for _, version := range []string{"6", "7"} {
+				n := master(time.Hour, seen)
+				n.Marks, n.Instances[0].Version = Read(tags, n.Digest), version
+				if a := n.Judge(); a.Verb == End || a.Verb == Halt {
+					t.Fatalf("%q lead to %q: %s", tags, a.Verb, a.Reason)
+				}
+			}
+		}
+	}
+	tagged(topology.Tags{}, []string{topology.TagHalted, topology.TagRolledFrom, topology.TagEnded, topology.TagUnhealthy})
+}
+
+func TestAHaltNamesItsManifestsAlsoAfterAnotherCommit(t *testing.T) {
+	tags := topology.Tags{topology.TagEnded: Mark{At: now, Digest: "second"}.String()}
+	if got := HaltedFor(tags); got != "" {
+		t.Errorf("without a halt it is %q", got)
+	}
+	tags[topology.TagHalted] = Mark{At: now, Digest: "first"}.String()
+	if got := HaltedFor(tags); got != "first" {
+		t.Errorf("it is %q", got)
+	}
+}

@@ -175,3 +175,70 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 		})
 	}
 }
+
+// Statuses and alerts show these times, and an operator decides by them whether to wait.
+func TestAReasonSaysSinceWhenAndUntilWhen(t *testing.T) {
+	const m = time.Minute
+	ago := func(d time.Duration) time.Time { return now.Add(-d) }
+	limited := func(n *Node) { n.Limit = 40 * m }
+	for name, c := range map[string]struct {
+		facts        Node
+		since, until time.Time
+	}{
+		"an outage begins when it is noticed":       {master(50 * m), now, ago(-15 * m)},
+		"and is repaired when its time is over":     {master(50*m, unhealthy(5*m, "i-new")), ago(5 * m), ago(-10 * m)},
+		"which the manifest may prolong":            {master(50*m, unhealthy(20*m, "i-new"), limited), ago(20 * m), ago(-20 * m)},
+		"a repair is about the outage":              {facts: master(50*m, unhealthy(20*m, "i-new")), since: ago(20 * m)},
+		"so is a doubt":                             {facts: master(50*m, inDoubt(20*m), alone), since: ago(20 * m)},
+		"a successor is missed since its launch":    {facts: master(20*m, endedBefore, unhealthy(50*m, "i-before")), since: ago(20 * m)},
+		"also if it is in doubt":                    {facts: master(20*m, endedBefore, unhealthy(50*m, "i-before"), alone), since: ago(20 * m)},
+		"so is the first of a template":             {facts: master(20*m, rolledFrom6), since: ago(20 * m)},
+		"a step back dates from the halt":           {facts: master(90*m, haltedAt7), since: ago(60 * m)},
+		"so does the end of the bad instance":       {facts: master(90*m, haltedAt7, pinned6), since: ago(60 * m)},
+		"and the wait for an author":                {facts: master(90*m, haltedAt7, pinned6, back), since: ago(60 * m)},
+		"a volume is asked for until it is forced":  {master(6*m, held("terminated", "attached")), ago(6 * m), ago(-4 * m)},
+		"and waited for as long":                    {master(6*m, held("terminated", "detaching")), ago(6 * m), ago(-4 * m)},
+		"force has no end":                          {facts: master(11*m, held("terminated", "detaching")), since: ago(11 * m)},
+		"nor has a volume on an instance that runs": {facts: master(11*m, held("running", "attached")), since: ago(11 * m)},
+		"a proven template may fail for ever":       {facts: master(0, launchFails(50*m, noRoom)), since: ago(50 * m)},
+	} {
+		if got := c.facts.Judge().Reason; !got.Since.Equal(c.since) || !got.Until.Equal(c.until) {
+			t.Errorf("%s: since %s until %s, want %s and %s: %s", name, got.Since, got.Until, c.since, c.until, got)
+		}
+	}
+}
+
+func TestATimeIsOverAtItsLimitAndNotASecondSooner(t *testing.T) {
+	for name, c := range map[string]struct {
+		facts  func(time.Duration) Node
+		before Verb
+		at     Verb
+	}{
+		"to boot":             {func(d time.Duration) Node { return master(d) }, "", Notice},
+		"to recover":          {func(d time.Duration) Node { return master(9*time.Hour, unhealthy(d, "i-new")) }, Wait, End},
+		"to prove a template": {func(d time.Duration) Node { return master(d, rolledFrom6) }, "", Halt},
+	} {
+		for written, limit := range map[time.Duration]time.Duration{0: 15 * time.Minute, 5 * time.Minute: 5 * time.Minute, 2 * time.Hour: 2 * time.Hour} {
+			for after, want := range map[time.Duration]Verb{limit - time.Second: c.before, limit: c.at} {
+				n := c.facts(after)
+				n.Limit = written
+				if got := n.Judge().Verb; got != want {
+					t.Errorf("%s, after %s of %s: %q, want %q", name, after, limit, got, want)
+				}
+			}
+		}
+	}
+}
+
+func TestAGroupCountsOnEveryInstanceThatIsNotLeavingIt(t *testing.T) {
+	for want, states := range map[bool]string{
+		true:  "Pending Pending:Wait Pending:Proceed Quarantined InService EnteringStandby Standby OneThatAWSAddsLater",
+		false: "Terminating Terminating:Wait Terminating:Proceed Terminated Detaching Detached",
+	} {
+		for state := range strings.FieldsSeq(states) {
+			if Counts(state) != want {
+				t.Errorf("an instance that is %s counts: %t", state, !want)
+			}
+		}
+	}
+}

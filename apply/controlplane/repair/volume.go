@@ -3,6 +3,7 @@ package repair
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -44,10 +45,7 @@ func (n Node) volumeInUse() Advice {
 }
 
 func (n Node) release(v Volume, instance Instance) Advice {
-	since := instance.Launched
-	if v.HolderEnded.After(since) {
-		since = v.HolderEnded
-	}
+	since := slices.MaxFunc([]time.Time{instance.Launched, v.HolderEnded}, time.Time.Compare)
 	waited := n.Now.Sub(since)
 	if waited < DetachAfter || v.Ending {
 		return Advice{}

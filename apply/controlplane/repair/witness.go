@@ -47,10 +47,11 @@ func Failing(all []Witness) bool {
 func (n Node) unseen() Advice {
 	known := func(c condition.Condition) bool { return !c.Unseen() }
 	against := func(w Witness) bool { return w.Says == Unhealthy }
-	if slices.ContainsFunc(n.Missing, known) || slices.ContainsFunc(n.Witnesses, against) {
+	instance, _ := n.instance()
+	timed := n.Marks.Unhealthy.Instance == instance.ID && !n.Marks.Unhealthy.Doubt // the next row stops that clock
+	if timed || slices.ContainsFunc(n.Missing, known) || slices.ContainsFunc(n.Witnesses, against) {
 		return Advice{}
 	}
-	instance, _ := n.instance()
 	return Advice{Verb: Wait, Instance: instance.ID, Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", n.Missing[0])}
 }
 
