@@ -215,7 +215,7 @@ func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reas
 		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
 	}
 	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", commit, "trigger", reason, "state", state,
-		"changes", len(result.Planned.Plan.Changes), "text", text, "code", result.Why().Code)
+		"changes", len(result.Planned.Plan.Changes), "text", m.changes+text, "code", result.Why().Code)
 	if s.cfg.OnResult != nil {
 		s.cfg.OnResult(reason, want, result)
 	}
