@@ -42,11 +42,11 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 	ends := cmp.Or(own.DrainAndTerminate, all.DrainAndTerminate)
 	return topology.RollingUpdate{
 		MaxSurge: surge, MaxUnavailable: missing, SurgeOnly: ends != nil && !*ends,
-		Unmanaged:  g.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
-		ForceAfter: duration(g.Metadata.Annotations, drainForceAfter),
-		RollAt:     m.rollTimes(g),
-		MaxAge:     cmp.Or(duration(g.Metadata.Annotations, maxInstanceAge), duration(m.Metadata.Annotations, maxInstanceAge)),
-		BackWithin: cmp.Or(duration(g.Metadata.Annotations, backWithin), duration(m.Metadata.Annotations, backWithin), topology.DefaultBackWithin),
+		Unmanaged:   g.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
+		ForceAfter:  duration(g.Metadata.Annotations, drainForceAfter),
+		RollAt:      m.rollTimes(g),
+		MaxAge:      cmp.Or(duration(g.Metadata.Annotations, maxInstanceAge), duration(m.Metadata.Annotations, maxInstanceAge)),
+		ReadyWithin: cmp.Or(duration(g.Metadata.Annotations, readyWithin), duration(m.Metadata.Annotations, readyWithin), topology.DefaultReadyWithin),
 
 		AllowDowntime:  g.Role() == kopsspec.ControlPlane && (m.Metadata.Annotations[annotationPrefix+allowDowntime] == "true" || g.Metadata.Annotations[annotationPrefix+allowDowntime] == "true"),
 		SnapshotMaxAge: m.snapshotMaxAge(g),
@@ -72,15 +72,17 @@ func (m manifest) rollTimes(g kopsspec.InstanceGroup) []time.Time {
 	return times
 }
 
-// Annotations of Cluster and InstanceGroup about which instances are replaced, and how long that may take.
+// Annotations about which instances are replaced, and how. kops decides the last two alone: it deletes pods that nothing
+// would make again, and gives up after 15 minutes.
 const (
-	rollAt         = "roll-at"
-	maxInstanceAge = "max-instance-age"
-	backWithin     = "back-within"
+	rollAt          = "roll-at"
+	maxInstanceAge  = "max-instance-age"
+	readyWithin     = "ready-within"
+	allowDowntime   = "allow-downtime"
+	snapshotMaxAge  = "snapshot-max-age"
+	drainUnmanaged  = "drain-unmanaged"
+	drainForceAfter = "drain-force-after"
 )
-
-// leastAge keeps instances from being replaced for most of their time: a large group takes hours.
-const leastAge = 24 * time.Hour
 
 func isMoment(_ manifest, value string) string {
 	if _, err := time.Parse(time.RFC3339, value); err != nil {
@@ -89,7 +91,6 @@ func isMoment(_ manifest, value string) string {
 	return ""
 }
 
-// unbounded is the longest time that there is.
 const unbounded time.Duration = math.MaxInt64
 
 // isDuration checks for a time within bounds. The complaint stands behind the value.
@@ -102,17 +103,15 @@ func isDuration(least, most time.Duration, complaint string) func(manifest, stri
 	}
 }
 
-var isAge = isDuration(leastAge, unbounded, `is no time of at least 24 hours; write hours, such as "720h" for 30 days`)
-
-var isRecoveryTime = isDuration(leastBack, unbounded, `is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
-
-// leastBack is about what an instance takes that boots well; a limit below it would halt every roll.
-const leastBack = 5 * time.Minute
-
-// Annotations about replacing control-plane nodes.
-const (
-	allowDowntime  = "allow-downtime"
-	snapshotMaxAge = "snapshot-max-age"
+var (
+	// With less, instances would be replaced for most of their time: a large group takes hours.
+	isAge = isDuration(24*time.Hour, unbounded, `is no time of at least 24 hours; write hours, such as "720h" for 30 days`)
+	// An instance that boots well takes about five minutes; a limit below that would halt every roll.
+	isRecoveryTime = isDuration(5*time.Minute, unbounded, `is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
+	// With less, a snapshot would be old before it is completed; a day is the greatest age of a nightly backup.
+	isSnapshotAge = isDuration(5*time.Minute, 24*time.Hour, `is no time from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`)
+	// With less, pods that merely start slowly would be taken for blocked.
+	isDrainTime = isDuration(5*time.Minute, unbounded, `is no time of at least 5 minutes; write one such as "2h", or remove the annotation to wait for ever`)
 )
 
 func (m manifest) snapshotMaxAge(g kopsspec.InstanceGroup) time.Duration {
@@ -121,28 +120,6 @@ func (m manifest) snapshotMaxAge(g kopsspec.InstanceGroup) time.Duration {
 	}
 	return duration(m.Metadata.Annotations, snapshotMaxAge)
 }
-
-// The bounds of snapshot-max-age: below the least, a snapshot would be old before it is completed; a day is
-// the greatest age of a nightly backup.
-const (
-	leastSnapshotAge = 5 * time.Minute
-	mostSnapshotAge  = 24 * time.Hour
-)
-
-var isSnapshotAge = isDuration(leastSnapshotAge, mostSnapshotAge, `is no time from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`)
-
-// Annotations of an InstanceGroup for what kops decides alone: it deletes pods that nothing would make
-// again, and gives up after 15 minutes.
-const (
-	drainUnmanaged  = "drain-unmanaged"
-	drainForceAfter = "drain-force-after"
-)
-
-// leastForce is the least time that a budget gets: shorter than that, pods that merely start slowly would
-// be taken for blocked.
-const leastForce = 5 * time.Minute
-
-var isDrainTime = isDuration(leastForce, unbounded, `is no time of at least 5 minutes; write one such as "2h", or remove the annotation to wait for ever`)
 
 // count reads 3 or "25%".
 func count(value any) (c topology.Count, ok bool) {

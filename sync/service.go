@@ -105,6 +105,8 @@ type member struct {
 	// else was said since. Only the reconcile at work touches the two.
 	calmOf string
 	calmAt time.Time
+	// changes is what the trail said last of the commit changesOf. Only the reconcile at work touches the two.
+	changesOf, changes string
 	// observed says that a reconcile was made since the service started. Only the reconcile at work touches it.
 	observed bool
 }
@@ -212,8 +214,11 @@ func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reas
 	if state == commitstatus.Pending && gone {
 		state, text = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
 	}
+	if state != commitstatus.Success || m.changesOf != commit || m.changes == "" { // a success that stands costs no request
+		m.changesOf, m.changes = commit, s.changes(ctx, want, state, commit)
+	}
 	if valid { // a pause must not overwrite what an earlier commit was told: it may have been refused
-		s.post(ctx, commit, want.Name, state, text)
+		s.post(ctx, commit, want.Name, state, m.changes+text)
 		s.endPending(ctx, commit, want, state, text)
 		s.tellDrift(ctx, m, commit, want, result)
 	}
@@ -224,7 +229,7 @@ func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reas
 		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
 	}
 	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", commit, "trigger", reason, "state", state,
-		"changes", len(result.Planned.Plan.Changes), "text", text, "code", result.Why().Code)
+		"changes", len(result.Planned.Plan.Changes), "text", m.changes+text, "code", result.Why().Code)
 	if s.cfg.OnResult != nil {
 		s.cfg.OnResult(reason, want, result)
 	}

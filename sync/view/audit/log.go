@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -29,6 +30,7 @@ type Recorder interface {
 	Interrupt(ctx context.Context, cluster, reason string) error
 	// Flush pushes what could not be pushed before.
 	Flush(ctx context.Context) error
+	Changes(ctx context.Context, cluster string, commits ...string) (int, error)
 }
 
 // Config is what a [Log] works with.
@@ -174,6 +176,31 @@ func (l *Log) Home(ctx context.Context, cluster string) (Home, error) {
 	return home, nil
 }
 
+// Changes counts the resources of a cluster that were changed to apply its latest commits, by whichever service.
+// Records that wait to be pushed count, too. Refusals, repairs and upkeep do not.
+func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (int, error) {
+	l.mu.Lock()
+	all, unread := l.spool.list("wait-*.json") // before the notes, to which they may move meanwhile
+	l.mu.Unlock()
+	err := l.cfg.Write(ctx, func(t Tree) error { // and changes nothing
+		w, err := head(t, cluster)
+		for n := w.Sequence; n > 0 && err == nil && (w.Manifest == "" || slices.Contains(commits, w.Commit)); n-- {
+			w, err = readRecord(t, recordPath(cluster, n))
+			all = append(all, w.Record)
+		}
+		return err
+	})
+	changed := map[string]bool{}
+	for _, r := range all {
+		for _, s := range r.Steps {
+			if r.Cluster == cluster && slices.Contains(commits, r.Commit) && !r.Upkeep && r.Result != Refused && s.Effect != "repair" {
+				changed[s.Ref] = true
+			}
+		}
+	}
+	return len(changed), errors.Join(unread, err)
+}
+
 // addressed says why there is no place for the record.
 func (r Record) addressed() error {
 	if !clusterName.MatchString(r.Cluster) || len(r.Cluster) > 253 {
@@ -206,10 +233,7 @@ func (l *Log) keep(r Record) error {
 
 // complete fills in what the caller need not know.
 func (l *Log) complete(r Record) Record {
-	if r.ID == "" {
-		r.ID = rand.Text()
-	}
-	r.Version, r.Holder = l.cfg.Version, l.cfg.Holder
+	r.ID, r.Version, r.Holder = cmp.Or(r.ID, rand.Text()), l.cfg.Version, l.cfg.Holder
 	return r.tidy()
 }
 
