@@ -54,8 +54,9 @@ func assemble(store string, files []File, r *report) []manifest {
 func keptIn(store string, c kopsspec.Cluster) kopsspec.Cluster {
 	if store != "" && c.Spec.ConfigBase == "" {
 		c.Spec.ConfigBase = strings.TrimSuffix(store, "/") + "/" + c.Name()
-		c.Raw = maps.Clone(c.Raw)
-		c.Raw["configBase"] = c.Spec.ConfigBase
+		spec := map[string]any{} // the document may have none
+		maps.Copy(spec, c.Raw)
+		c.Raw, spec["configBase"] = spec, c.Spec.ConfigBase
 	}
 	return c
 }
@@ -83,31 +84,8 @@ func regionOf(zone string) string {
 	return strings.TrimRight(zone, "abcdefghijklmnopqrstuvwxyz")
 }
 
-// testPartition is that of kops's own test regions, whose manifests mention other partitions at will.
-const testPartition = "aws-test"
-
-// partitions are the AWS partitions by the prefix of their regions' names. us-test is kops's own, for
-// regions that do not exist.
-var partitions = []struct{ prefix, partition string }{
-	{"us-gov-", "aws-us-gov"},
-	{"cn-", "aws-cn"},
-	{"us-isob-", "aws-iso-b"},
-	{"us-isof-", "aws-iso-f"},
-	{"us-iso-", "aws-iso"},
-	{"eu-isoe-", "aws-iso-e"},
-	{"eusc-", "aws-eusc"},
-	{"us-test-", testPartition},
-}
-
 // partition is the part of AWS that the cluster is in, as in aws or aws-cn.
-func (m manifest) partition() string {
-	for _, p := range partitions {
-		if strings.HasPrefix(m.region, p.prefix) {
-			return p.partition
-		}
-	}
-	return "aws"
-}
+func (m manifest) partition() string { return topology.Partition(m.region) }
 
 // ref names an owned resource after the cluster: PREFIX.CLUSTER.
 func (m manifest) ref(kind topology.Kind, prefix string) topology.Ref {

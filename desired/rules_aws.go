@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/topology"
 )
 
 var awsRules = []rule{
@@ -122,10 +123,10 @@ func checkARN(r *report, m manifest, s kopsspec.Source, path, text string, sorts
 	switch {
 	case i < 0:
 		r.errorf(s, path, "%q is not the ARN of a %s; write one such as %s", text, sorts[0].what, sorts[0].example(m))
-	case m.partition() == testPartition:
+	case m.partition() == topology.TestPartition:
 		// what is in regions that do not exist is nowhere else either
 	case parts[1] != m.partition() || sorts[i].regional && parts[3] != m.region:
-		r.errorf(s, path, "the %s is in %s, and cannot be reached from %s of %s, where the cluster is; write one such as %s", sorts[i].what, strings.Trim(parts[3]+" of "+parts[1], " of"), m.region, m.partition(), sorts[i].example(m))
+		r.errorf(s, path, "the %s is in %s, and cannot be reached from %s of %s, where the cluster is; write one such as %s", sorts[i].what, strings.TrimPrefix(parts[3]+" of "+parts[1], " of "), m.region, m.partition(), sorts[i].example(m))
 	}
 }
 

@@ -59,8 +59,7 @@ func (c Cluster) Sketch(account string) rendering.Request {
 
 // StateStore is the URL that the cluster's folder is in, as in kops's --state.
 func (c Cluster) StateStore() string {
-	store, _, _ := strings.Cut(c.ConfigBase, "/"+c.Name)
-	return store
+	return strings.TrimSuffix(strings.TrimRight(c.ConfigBase, "/"), "/"+c.Name)
 }
 
 // givenNetwork makes up the ranges that the manifest leaves to AWS.

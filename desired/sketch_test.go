@@ -31,3 +31,10 @@ func wantOne(t *testing.T, edits ...edit) Cluster {
 	t.Helper()
 	return asked(t, buildOne(t, edits...))
 }
+
+func TestAStateStoreMayBeNamedAfterItsCluster(t *testing.T) {
+	c := Cluster{Name: "ha.example.com", ConfigBase: "s3://ha.example.com-state/ha.example.com/"}
+	if got := c.StateStore(); got != "s3://ha.example.com-state" {
+		t.Errorf("the store is %s", got)
+	}
+}

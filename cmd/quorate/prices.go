@@ -71,6 +71,9 @@ func refreshPrices(c *cobra.Command, regions []string) error {
 	if err != nil {
 		return err
 	}
+	if file == "" {
+		return errors.New("there is no configuration folder to keep prices in; set HOME or XDG_CONFIG_HOME")
+	}
 	for _, name := range regions {
 		clients, err := awsapi.Load(c.Context(), awsapi.Options{Region: pricelist.Endpoint(name), SessionName: "quorate"})
 		if err != nil {

@@ -98,6 +98,7 @@ func (r *reach) plansProposals(known prices.Table) func(context.Context, desired
 		r.mu.Lock()
 		if len(r.open) >= maxReaders {
 			clear(r.open)
+			r.kept.Clear()
 		}
 		r.mu.Unlock()
 		planner, err := r.planner(ctx, c)

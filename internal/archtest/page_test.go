@@ -70,6 +70,7 @@ func TestTheArchitecturePageSaysWhatTheCodeIs(t *testing.T) {
 // written are the doors between rooms as a flowchart, and the questions of all packages in them, the highest room first.
 func written(from map[string][]string, questions map[string]string) string {
 	depth, b := depths(from), &strings.Builder{}
+	depth["sim"] = -1 // the product first
 	rooms := slices.SortedFunc(maps.Keys(from), func(a, b string) int { return cmp.Or(depth[b]-depth[a], cmp.Compare(a, b)) })
 	b.WriteString("\n```mermaid\nflowchart TD\n")
 	for _, room := range rooms {
@@ -89,10 +90,10 @@ func written(from map[string][]string, questions map[string]string) string {
 	return b.String()
 }
 
-// direct are the doors of a room to where no other of its doors leads.
+// direct are the doors of a room to where no other of its doors leads. The product goes through no simulator.
 func direct(from map[string][]string, room string) []string {
 	return slices.DeleteFunc(slices.Clone(from[room]), func(to string) bool {
-		return slices.ContainsFunc(from[room], func(other string) bool { return other != to && reaches(from, other, to) })
+		return slices.ContainsFunc(from[room], func(other string) bool { return other != to && other != "sim" && reaches(from, other, to) })
 	})
 }
 

@@ -56,16 +56,6 @@ func (s Scope) regions() []string {
 	return slices.DeleteFunc(s.each(func(c Cluster) []string { return []string{c.Region} }), func(name string) bool { return name == "" })
 }
 
-// partition is the part of AWS that the region belongs to.
-func (c Cluster) partition() string {
-	for prefix, partition := range map[string]string{"cn-": "aws-cn", "us-gov-": "aws-us-gov"} {
-		if strings.HasPrefix(c.Region, prefix) {
-			return partition
-		}
-	}
-	return "aws"
-}
-
 // arn names things of a service in the cluster's region, or of one that knows no regions.
 func (s Scope) arn(service string, names func(Cluster) []string) func(Cluster) []string {
 	return func(c Cluster) []string {
@@ -82,7 +72,7 @@ func (s Scope) arn(service string, names func(Cluster) []string) func(Cluster) [
 			if s.Account != "" && ownerless(service, name) {
 				owner = ""
 			}
-			arns = append(arns, strings.Join([]string{"arn", c.partition(), service, region, owner, name}, ":"))
+			arns = append(arns, strings.Join([]string{"arn", topology.Partition(c.Region), service, region, owner, name}, ":"))
 		}
 		return arns
 	}

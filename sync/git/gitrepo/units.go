@@ -78,7 +78,7 @@ func Manifests(files []File) []File {
 
 // group applies the rule written at Unit.
 func group(all []manifest, refused []Refused) Listing {
-	out := Listing{Refused: refused}
+	var out Listing
 	clusterDirs := map[string]bool{}
 	for _, m := range all {
 		if m.content.cluster {
@@ -86,6 +86,15 @@ func group(all []manifest, refused []Refused) Listing {
 		}
 	}
 	units := map[string][]manifest{}
+	for _, r := range refused {
+		// A link or submodule may stand for a folder of instance groups. At the root it mostly is another tool's.
+		m := manifest{path: r.Path, refused: r.Reason}
+		if dir, ok := home(m, clusterDirs); ok && dir != "." && path.Ext(r.Path) == "" {
+			units[dir] = append(units[dir], m)
+		} else {
+			out.Refused = append(out.Refused, r)
+		}
+	}
 	for _, m := range all {
 		switch dir, ok := home(m, clusterDirs); {
 		case ok:

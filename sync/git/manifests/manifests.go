@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
@@ -83,7 +84,15 @@ func (m *Reader) read(u gitrepo.Unit, store string) Unit {
 	for _, f := range u.Files {
 		files = append(files, desired.File{Name: f.Path, Data: f.Data})
 	}
-	clusters, problems := desired.BuildIn(store, files, m.Judge)
+	var clusters []desired.Cluster
+	var problems []desired.Problem
+	if bug := func() (bug error) { // manifests are hostile input, and one bug must not end the service for all
+		defer condition.Recover(&bug)
+		clusters, problems = desired.BuildIn(store, files, m.Judge)
+		return nil
+	}(); bug != nil {
+		u.Refused = append(u.Refused, gitrepo.Refused{Path: u.Path, Reason: bug.Error()})
+	}
 	for _, r := range u.Refused {
 		problems = append(problems, desired.Problem{File: r.Path, Severity: desired.Error, Message: r.Reason})
 	}

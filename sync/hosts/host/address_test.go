@@ -56,6 +56,7 @@ func TestAnAddressThatCannotBeUsedIsSaid(t *testing.T) {
 		{Repository: "https://git.example.com/a/b", Kind: Gitea, URL: "https://me:secret@git.example.com"},
 		{Repository: "https://git.example.com/a/b", Kind: Gitea},
 		{Repository: "https://git.example.com/a/b", Kind: Gitea, TokenFile: "x", App: App{ID: 1}},
+		{Repository: "https://git.example.com/a/b", Kind: Gitea, App: App{ID: 1}},
 	} {
 		if h, err := Open(cfg); err == nil {
 			t.Errorf("%+v is %s", cfg, h)

@@ -54,11 +54,11 @@ func readSecretFile(path string) ([]byte, error) {
 }
 
 // credential is how the configuration says that we speak to the host.
-func (cfg Config) credential() (credential, error) {
+func (cfg Config) credential(kind Kind) (credential, error) {
 	switch {
 	case cfg.App != App{} && cfg.TokenFile != "":
 		return nil, errors.New("give a token file or a GitHub App, not both")
-	case cfg.App != App{}:
+	case cfg.App != App{} && kind == GitHub:
 		return nil, nil // github.go makes it, since an app's token comes from the host itself
 	case cfg.TokenFile == "":
 		return nil, errors.New("it needs a file with an access token")
@@ -177,7 +177,7 @@ func GitLogin(cfg Config) (func(ctx context.Context) (username, password string,
 	if err != nil || at.kind == Git || cfg.URL != "" || cfg.TokenFile == "" && cfg.App == (App{}) {
 		return nil, err
 	}
-	as, err := cfg.credential()
+	as, err := cfg.credential(at.kind)
 	if err != nil {
 		return nil, err
 	}

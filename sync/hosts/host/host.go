@@ -132,7 +132,7 @@ func Open(cfg Config) (Host, error) {
 	if at.kind == Git {
 		return plain{cfg.Notes}, nil
 	}
-	as, err := cfg.credential()
+	as, err := cfg.credential(at.kind)
 	if err != nil {
 		return nil, fmt.Errorf("speak to %s: %w", at, err)
 	}

@@ -1,6 +1,7 @@
 package review
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -49,9 +50,9 @@ func (s *Service) forget(number int) {
 // goodbye hears a pull request as it was checked last. Its commits are here; where it was merged to is not
 // checked, for there everything of it is done.
 func (s *Service) goodbye(ctx context.Context, pr host.PullRequest) error {
-	p := s.pulls[pr.Number]
-	if p == nil || p.seen.Head != pr.Head {
-		p = &pull{}
+	p := cmp.Or(s.pulls[pr.Number], &pull{})
+	if p.seen.Head != pr.Head {
+		p = &pull{goodbyes: p.goodbyes}
 		s.pulls[pr.Number] = p
 		var err error
 		if p.touched, err = s.between(pr); err != nil {
