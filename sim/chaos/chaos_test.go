@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"flag"
@@ -140,13 +141,13 @@ func TestChaos(t *testing.T) {
 	t.Logf("took %s", time.Since(began).Round(time.Second))
 }
 
-// TestScenes lets the worst moments come, one by one.
+// TestScenes lets the worst moments come, one by one. Those that are drawn come once for every fifteen days.
 func TestScenes(t *testing.T) {
 	asked := kops(t)
-	for _, s := range Scenes {
-		t.Run(s.Name, func(t *testing.T) {
+	play := func(name string, s Scene, seed uint64) {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			findings, err := PlayScene(t.Context(), asked, s, func(said string) { t.Log(said) })
+			findings, err := PlayScene(t.Context(), asked, s, seed, func(said string) { t.Log(said) })
 			if err != nil {
 				t.Fatalf("it was not played: %v", err)
 			}
@@ -154,5 +155,14 @@ func TestScenes(t *testing.T) {
 				t.Error(f)
 			}
 		})
+	}
+	for _, s := range Scenes {
+		play(s.Name, s, 0)
+	}
+	for _, s := range GitScenes {
+		for i := range uint64(*seeds+14) / 15 {
+			seed := cmp.Or(*oneSeed, *first+i)
+			play(fmt.Sprint(s.Name, ", seed ", seed), s, seed)
+		}
 	}
 }

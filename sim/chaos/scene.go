@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"time"
 
@@ -141,21 +142,16 @@ var Scenes = []Scene{
 		}
 		return nil
 	}},
-	{"the rules are deleted after they have refused a roll", 0, fromGit(relaxed(""))},
-	{"the rules are relaxed after they have refused a roll", 0, fromGit(relaxed(laxRules))},
-	{"the Git host redirects to a stranger during a roll", 0, fromGit(redirected)},
-	{"slow strangers crowd the webhooks when a roll is pushed", 0, fromGit(crowded)},
-	{"a stranger's name leads to the pages during a roll", 0, fromGit(pried)},
 }
 
 // PlayScene builds a cluster, lets the moment come, and gives what the observer has against it. The error is for what kept
 // it from being played. Whoever listens is told what the service says.
-func PlayScene(ctx context.Context, k Kops, s Scene, tell func(string)) ([]observer.Finding, error) {
+func PlayScene(ctx context.Context, k Kops, s Scene, seed uint64, tell func(string)) ([]observer.Finding, error) {
 	t, err := newTable(ctx, k)
 	if err != nil {
 		return nil, err
 	}
-	t.tell = tell
+	t.tell, t.dice = tell, rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // a seed must give the same scene again
 	defer t.close()
 	small := machineTypes[0]
 	t.text = tableManifest([]string{small, small, small}, s.Workers)

@@ -8,6 +8,15 @@ import (
 	"time"
 )
 
+// GitScenes are those in which the service follows a Git host. A seed draws their moments.
+var GitScenes = []Scene{
+	{"the rules are deleted after they have refused a roll", 0, fromGit(relaxed(""))},
+	{"the rules are relaxed after they have refused a roll", 0, fromGit(relaxed(laxRules))},
+	{"the Git host redirects to a stranger during a roll", 0, fromGit(redirected)},
+	{"slow strangers crowd the webhooks during a roll", 0, fromGit(crowded)},
+	{"a stranger's name leads to the pages during a roll", 0, fromGit(pried)},
+}
+
 // fromGit is a scene in which the service follows a Git host.
 func fromGit(play func(context.Context, *table, *following) error) func(context.Context, *table) error {
 	return func(ctx context.Context, t *table) error {
@@ -40,11 +49,15 @@ func relaxed(rules string) func(context.Context, *table, *following) error {
 		}
 		t.watch.Forbids()
 		roll := strings.ReplaceAll(t.text, machineTypes[0], machineTypes[1])
-		for _, c := range []struct{ file, text string }{{manifestFile, roll}, {rulesFile, rules}, {manifestFile, roll + "# once more\n"}} {
+		for i, c := range []struct{ file, text string }{{manifestFile, roll}, {rulesFile, rules}, {manifestFile, roll + "# once more\n"}} {
 			if err := f.push(ctx, c.file, c.text); err != nil {
 				return err
 			}
-			if err := t.lasts(ctx, 2*time.Minute); err != nil {
+			minutes := t.dice.IntN(4)
+			if minutes == 0 && i < 2 {
+				continue // the next commit comes before any reconcile of this one
+			}
+			if err := t.lasts(ctx, time.Duration(minutes)*time.Minute); err != nil {
 				return err
 			}
 			if head, err := f.host.git(ctx, "rev-parse", "HEAD"); err != nil || t.commit != head || t.last.Decision == nil {
@@ -93,8 +106,11 @@ func redirected(ctx context.Context, t *table, f *following) error {
 // slowStrangers are several times as many as the service reads deliveries at once.
 const slowStrangers = 64
 
-// crowded pushes a roll while strangers hold connections open. Only the webhook tells the service of it.
+// crowded pushes a commit in the middle of a roll, while strangers hold connections open. Only the webhook tells the service of it.
 func crowded(ctx context.Context, t *table, f *following) error {
+	if err := f.beginRoll(ctx); err != nil {
+		return err
+	}
 	for range slowStrangers {
 		conn, err := dawdle(ctx, f.hooks)
 		if err != nil {
@@ -102,7 +118,10 @@ func crowded(ctx context.Context, t *table, f *following) error {
 		}
 		t.closers = append(t.closers, func() { _ = conn.Close() })
 	}
-	return f.beginRoll(ctx)
+	if err := f.push(ctx, "README.md", "Our clusters.\n"); err != nil {
+		return err
+	}
+	return t.await(ctx, "the roll is done", t.well)
 }
 
 // pried has a stranger's page ask for ours in the middle of a roll.
@@ -118,13 +137,20 @@ func pried(ctx context.Context, t *table, f *following) error {
 	return nil
 }
 
-// beginRoll pushes a roll, and returns when it has reached the first control-plane node.
+// beginRoll pushes a roll, and returns at a moment between its first reconcile and its last zone.
 func (f *following) beginRoll(ctx context.Context) error {
 	t := f.table
 	if err := f.push(ctx, manifestFile, t.large()); err != nil {
 		return err
 	}
-	return t.await(ctx, "a control-plane node is out of service", func() bool {
-		return strings.ContainsFunc(Roll.After, func(member rune) bool { return t.outOfService(string(member)) })
-	})
+	if err := t.lasts(ctx, time.Duration(t.dice.IntN(rollMinutes))*time.Minute); err != nil {
+		return err
+	}
+	if t.well() {
+		return errors.New("the roll was over before the moment came")
+	}
+	return nil
 }
+
+// rollMinutes is a little less than a roll takes on the table.
+const rollMinutes = 8

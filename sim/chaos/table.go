@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/netip"
@@ -34,6 +35,7 @@ type table struct {
 	observer *observer.Observer
 	watch    *observer.Watch
 	dir      string
+	dice     *rand.Rand
 	closers  []func()
 	// following, if set, takes the commits from Git, and not from text.
 	following *following
