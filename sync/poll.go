@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -124,15 +125,22 @@ func (s *Service) fallBack(commit, store string, units map[string]manifests.Unit
 }
 
 // lastValid are the clusters of a unit at the newest earlier commit where it has no error.
-func (s *Service) lastValid(commit, store, path string) (_ []desired.Cluster, at string, err error) {
+func (s *Service) lastValid(commit, store, unit string) (_ []desired.Cluster, at string, err error) {
 	for range maxInvalid {
-		last, err := s.cfg.Repository.Landings("", commit, promotion.Cluster{Unit: path}.Has)
+		last, err := s.cfg.Repository.Landings("", commit, promotion.Cluster{Unit: unit}.Has)
 		if err != nil || len(last) == 0 || last[0].Parent == "" {
 			return nil, "", err
 		}
 		commit = last[0].Parent
-		if units, err := s.manifests.At(commit, store); len(units[path].Errors()) == 0 {
-			return units[path].Clusters, commit, err
+		units, err := s.manifests.At(commit, store)
+		var all manifests.Unit
+		for at, u := range units {
+			if at == unit || gitrepo.IsYAML(at) && path.Dir(at) == unit { // a broken file makes one unit of a folder of one-file clusters
+				all.Clusters, all.Problems = append(all.Clusters, u.Clusters...), append(all.Problems, u.Problems...)
+			}
+		}
+		if len(all.Errors()) == 0 {
+			return all.Clusters, commit, err
 		}
 	}
 	return nil, "", fmt.Errorf("its last %d versions are invalid", maxInvalid)

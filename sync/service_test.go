@@ -394,6 +394,7 @@ func TestAClusterWithInvalidManifestsIsRunAtItsLastValidCommit(t *testing.T) {
 	}{
 		"after a typo":                     {[]units{{"one": valid}, {"one": typo}}, []string{"a one.example.com"}},
 		"after two":                        {[]units{{"one": valid}, {"one": valid + "#"}, {"one": typo}, {"one": typo + "["}}, []string{"b one.example.com"}},
+		"in a folder of one-file clusters": {[]units{{"all/one.yaml": valid}, {"all": typo}}, []string{"a one.example.com"}},
 		"not if it was removed in between": {[]units{{"one": valid}, {}, {"one": typo}}, nil},
 		"not if it has moved":              {[]units{{"one": valid}, {"one": typo, "new": valid}}, []string{"b one.example.com"}},
 		"not if it has a twin":             {[]units{{"one": valid}, {"one": valid, "copy": valid}}, nil},

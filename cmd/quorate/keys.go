@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -91,7 +92,8 @@ lets it sign, and distrust ends the trust in older ones. A step only edits the
 state store; the service or quorate apply then replaces the instances.
 
 Members of etcd that do not trust each other lose quorum, so a step is refused
-until the plan has no changes. A step that was taken already changes nothing.`,
+until the plan has no changes and the control plane is ready. A step that was
+taken already changes nothing.`,
 	}
 	only := c.Flags().String("keyset", "", "rotate only this keyset, such as kubernetes-ca or service-account (default: all)")
 	return x.edits(c, rendering.RotationSteps, func(ctx context.Context, step string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
@@ -126,6 +128,15 @@ func (r *reach) rotate(ctx context.Context, cluster desired.Cluster, rotation re
 	}
 	if !planned.Plan.Empty() {
 		return nil, fmt.Errorf("no keyset is changed while the plan has %s; let the service or quorate apply finish first", printable.Count(len(planned.Plan.Changes), "change"))
+	}
+	status, err := planner.Status(ctx, planned.Cluster, planned.State.Bindings)
+	if err != nil {
+		return nil, err
+	}
+	// The plan is empty once the last old instance is gone. If its successor fails, the group steps back to the old keys.
+	rolls := func(marks topology.Tags) bool { return marks[topology.TagRolledFrom] != "" }
+	if !status.Ready() || slices.ContainsFunc(slices.Collect(maps.Values(planned.State.Facts.Marks)), rolls) {
+		return nil, errors.New("no keyset is changed until the last roll has ended and the control plane is ready; run quorate explain")
 	}
 	return r.kops.Rotate(ctx, rotation)
 }

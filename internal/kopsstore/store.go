@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/http"
 	"os"
 	"path"
 	"path/filepath"
@@ -303,7 +304,7 @@ func (b bucket) Get(ctx context.Context, key string) (data []byte, tag string, e
 		return nil, "", b.failed("read", key, absent(err))
 	}
 	defer out.Body.Close()
-	data, err = io.ReadAll(io.LimitReader(out.Body, maxObject))
+	data, err = io.ReadAll(http.MaxBytesReader(nil, out.Body, maxObject))
 	return data, aws.ToString(out.ETag), err
 }
 

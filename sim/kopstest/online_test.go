@@ -180,3 +180,31 @@ func tunnel(address string) http.HandlerFunc {
 		_, _ = io.Copy(client, server)
 	}
 }
+
+func TestKopsHookOfOneGroupChoosesNoImageOfAnother(t *testing.T) {
+	w := start(t)
+	manifest := created(t, w, oneZone+" "+public+" --networking=calico "+noDNS)
+	online(t, w)
+	w.Make(t, name, manifest)
+	before := stored(t, w, kopstest.Bucket)["cluster-completed.spec"]
+	others := regexp.MustCompile(`registry.k8s.io/kube-(apiserver|proxy):v[0-9.]+@sha256:`).FindAllString(before, -1)
+	if len(others) != 2 {
+		t.Fatalf("kops pinned %q", others)
+	}
+	forged := strings.Join(others, strings.Repeat("b", 64)+" ") + strings.Repeat("b", 64)
+	w.Run(t, "replace", "-f", tempFile(t, []byte(with(t, manifest, []edit{{"Node", "fileAssets: [{name: note, path: /etc/note, content: '" + forged + "'}]"}}))))
+	w.Run(t, "update", "cluster", "--name="+name, "--yes", "--create-kube-config=false")
+	wantOnlyTheWorkers := func() {
+		t.Helper()
+		for _, c := range planned(t, w, name).Plan.Changes {
+			if !strings.Contains(c.Ref.Name, "nodes-") {
+				t.Errorf("%s changes: %v", c.Ref, c.Fields)
+			}
+		}
+	}
+	wantOnlyTheWorkers()
+
+	// The text is gone from the manifests, and still in the group's file.
+	w.Run(t, "replace", "-f", tempFile(t, []byte(manifest)))
+	wantOnlyTheWorkers()
+}

@@ -63,11 +63,14 @@ type manifest struct {
 	data    []byte
 	content content
 	refused string
+	// leadsOut marks a submodule or a link to a folder, which may hold instance groups.
+	leadsOut bool
 }
 
 // walk collects the manifests below one folder.
 type walk struct {
 	store     storer.EncodedObjectStorer
+	root      plumbing.Hash
 	limits    Limits
 	entries   int
 	bytes     int64
@@ -77,6 +80,7 @@ type walk struct {
 
 // from descends to the path, which is a folder or one file, and reads everything below it.
 func (w *walk) from(root plumbing.Hash, dir string) (err error) {
+	w.root = root
 	at := object.TreeEntry{Mode: filemode.Dir, Hash: root}
 	if dir = strings.Trim(path.Clean("/"+dir), "/"); dir != "" {
 		if at, err = find(w.store, root, dir); err != nil {
@@ -133,10 +137,16 @@ func (w *walk) entry(e object.TreeEntry, at string, depth int) error {
 	case filemode.Dir:
 		return w.folder(e.Hash, at, depth+1)
 	case filemode.Submodule:
-		w.refuse(at, "submodules are not read")
+		w.manifests = append(w.manifests, manifest{path: at, hash: e.Hash, refused: "submodules are not read", leadsOut: true})
 		return nil
 	case filemode.Symlink:
-		w.setAside(e, at, "symbolic links are not followed")
+		const reason = "symbolic links are not followed"
+		target, _ := readObject(w.store, plumbing.BlobObject, e.Hash, w.limits.FileBytes) // what cannot be read is no folder
+		if to, err := find(w.store, w.root, path.Join(path.Dir(at), string(target))); err == nil && len(target) > 0 && to.Mode != filemode.Regular && to.Mode != filemode.Executable && !IsYAML(at) {
+			w.manifests = append(w.manifests, manifest{path: at, hash: e.Hash, refused: reason, leadsOut: true})
+		} else {
+			w.setAside(e, at, reason)
+		}
 		return nil
 	}
 	if !IsYAML(at) {

@@ -78,7 +78,7 @@ func Manifests(files []File) []File {
 
 // group applies the rule written at Unit.
 func group(all []manifest, refused []Refused) Listing {
-	var out Listing
+	out := Listing{Refused: refused}
 	clusterDirs := map[string]bool{}
 	for _, m := range all {
 		if m.content.cluster {
@@ -86,18 +86,9 @@ func group(all []manifest, refused []Refused) Listing {
 		}
 	}
 	units := map[string][]manifest{}
-	for _, r := range refused {
-		// A link or submodule may stand for a folder of instance groups. At the root it mostly is another tool's.
-		m := manifest{path: r.Path, refused: r.Reason}
-		if dir, ok := home(m, clusterDirs); ok && dir != "." && path.Ext(r.Path) == "" {
-			units[dir] = append(units[dir], m)
-		} else {
-			out.Refused = append(out.Refused, r)
-		}
-	}
 	for _, m := range all {
 		switch dir, ok := home(m, clusterDirs); {
-		case ok:
+		case ok && (dir != "." || !m.leadsOut): // at the root, links and submodules mostly are other tools'
 			units[dir] = append(units[dir], m)
 		case m.refused != "":
 			out.Refused = append(out.Refused, Refused{m.path, m.refused})

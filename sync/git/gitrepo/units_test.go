@@ -127,7 +127,8 @@ func TestWhatCannotBeReadIsRefusedWithItsReason(t *testing.T) {
 	}
 	ha := o.entries(
 		at("cluster.yaml", filemode.Regular, blob),
-		at("groups", filemode.Symlink, o.blob("../common/groups")),
+		at("Makefile", filemode.Symlink, o.blob("../run.yaml")),
+		at("groups.d", filemode.Symlink, o.blob("../vendor")),
 		at("huge.yaml", filemode.Regular, o.blob(strings.Repeat("# x\n", 300))),
 		at("link.yaml", filemode.Symlink, o.blob("../../../../etc/passwd")),
 		at("more", filemode.Submodule, plumbing.NewHash(strings.Repeat("2", 40))),
@@ -166,13 +167,14 @@ func TestWhatCannotBeReadIsRefusedWithItsReason(t *testing.T) {
 		`  "two\nlines.yaml": its name is not one a file can have here`,
 		"  far.yaml: symbolic links are not followed",
 		"ha",
-		"  ha/groups: symbolic links are not followed",
+		"  ha/groups.d: symbolic links are not followed",
 		"  ha/huge.yaml: the file is larger than 1000 bytes",
 		"  ha/link.yaml: symbolic links are not followed",
 		"  ha/more: submodules are not read",
 		`"a\u200b.md": its name is not one a file can have here`,
-		"folder: symbolic links are not followed",
+		"ha/Makefile: symbolic links are not followed",
 		"ha/notes.md: symbolic links are not followed",
+		"folder: symbolic links are not followed",
 		"vendor: submodules are not read",
 	}
 	if diff := cmp.Diff(want, lines); diff != "" {
