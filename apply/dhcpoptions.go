@@ -22,17 +22,13 @@ func (e env) dhcpOptions() row {
 			return awsapi.Texts(out.DhcpOptions, func(d ec2types.DhcpOptions) *string { return d.DhcpOptionsId }), nil
 		},
 		make: func(ctx context.Context, t task[topology.DHCPOptions]) (string, error) {
-			out, err := api.CreateDhcpOptions(ctx, &ec2.CreateDhcpOptionsInput{
+			return idFrom(ctx, api.CreateDhcpOptions, &ec2.CreateDhcpOptionsInput{
 				DhcpConfigurations: []ec2types.NewDhcpConfiguration{
 					{Key: aws.String("domain-name"), Values: []string{t.want.DomainName}},
 					{Key: aws.String("domain-name-servers"), Values: t.want.DomainNameServers},
 				},
 				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeDhcpOptions, t.want.Tags),
-			})
-			if err != nil {
-				return "", err
-			}
-			return aws.ToString(out.DhcpOptions.DhcpOptionsId), nil
+			}, func(out *ec2.CreateDhcpOptionsOutput) *string { return out.DhcpOptions.DhcpOptionsId })
 		},
 		tag:    e.tag,
 		remove: calling(api.DeleteDhcpOptions, func(t task[topology.DHCPOptions], in *ec2.DeleteDhcpOptionsInput) { in.DhcpOptionsId = &t.id }),

@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
@@ -31,11 +30,9 @@ func (e env) egressOnlyGateways() row {
 			}
 			return e.tokens().make(ctx, t.want.Ref(), in, func(token string) (string, error) {
 				in.ClientToken = &token
-				out, err := api.CreateEgressOnlyInternetGateway(ctx, in)
-				if err != nil {
-					return "", err
-				}
-				return aws.ToString(out.EgressOnlyInternetGateway.EgressOnlyInternetGatewayId), nil
+				return idFrom(ctx, api.CreateEgressOnlyInternetGateway, in, func(out *ec2.CreateEgressOnlyInternetGatewayOutput) *string {
+					return out.EgressOnlyInternetGateway.EgressOnlyInternetGatewayId
+				})
 			}, lifeOf)
 		},
 		tag: e.tag,

@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
@@ -22,13 +21,9 @@ func (e env) elasticIPs() row {
 			return awsapi.Texts(out.Addresses, func(a ec2types.Address) *string { return a.AllocationId }), nil
 		},
 		make: func(ctx context.Context, t task[topology.ElasticIP]) (string, error) {
-			out, err := api.AllocateAddress(ctx, &ec2.AllocateAddressInput{
+			return idFrom(ctx, api.AllocateAddress, &ec2.AllocateAddressInput{
 				Domain: ec2types.DomainTypeVpc, TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeElasticIp, t.want.Tags),
-			})
-			if err != nil {
-				return "", err
-			}
-			return aws.ToString(out.AllocationId), nil
+			}, func(out *ec2.AllocateAddressOutput) *string { return out.AllocationId })
 		},
 		tag:    e.tag,
 		remove: calling(api.ReleaseAddress, func(t task[topology.ElasticIP], in *ec2.ReleaseAddressInput) { in.AllocationId = &t.id }),

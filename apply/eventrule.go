@@ -76,11 +76,9 @@ func (r eventRules) put(ctx context.Context, want topology.EventRule, tags topol
 	if !want.Enabled {
 		state = ebtypes.RuleStateDisabled
 	}
-	out, err := r.api.PutRule(ctx, &eventbridge.PutRuleInput{Name: &want.Name, EventPattern: &want.Pattern, State: state, Tags: eventTags(tags)})
-	if err != nil {
-		return "", settling(err, ruleBusy)
-	}
-	return aws.ToString(out.RuleArn), nil
+	in := &eventbridge.PutRuleInput{Name: &want.Name, EventPattern: &want.Pattern, State: state, Tags: eventTags(tags)}
+	arn, err = idFrom(ctx, r.api.PutRule, in, func(out *eventbridge.PutRuleOutput) *string { return out.RuleArn })
+	return arn, settling(err, ruleBusy)
 }
 
 // aim sets the rule's target. AWS takes the call and says in its answer what failed.

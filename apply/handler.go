@@ -97,6 +97,15 @@ func calling[T topology.Resource, In, Out, Option any](call func(context.Context
 	}
 }
 
+// idFrom makes one call of the SDK, of whose answer only an id is needed.
+func idFrom[In, Out, Option any](ctx context.Context, call func(context.Context, *In, ...func(*Option)) (*Out, error), in *In, id func(*Out) *string) (string, error) {
+	out, err := call(ctx, in)
+	if err != nil {
+		return "", err
+	}
+	return aws.ToString(id(out)), nil
+}
+
 func handled[T topology.Resource](h handler[T]) row { return row{h.create, h.update, h.delete} }
 
 func (h handler[T]) create(ctx context.Context, want topology.Resource, known topology.Bindings) (topology.Bindings, error) {

@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
@@ -22,13 +21,9 @@ func (e env) internetGateways() row {
 			return awsapi.Texts(out.InternetGateways, func(found ec2types.InternetGateway) *string { return found.InternetGatewayId }), nil
 		},
 		make: func(ctx context.Context, t task[topology.InternetGateway]) (string, error) {
-			out, err := g.api.CreateInternetGateway(ctx, &ec2.CreateInternetGatewayInput{
+			return idFrom(ctx, g.api.CreateInternetGateway, &ec2.CreateInternetGatewayInput{
 				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeInternetGateway, t.want.Tags),
-			})
-			if err != nil {
-				return "", err
-			}
-			return aws.ToString(out.InternetGateway.InternetGatewayId), nil
+			}, func(out *ec2.CreateInternetGatewayOutput) *string { return out.InternetGateway.InternetGatewayId })
 		},
 		tag:    e.tag,
 		fields: []field[topology.InternetGateway]{{"vpc", g.attach, always}},

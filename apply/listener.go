@@ -18,14 +18,11 @@ func (e env) listeners() row {
 	l := listeners{e.clients.ELB}
 	return handled(handler[topology.Listener]{
 		make: func(ctx context.Context, t task[topology.Listener]) (string, error) {
-			out, err := l.api.CreateListener(ctx, &elb.CreateListenerInput{
+			arn, err := idFrom(ctx, l.api.CreateListener, &elb.CreateListenerInput{
 				LoadBalancerArn: t.idOf(t.want.LoadBalancer), Port: aws.Int32(int32(t.want.Port)), Protocol: elbtypes.ProtocolEnum(t.want.Protocol),
 				DefaultActions: forwardTo(t), Certificates: certificatesOf(t.want), SslPolicy: awsapi.Present(t.want.SSLPolicy),
-			})
-			if err != nil {
-				return "", settling(err, notKnown("the new load balancer or target group"))
-			}
-			return aws.ToString(out.Listeners[0].ListenerArn), nil
+			}, func(out *elb.CreateListenerOutput) *string { return out.Listeners[0].ListenerArn })
+			return arn, settling(err, notKnown("the new load balancer or target group"))
 		},
 		takeUp: l.takeUp,
 		fields: []field[topology.Listener]{{"*", l.modify, later}},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"strconv"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
@@ -53,14 +52,11 @@ func (l loadBalancers) make(ctx context.Context, t task[topology.LoadBalancer]) 
 	if want.Internal {
 		scheme = elbtypes.LoadBalancerSchemeEnumInternal
 	}
-	out, err := l.clients.ELB.CreateLoadBalancer(ctx, &elb.CreateLoadBalancerInput{
+	arn, err := idFrom(ctx, l.clients.ELB.CreateLoadBalancer, &elb.CreateLoadBalancerInput{
 		Name: &want.AWSName, Type: elbtypes.LoadBalancerTypeEnumNetwork, Scheme: scheme, SubnetMappings: mappingsOf(t),
 		SecurityGroups: t.idsOf(want.SecurityGroups), IpAddressType: elbtypes.IpAddressType(want.AddressType), Tags: elbTags(want.Tags),
-	})
-	if err != nil {
-		return "", settling(err, notKnown("the new subnets or security groups"))
-	}
-	return aws.ToString(out.LoadBalancers[0].LoadBalancerArn), nil
+	}, func(out *elb.CreateLoadBalancerOutput) *string { return out.LoadBalancers[0].LoadBalancerArn })
+	return arn, settling(err, notKnown("the new subnets or security groups"))
 }
 
 func mappingsOf(t task[topology.LoadBalancer]) []elbtypes.SubnetMapping {

@@ -27,11 +27,7 @@ func (e env) natGateways() row {
 			}
 			return e.tokens().make(ctx, t.want.Ref(), in, func(token string) (string, error) {
 				in.ClientToken = &token
-				out, err := n.api.CreateNatGateway(ctx, in)
-				if err != nil {
-					return "", err
-				}
-				return aws.ToString(out.NatGateway.NatGatewayId), nil
+				return idFrom(ctx, n.api.CreateNatGateway, in, func(out *ec2.CreateNatGatewayOutput) *string { return out.NatGateway.NatGatewayId })
 			}, n.lifeOf)
 		},
 		takeUp: func(context.Context, task[topology.NATGateway], error) (string, error) {

@@ -17,13 +17,9 @@ func (e env) oidcProviders() row {
 	p := oidcProviders{e.clients.IAM, e.cluster}
 	return handled(handler[topology.OIDCProvider]{
 		make: func(ctx context.Context, t task[topology.OIDCProvider]) (string, error) {
-			out, err := p.api.CreateOpenIDConnectProvider(ctx, &iam.CreateOpenIDConnectProviderInput{
+			return idFrom(ctx, p.api.CreateOpenIDConnectProvider, &iam.CreateOpenIDConnectProviderInput{
 				Url: &t.want.Issuer, ClientIDList: t.want.ClientIDs, ThumbprintList: t.want.Thumbprints, Tags: iamTags(t.want.Tags),
-			})
-			if err != nil {
-				return "", err
-			}
-			return aws.ToString(out.OpenIDConnectProviderArn), nil
+			}, func(out *iam.CreateOpenIDConnectProviderOutput) *string { return out.OpenIDConnectProviderArn })
 		},
 		takeUp: p.takeUp, tag: p.tag,
 		fields: []field[topology.OIDCProvider]{

@@ -107,11 +107,7 @@ const (
 )
 
 func (q queues) url(ctx context.Context, name string) (string, error) {
-	out, err := q.api.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &name})
-	if err != nil {
-		return "", err
-	}
-	return aws.ToString(out.QueueUrl), nil
+	return idFrom(ctx, q.api.GetQueueUrl, &sqs.GetQueueUrlInput{QueueName: &name}, func(out *sqs.GetQueueUrlOutput) *string { return out.QueueUrl })
 }
 
 func (q queues) set(ctx context.Context, want topology.Queue, url, arn string) error {

@@ -29,11 +29,7 @@ func (e env) routeTables() row {
 			in := &ec2.CreateRouteTableInput{VpcId: t.idOf(t.want.VPC), TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeRouteTable, t.want.Tags)}
 			return e.tokens().make(ctx, t.want.Ref(), in, func(token string) (string, error) {
 				in.ClientToken = &token
-				out, err := r.api.CreateRouteTable(ctx, in)
-				if err != nil {
-					return "", err
-				}
-				return aws.ToString(out.RouteTable.RouteTableId), nil
+				return idFrom(ctx, r.api.CreateRouteTable, in, func(out *ec2.CreateRouteTableOutput) *string { return out.RouteTable.RouteTableId })
 			}, r.lifeOf)
 		},
 		tag: e.tag,

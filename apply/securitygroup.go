@@ -17,14 +17,10 @@ func (e env) securityGroups() row {
 		// The egress rules that AWS puts into every new group are left alone: rules are
 		// resources of their own, and their handler takes them up.
 		make: func(ctx context.Context, t task[topology.SecurityGroup]) (string, error) {
-			out, err := api.CreateSecurityGroup(ctx, &ec2.CreateSecurityGroupInput{
+			return idFrom(ctx, api.CreateSecurityGroup, &ec2.CreateSecurityGroupInput{
 				GroupName: &t.want.Name, Description: &t.want.Description, VpcId: t.idOf(t.want.VPC),
 				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeSecurityGroup, t.want.Tags.With(networkTag(t.want))),
-			})
-			if err != nil {
-				return "", err
-			}
-			return aws.ToString(out.GroupId), nil
+			}, func(out *ec2.CreateSecurityGroupOutput) *string { return out.GroupId })
 		},
 		// AWS keeps the name unique in a VPC.
 		takeUp: func(ctx context.Context, t task[topology.SecurityGroup], conflict error) (string, error) {

@@ -45,11 +45,7 @@ func (s subnets) make(ctx context.Context, t task[topology.Subnet]) (string, err
 	} else {
 		in.Ipv6Native = aws.Bool(true)
 	}
-	out, err := s.clients.EC2.CreateSubnet(ctx, in)
-	if err != nil {
-		return "", err
-	}
-	return aws.ToString(out.Subnet.SubnetId), nil
+	return idFrom(ctx, s.clients.EC2.CreateSubnet, in, func(out *ec2.CreateSubnetOutput) *string { return out.Subnet.SubnetId })
 }
 
 // takeUp accepts the subnet that is in the way, if it is the wanted one: two subnets of one range cannot be, so a second

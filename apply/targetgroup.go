@@ -43,7 +43,7 @@ type targetGroups struct{ env }
 
 func (g targetGroups) make(ctx context.Context, t task[topology.TargetGroup]) (string, error) {
 	want := t.want
-	out, err := g.clients.ELB.CreateTargetGroup(ctx, &elb.CreateTargetGroupInput{
+	return idFrom(ctx, g.clients.ELB.CreateTargetGroup, &elb.CreateTargetGroupInput{
 		Name: &want.Name, VpcId: t.idOf(want.VPC), TargetType: elbtypes.TargetTypeEnumInstance,
 		Port: aws.Int32(int32(want.Port)), Protocol: elbtypes.ProtocolEnum(want.Protocol),
 		HealthCheckProtocol: elbtypes.ProtocolEnum(want.HealthProtocol), HealthCheckPath: awsapi.Present(want.HealthPath),
@@ -51,11 +51,7 @@ func (g targetGroups) make(ctx context.Context, t task[topology.TargetGroup]) (s
 		HealthyThresholdCount:      aws.Int32(int32(want.HealthyThreshold)),
 		UnhealthyThresholdCount:    aws.Int32(int32(want.UnhealthyThreshold)),
 		Tags:                       elbTags(want.Tags),
-	})
-	if err != nil {
-		return "", err
-	}
-	return aws.ToString(out.TargetGroups[0].TargetGroupArn), nil
+	}, func(out *elb.CreateTargetGroupOutput) *string { return out.TargetGroups[0].TargetGroupArn })
 }
 
 // setHealthCheck sends what differs, and of protocol and path both: AWS judges them together.

@@ -51,11 +51,7 @@ func (v volumes) make(ctx context.Context, t task[topology.Volume]) (string, err
 	}
 	return v.tokens().make(ctx, want.Ref(), in, func(token string) (string, error) {
 		in.ClientToken = &token
-		out, err := v.clients.EC2.CreateVolume(ctx, in)
-		if err != nil {
-			return "", err
-		}
-		return aws.ToString(out.VolumeId), nil
+		return idFrom(ctx, v.clients.EC2.CreateVolume, in, func(out *ec2.CreateVolumeOutput) *string { return out.VolumeId })
 	}, v.lifeOf)
 }
 

@@ -27,14 +27,10 @@ func (e env) vpcs() row {
 			return awsapi.Texts(out.Vpcs, func(found ec2types.Vpc) *string { return found.VpcId }), nil
 		},
 		make: func(ctx context.Context, t task[topology.VPC]) (string, error) {
-			out, err := v.api.CreateVpc(ctx, &ec2.CreateVpcInput{
+			return idFrom(ctx, v.api.CreateVpc, &ec2.CreateVpcInput{
 				CidrBlock: aws.String(t.want.CIDR.String()), AmazonProvidedIpv6CidrBlock: &t.want.AmazonIPv6,
 				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeVpc, t.want.Tags),
-			})
-			if err != nil {
-				return "", err
-			}
-			return aws.ToString(out.Vpc.VpcId), nil
+			}, func(out *ec2.CreateVpcOutput) *string { return out.Vpc.VpcId })
 		},
 		fresh:  topology.VPC{DNSSupport: true},
 		tag:    e.tag,
