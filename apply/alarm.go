@@ -19,7 +19,7 @@ var alarmBusy = busyWith("the alarm")
 
 // Alarms are bound to their names.
 func (e env) alarms() row {
-	a := alarms{e.clients.CloudWatch, e.cluster}
+	a := alarms{e}
 	return handled(handler[topology.Alarm]{
 		// It checks first, because PutMetricAlarm would take over a stranger's alarm.
 		make: func(ctx context.Context, t task[topology.Alarm]) (string, error) {
@@ -30,15 +30,12 @@ func (e env) alarms() row {
 		},
 		tag:    a.tag,
 		fields: []field[topology.Alarm]{{"*", a.put, later}},
-		remove: calling(a.api.DeleteAlarms, func(t task[topology.Alarm], in *cloudwatch.DeleteAlarmsInput) { in.AlarmNames = []string{t.have.Name} }),
+		remove: calling(a.clients.CloudWatch.DeleteAlarms, func(t task[topology.Alarm], in *cloudwatch.DeleteAlarmsInput) { in.AlarmNames = []string{t.have.Name} }),
 		late:   alarmBusy, inUse: alarmBusy,
 	})
 }
 
-type alarms struct {
-	api     *cloudwatch.Client
-	cluster string
-}
+type alarms struct{ env }
 
 // free checks that no foreign alarm has the name.
 func (a alarms) free(ctx context.Context, want topology.Alarm) error {
@@ -46,7 +43,7 @@ func (a alarms) free(ctx context.Context, want topology.Alarm) error {
 	if err != nil || arn == nil {
 		return err
 	}
-	tags, err := a.api.ListTagsForResource(ctx, &cloudwatch.ListTagsForResourceInput{ResourceARN: arn})
+	tags, err := a.clients.CloudWatch.ListTagsForResource(ctx, &cloudwatch.ListTagsForResourceInput{ResourceARN: arn})
 	if err != nil {
 		return settling(err, tagsLate)
 	}
@@ -58,7 +55,7 @@ func (a alarms) free(ctx context.Context, want topology.Alarm) error {
 
 // arn is nil if there is no such alarm.
 func (a alarms) arn(ctx context.Context, name string) (*string, error) {
-	out, err := a.api.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{AlarmNames: []string{name}})
+	out, err := a.clients.CloudWatch.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{AlarmNames: []string{name}})
 	if err != nil || len(out.MetricAlarms) == 0 {
 		return nil, err
 	}
@@ -69,7 +66,7 @@ func (a alarms) arn(ctx context.Context, name string) (*string, error) {
 // for a new one only.
 func (a alarms) put(ctx context.Context, t task[topology.Alarm]) error {
 	want := t.want
-	_, err := a.api.PutMetricAlarm(ctx, &cloudwatch.PutMetricAlarmInput{
+	_, err := a.clients.CloudWatch.PutMetricAlarm(ctx, &cloudwatch.PutMetricAlarmInput{
 		AlarmName: &want.Name, AlarmDescription: awsapi.Present(want.Description), Tags: alarmTags(want.Tags),
 		Namespace: &want.Namespace, MetricName: &want.Metric, Dimensions: dimensionsOf(t), Statistic: cwtypes.Statistic(want.Statistic),
 		ComparisonOperator: cwtypes.ComparisonOperator(want.Comparison), Threshold: &want.Threshold, Period: aws.Int32(int32(want.Period)),
@@ -99,7 +96,7 @@ func (a alarms) tag(ctx context.Context, name string, tags tagChange) error {
 		err = condition.Wait(notShown("the alarm"))
 	}
 	if err == nil {
-		_, err = a.api.TagResource(ctx, &cloudwatch.TagResourceInput{ResourceARN: arn, Tags: alarmTags(tags.set)})
+		_, err = a.clients.CloudWatch.TagResource(ctx, &cloudwatch.TagResourceInput{ResourceARN: arn, Tags: alarmTags(tags.set)})
 	}
 	return err
 }

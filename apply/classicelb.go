@@ -21,14 +21,14 @@ var classicBusy = notKnown("the Classic load balancer, or what it needs,")
 
 // Classic load balancers are bound to their names, which AWS keeps unique in a region.
 func (e env) classicELBs() row {
-	l := classicELBs{e.clients.ClassicELB, e.clients.AutoScaling, e.cluster}
+	l := classicELBs{e}
 	return handled(handler[topology.ClassicELB]{
 		make: l.make, takeUp: l.takeUp, tag: l.tag,
 		fields: []field[topology.ClassicELB]{
-			{"securityGroups", calling(l.api.ApplySecurityGroupsToLoadBalancer, func(t task[topology.ClassicELB], in *classicelb.ApplySecurityGroupsToLoadBalancerInput) {
+			{"securityGroups", calling(l.clients.ClassicELB.ApplySecurityGroupsToLoadBalancer, func(t task[topology.ClassicELB], in *classicelb.ApplySecurityGroupsToLoadBalancerInput) {
 				in.LoadBalancerName, in.SecurityGroups = &t.id, t.idsOf(t.want.SecurityGroups)
 			}), later},
-			{"subnets", calling(l.api.AttachLoadBalancerToSubnets, func(t task[topology.ClassicELB], in *classicelb.AttachLoadBalancerToSubnetsInput) {
+			{"subnets", calling(l.clients.ClassicELB.AttachLoadBalancerToSubnets, func(t task[topology.ClassicELB], in *classicelb.AttachLoadBalancerToSubnetsInput) {
 				in.LoadBalancerName, in.Subnets = &t.id, t.idsOf(missing(t.want.Subnets, t.have.Subnets)) // diff refuses to give a zone up
 			}), later},
 			{"listeners", l.setListeners, later},
@@ -39,11 +39,7 @@ func (e env) classicELBs() row {
 	})
 }
 
-type classicELBs struct {
-	api     *classicelb.Client
-	groups  *autoscaling.Client
-	cluster string
-}
+type classicELBs struct{ env }
 
 func (l classicELBs) make(ctx context.Context, t task[topology.ClassicELB]) (string, error) {
 	in := &classicelb.CreateLoadBalancerInput{
@@ -53,13 +49,13 @@ func (l classicELBs) make(ctx context.Context, t task[topology.ClassicELB]) (str
 	if t.want.Internal {
 		in.Scheme = aws.String("internal") // the other one has no word in this API
 	}
-	_, err := l.api.CreateLoadBalancer(ctx, in)
+	_, err := l.clients.ClassicELB.CreateLoadBalancer(ctx, in)
 	return t.want.AWSName, err
 }
 
 // takeUp accepts the load balancer of that name if it is ours.
 func (l classicELBs) takeUp(ctx context.Context, t task[topology.ClassicELB], conflict error) (string, error) {
-	out, err := l.api.DescribeTags(ctx, &classicelb.DescribeTagsInput{LoadBalancerNames: []string{t.want.AWSName}})
+	out, err := l.clients.ClassicELB.DescribeTags(ctx, &classicelb.DescribeTagsInput{LoadBalancerNames: []string{t.want.AWSName}})
 	if err != nil {
 		return "", err
 	}
@@ -88,7 +84,7 @@ func classicTags(tags topology.Tags) []classictypes.Tag {
 
 func (l classicELBs) setHealthCheck(ctx context.Context, t task[topology.ClassicELB]) error {
 	c := t.want.HealthCheck
-	_, err := l.api.ConfigureHealthCheck(ctx, &classicelb.ConfigureHealthCheckInput{
+	_, err := l.clients.ClassicELB.ConfigureHealthCheck(ctx, &classicelb.ConfigureHealthCheckInput{
 		LoadBalancerName: &t.id, HealthCheck: &classictypes.HealthCheck{
 			Target: &c.Target, Interval: aws.Int32(int32(c.Interval)), Timeout: aws.Int32(int32(c.Timeout)),
 			HealthyThreshold: aws.Int32(int32(c.HealthyThreshold)), UnhealthyThreshold: aws.Int32(int32(c.UnhealthyThreshold)),
@@ -109,7 +105,7 @@ func (l classicELBs) setAttributes(ctx context.Context, t task[topology.ClassicE
 	if log := want.AccessLog; log.Bucket != "" {
 		set.AccessLog.S3BucketName, set.AccessLog.S3BucketPrefix, set.AccessLog.EmitInterval = &log.Bucket, &log.Prefix, aws.Int32(int32(log.Interval))
 	}
-	_, err := l.api.ModifyLoadBalancerAttributes(ctx, &classicelb.ModifyLoadBalancerAttributesInput{LoadBalancerName: &t.id, LoadBalancerAttributes: set})
+	_, err := l.clients.ClassicELB.ModifyLoadBalancerAttributes(ctx, &classicelb.ModifyLoadBalancerAttributesInput{LoadBalancerName: &t.id, LoadBalancerAttributes: set})
 	return err
 }
 
@@ -118,7 +114,7 @@ func (l classicELBs) tag(ctx context.Context, name string, tags tagChange) error
 	for _, key := range tags.drop {
 		gone.Tags = append(gone.Tags, classictypes.TagKeyOnly{Key: &key})
 	}
-	return retag(ctx, tags, l.api.AddTags, &classicelb.AddTagsInput{LoadBalancerNames: []string{name}, Tags: classicTags(tags.set)}, l.api.RemoveTags, gone)
+	return retag(ctx, tags, l.clients.ClassicELB.AddTags, &classicelb.AddTagsInput{LoadBalancerNames: []string{name}, Tags: classicTags(tags.set)}, l.clients.ClassicELB.RemoveTags, gone)
 }
 
 // setListeners changes the certificate of a port that stays, opens new ports, and closes others last.
@@ -130,14 +126,14 @@ func (l classicELBs) setListeners(ctx context.Context, t task[topology.ClassicEL
 	}
 	open := without(t.want.Listeners, t.have.Listeners)
 	for _, at := range missing(missing(t.want.Listeners, t.have.Listeners), open) {
-		if _, err := l.api.SetLoadBalancerListenerSSLCertificate(ctx, &classicelb.SetLoadBalancerListenerSSLCertificateInput{
+		if _, err := l.clients.ClassicELB.SetLoadBalancerListenerSSLCertificate(ctx, &classicelb.SetLoadBalancerListenerSSLCertificateInput{
 			LoadBalancerName: &t.id, LoadBalancerPort: int32(at.Port), SSLCertificateId: &at.Certificate,
 		}); err != nil {
 			return err
 		}
 	}
 	if len(open) > 0 {
-		if _, err := l.api.CreateLoadBalancerListeners(ctx, &classicelb.CreateLoadBalancerListenersInput{LoadBalancerName: &t.id, Listeners: classicListeners(open)}); err != nil {
+		if _, err := l.clients.ClassicELB.CreateLoadBalancerListeners(ctx, &classicelb.CreateLoadBalancerListenersInput{LoadBalancerName: &t.id, Listeners: classicListeners(open)}); err != nil {
 			return err
 		}
 	}
@@ -148,7 +144,7 @@ func (l classicELBs) setListeners(ctx context.Context, t task[topology.ClassicEL
 	if len(in.LoadBalancerPorts) == 0 {
 		return nil
 	}
-	_, err := l.api.DeleteLoadBalancerListeners(ctx, in)
+	_, err := l.clients.ClassicELB.DeleteLoadBalancerListeners(ctx, in)
 	return err
 }
 
@@ -159,7 +155,7 @@ func (l classicELBs) remove(ctx context.Context, t task[topology.ClassicELB]) er
 	if err := l.detach(ctx, t.id); err != nil {
 		return settling(err, groupBusy)
 	}
-	left, err := classicHealth(ctx, l.api, t.id)
+	left, err := classicHealth(ctx, l.clients.ClassicELB, t.id)
 	if err != nil {
 		return err
 	}
@@ -170,7 +166,7 @@ func (l classicELBs) remove(ctx context.Context, t task[topology.ClassicELB]) er
 		limit := printable.Duration(time.Duration(t.have.DrainingTimeout) * time.Second)
 		return condition.Wait(condition.Of(condition.ConnectionsDraining, "what", printable.Count(n, "instance")).Suffix(", for at most " + limit))
 	}
-	_, err = l.api.DeleteLoadBalancer(ctx, &classicelb.DeleteLoadBalancerInput{LoadBalancerName: &t.id})
+	_, err = l.clients.ClassicELB.DeleteLoadBalancer(ctx, &classicelb.DeleteLoadBalancerInput{LoadBalancerName: &t.id})
 	return err
 }
 
@@ -185,7 +181,7 @@ func (l classicELBs) deregister(ctx context.Context, name string, left map[strin
 	if len(stay) == 0 {
 		return nil
 	}
-	return leaveClassic(ctx, l.api, name, stay...)
+	return leaveClassic(ctx, l.clients.ClassicELB, name, stay...)
 }
 
 func leaveClassic(ctx context.Context, api *classicelb.Client, name string, instances ...classictypes.Instance) error {
@@ -197,7 +193,7 @@ func leaveClassic(ctx context.Context, api *classicelb.Client, name string, inst
 }
 
 func (l classicELBs) detach(ctx context.Context, name string) error {
-	groups, err := groupsOf(ctx, l.groups, l.cluster)
+	groups, err := groupsOf(ctx, l.clients.AutoScaling, l.cluster)
 	if err != nil {
 		return err
 	}
@@ -205,7 +201,7 @@ func (l classicELBs) detach(ctx context.Context, name string) error {
 		if !slices.Contains(g.LoadBalancerNames, name) {
 			continue
 		}
-		if _, err := l.groups.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{AutoScalingGroupName: g.AutoScalingGroupName, LoadBalancerNames: []string{name}}); err != nil {
+		if _, err := l.clients.AutoScaling.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{AutoScalingGroupName: g.AutoScalingGroupName, LoadBalancerNames: []string{name}}); err != nil {
 			return err
 		}
 	}

@@ -16,7 +16,7 @@ import (
 
 // Event rules are bound to their ARNs.
 func (e env) eventRules() row {
-	r := eventRules{e.clients.EventBridge, e.cluster}
+	r := eventRules{e}
 	return handled(handler[topology.EventRule]{
 		// It checks first, because PutRule would take over a stranger's rule.
 		make: func(ctx context.Context, t task[topology.EventRule]) (string, error) {
@@ -26,7 +26,7 @@ func (e env) eventRules() row {
 			return r.put(ctx, t.want, t.want.Tags)
 		},
 		tag: func(ctx context.Context, arn string, tags tagChange) error {
-			_, err := r.api.TagResource(ctx, &eventbridge.TagResourceInput{ResourceARN: &arn, Tags: eventTags(tags.set)})
+			_, err := r.clients.EventBridge.TagResource(ctx, &eventbridge.TagResourceInput{ResourceARN: &arn, Tags: eventTags(tags.set)})
 			return err
 		},
 		fields: []field[topology.EventRule]{
@@ -41,10 +41,7 @@ func (e env) eventRules() row {
 	})
 }
 
-type eventRules struct {
-	api     *eventbridge.Client
-	cluster string
-}
+type eventRules struct{ env }
 
 // ruleTarget is the id that kops gives to the one target of a rule.
 const ruleTarget = "1"
@@ -53,14 +50,14 @@ var ruleBusy = busyWith("the rule")
 
 // free checks that no foreign rule has the name.
 func (r eventRules) free(ctx context.Context, want topology.EventRule) error {
-	rule, err := r.api.DescribeRule(ctx, &eventbridge.DescribeRuleInput{Name: &want.Name})
+	rule, err := r.clients.EventBridge.DescribeRule(ctx, &eventbridge.DescribeRuleInput{Name: &want.Name})
 	if awsapi.NotFound(err) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	tags, err := r.api.ListTagsForResource(ctx, &eventbridge.ListTagsForResourceInput{ResourceARN: rule.Arn})
+	tags, err := r.clients.EventBridge.ListTagsForResource(ctx, &eventbridge.ListTagsForResourceInput{ResourceARN: rule.Arn})
 	if err != nil {
 		return err
 	}
@@ -77,13 +74,13 @@ func (r eventRules) put(ctx context.Context, want topology.EventRule, tags topol
 		state = ebtypes.RuleStateDisabled
 	}
 	in := &eventbridge.PutRuleInput{Name: &want.Name, EventPattern: &want.Pattern, State: state, Tags: eventTags(tags)}
-	arn, err = idFrom(ctx, r.api.PutRule, in, func(out *eventbridge.PutRuleOutput) *string { return out.RuleArn })
+	arn, err = idFrom(ctx, r.clients.EventBridge.PutRule, in, func(out *eventbridge.PutRuleOutput) *string { return out.RuleArn })
 	return arn, settling(err, ruleBusy)
 }
 
 // aim sets the rule's target. AWS takes the call and says in its answer what failed.
 func (r eventRules) aim(ctx context.Context, t task[topology.EventRule]) error {
-	out, err := r.api.PutTargets(ctx, &eventbridge.PutTargetsInput{
+	out, err := r.clients.EventBridge.PutTargets(ctx, &eventbridge.PutTargetsInput{
 		Rule: &t.want.Name, Targets: []ebtypes.Target{{Id: aws.String(ruleTarget), Arn: t.idOf(t.want.Target)}},
 	})
 	if err == nil && len(out.FailedEntries) > 0 {
@@ -98,12 +95,12 @@ func refusedTarget(code, message *string) error {
 
 // remove takes all targets away first, or AWS refuses.
 func (r eventRules) remove(ctx context.Context, t task[topology.EventRule]) error {
-	out, err := r.api.ListTargetsByRule(ctx, &eventbridge.ListTargetsByRuleInput{Rule: &t.have.Name})
+	out, err := r.clients.EventBridge.ListTargetsByRule(ctx, &eventbridge.ListTargetsByRuleInput{Rule: &t.have.Name})
 	if err != nil {
 		return err
 	}
 	if targets := awsapi.Texts(out.Targets, func(target ebtypes.Target) *string { return target.Id }); len(targets) > 0 {
-		gone, err := r.api.RemoveTargets(ctx, &eventbridge.RemoveTargetsInput{Rule: &t.have.Name, Ids: targets})
+		gone, err := r.clients.EventBridge.RemoveTargets(ctx, &eventbridge.RemoveTargetsInput{Rule: &t.have.Name, Ids: targets})
 		if err == nil && len(gone.FailedEntries) > 0 {
 			err = refusedTarget(gone.FailedEntries[0].ErrorCode, gone.FailedEntries[0].ErrorMessage)
 		}
@@ -111,7 +108,7 @@ func (r eventRules) remove(ctx context.Context, t task[topology.EventRule]) erro
 			return err
 		}
 	}
-	_, err = r.api.DeleteRule(ctx, &eventbridge.DeleteRuleInput{Name: &t.have.Name})
+	_, err = r.clients.EventBridge.DeleteRule(ctx, &eventbridge.DeleteRuleInput{Name: &t.have.Name})
 	return err
 }
 

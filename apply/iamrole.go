@@ -14,17 +14,17 @@ import (
 )
 
 func (e env) iamRoles() row {
-	r := iamRoles{e.clients.IAM, e.cluster}
+	r := iamRoles{e}
 	return handled(handler[topology.IAMRole]{
 		make: func(ctx context.Context, t task[topology.IAMRole]) (string, error) {
-			_, err := r.api.CreateRole(ctx, &iam.CreateRoleInput{
+			_, err := r.clients.IAM.CreateRole(ctx, &iam.CreateRoleInput{
 				RoleName: &t.want.Name, AssumeRolePolicyDocument: trustPolicy(t),
 				PermissionsBoundary: awsapi.Present(t.want.PermissionsBoundary), Tags: iamTags(t.want.Tags),
 			})
 			return t.want.Name, err
 		},
 		takeUp: func(ctx context.Context, t task[topology.IAMRole], conflict error) (string, error) {
-			out, err := r.api.GetRole(ctx, &iam.GetRoleInput{RoleName: &t.want.Name})
+			out, err := r.clients.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: &t.want.Name})
 			if err != nil {
 				return "", settling(err, notShown("the role"))
 			}
@@ -43,10 +43,7 @@ func (e env) iamRoles() row {
 	})
 }
 
-type iamRoles struct {
-	api     *iam.Client
-	cluster string
-}
+type iamRoles struct{ env }
 
 // trustPolicy is the policy as IAM takes it: with the ARN of the provider that the role
 // trusts.
@@ -59,16 +56,16 @@ func trustPolicy(t task[topology.IAMRole]) *string {
 }
 
 func (r iamRoles) setTrust(ctx context.Context, t task[topology.IAMRole]) error {
-	_, err := r.api.UpdateAssumeRolePolicy(ctx, &iam.UpdateAssumeRolePolicyInput{RoleName: &t.id, PolicyDocument: trustPolicy(t)})
+	_, err := r.clients.IAM.UpdateAssumeRolePolicy(ctx, &iam.UpdateAssumeRolePolicyInput{RoleName: &t.id, PolicyDocument: trustPolicy(t)})
 	return err
 }
 
 func (r iamRoles) setBoundary(ctx context.Context, t task[topology.IAMRole]) error {
 	if t.want.PermissionsBoundary == "" {
-		_, err := r.api.DeleteRolePermissionsBoundary(ctx, &iam.DeleteRolePermissionsBoundaryInput{RoleName: &t.id})
+		_, err := r.clients.IAM.DeleteRolePermissionsBoundary(ctx, &iam.DeleteRolePermissionsBoundaryInput{RoleName: &t.id})
 		return err
 	}
-	_, err := r.api.PutRolePermissionsBoundary(ctx, &iam.PutRolePermissionsBoundaryInput{RoleName: &t.id, PermissionsBoundary: &t.want.PermissionsBoundary})
+	_, err := r.clients.IAM.PutRolePermissionsBoundary(ctx, &iam.PutRolePermissionsBoundaryInput{RoleName: &t.id, PermissionsBoundary: &t.want.PermissionsBoundary})
 	return err
 }
 
@@ -82,7 +79,7 @@ func (r iamRoles) setInline(ctx context.Context, t task[topology.IAMRole]) error
 			}
 			policy.Document = topology.WithZone(policy.Document, zone)
 		}
-		if _, err := r.api.PutRolePolicy(ctx, &iam.PutRolePolicyInput{RoleName: &t.id, PolicyName: &policy.Name, PolicyDocument: &policy.Document}); err != nil {
+		if _, err := r.clients.IAM.PutRolePolicy(ctx, &iam.PutRolePolicyInput{RoleName: &t.id, PolicyName: &policy.Name, PolicyDocument: &policy.Document}); err != nil {
 			return err
 		}
 	}
@@ -100,7 +97,7 @@ func missing[T comparable](of, in []T) []T {
 
 func (r iamRoles) deletePolicies(ctx context.Context, role string, names []string) error {
 	for _, name := range names {
-		_, err := r.api.DeleteRolePolicy(ctx, &iam.DeleteRolePolicyInput{RoleName: &role, PolicyName: &name})
+		_, err := r.clients.IAM.DeleteRolePolicy(ctx, &iam.DeleteRolePolicyInput{RoleName: &role, PolicyName: &name})
 		if err != nil && !awsapi.NotFound(err) {
 			return err
 		}
@@ -110,7 +107,7 @@ func (r iamRoles) deletePolicies(ctx context.Context, role string, names []strin
 
 func (r iamRoles) setManaged(ctx context.Context, t task[topology.IAMRole]) error {
 	for _, arn := range missing(t.want.ManagedPolicies, t.have.ManagedPolicies) {
-		if _, err := r.api.AttachRolePolicy(ctx, &iam.AttachRolePolicyInput{RoleName: &t.id, PolicyArn: &arn}); err != nil {
+		if _, err := r.clients.IAM.AttachRolePolicy(ctx, &iam.AttachRolePolicyInput{RoleName: &t.id, PolicyArn: &arn}); err != nil {
 			return err
 		}
 	}
@@ -119,7 +116,7 @@ func (r iamRoles) setManaged(ctx context.Context, t task[topology.IAMRole]) erro
 
 func (r iamRoles) detach(ctx context.Context, role string, policies []string) error {
 	for _, arn := range policies {
-		_, err := r.api.DetachRolePolicy(ctx, &iam.DetachRolePolicyInput{RoleName: &role, PolicyArn: &arn})
+		_, err := r.clients.IAM.DetachRolePolicy(ctx, &iam.DetachRolePolicyInput{RoleName: &role, PolicyArn: &arn})
 		if err != nil && !awsapi.NotFound(err) {
 			return err
 		}
@@ -128,14 +125,14 @@ func (r iamRoles) detach(ctx context.Context, role string, policies []string) er
 }
 
 func (r iamRoles) tag(ctx context.Context, role string, tags tagChange) error {
-	return retag(ctx, tags, r.api.TagRole, &iam.TagRoleInput{RoleName: &role, Tags: iamTags(tags.set)},
-		r.api.UntagRole, &iam.UntagRoleInput{RoleName: &role, TagKeys: tags.drop})
+	return retag(ctx, tags, r.clients.IAM.TagRole, &iam.TagRoleInput{RoleName: &role, Tags: iamTags(tags.set)},
+		r.clients.IAM.UntagRole, &iam.UntagRoleInput{RoleName: &role, TagKeys: tags.drop})
 }
 
 // remove first strips the role of whatever it has now: AWS deletes no role that holds
 // policies, ours or not.
 func (r iamRoles) remove(ctx context.Context, t task[topology.IAMRole]) error {
-	attached, err := awsapi.All(ctx, iam.NewListAttachedRolePoliciesPaginator(r.api, &iam.ListAttachedRolePoliciesInput{RoleName: &t.id}), func(p *iam.ListAttachedRolePoliciesOutput) []string {
+	attached, err := awsapi.All(ctx, iam.NewListAttachedRolePoliciesPaginator(r.clients.IAM, &iam.ListAttachedRolePoliciesInput{RoleName: &t.id}), func(p *iam.ListAttachedRolePoliciesOutput) []string {
 		return awsapi.Texts(p.AttachedPolicies, func(a iamtypes.AttachedPolicy) *string { return a.PolicyArn })
 	})
 	if err == nil {
@@ -144,12 +141,12 @@ func (r iamRoles) remove(ctx context.Context, t task[topology.IAMRole]) error {
 	if err != nil {
 		return err
 	}
-	inline, err := awsapi.All(ctx, iam.NewListRolePoliciesPaginator(r.api, &iam.ListRolePoliciesInput{RoleName: &t.id}), func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
+	inline, err := awsapi.All(ctx, iam.NewListRolePoliciesPaginator(r.clients.IAM, &iam.ListRolePoliciesInput{RoleName: &t.id}), func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
 	if err == nil {
 		err = r.deletePolicies(ctx, t.id, inline)
 	}
 	if err == nil {
-		_, err = r.api.DeleteRole(ctx, &iam.DeleteRoleInput{RoleName: &t.id})
+		_, err = r.clients.IAM.DeleteRole(ctx, &iam.DeleteRoleInput{RoleName: &t.id})
 	}
 	return err
 }

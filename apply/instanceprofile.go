@@ -16,10 +16,10 @@ import (
 var profileNew = notKnown("the new profile or its role")
 
 func (e env) instanceProfiles() row {
-	p := instanceProfiles{e.clients.IAM, e.cluster}
+	p := instanceProfiles{e}
 	return handled(handler[topology.InstanceProfile]{
 		make: func(ctx context.Context, t task[topology.InstanceProfile]) (string, error) {
-			_, err := p.api.CreateInstanceProfile(ctx, &iam.CreateInstanceProfileInput{InstanceProfileName: &t.want.Name, Tags: iamTags(t.want.Tags)})
+			_, err := p.clients.IAM.CreateInstanceProfile(ctx, &iam.CreateInstanceProfileInput{InstanceProfileName: &t.want.Name, Tags: iamTags(t.want.Tags)})
 			if err != nil {
 				return "", err
 			}
@@ -27,7 +27,7 @@ func (e env) instanceProfiles() row {
 		},
 		// A profile of ours gets the role if it lacks it.
 		takeUp: func(ctx context.Context, t task[topology.InstanceProfile], conflict error) (string, error) {
-			out, err := p.api.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.want.Name})
+			out, err := p.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.want.Name})
 			if err != nil {
 				return "", err
 			}
@@ -39,12 +39,12 @@ func (e env) instanceProfiles() row {
 		tag:    p.tag,
 		fields: []field[topology.InstanceProfile]{{"role", p.changeRole, later}},
 		remove: func(ctx context.Context, t task[topology.InstanceProfile]) error {
-			out, err := p.api.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.have.Name})
+			out, err := p.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.have.Name})
 			if err == nil {
 				err = p.takeOut(ctx, t.have, out.InstanceProfile.Roles)
 			}
 			if err == nil {
-				_, err = p.api.DeleteInstanceProfile(ctx, &iam.DeleteInstanceProfileInput{InstanceProfileName: &t.have.Name})
+				_, err = p.clients.IAM.DeleteInstanceProfile(ctx, &iam.DeleteInstanceProfileInput{InstanceProfileName: &t.have.Name})
 			}
 			return err
 		},
@@ -52,13 +52,10 @@ func (e env) instanceProfiles() row {
 	})
 }
 
-type instanceProfiles struct {
-	api     *iam.Client
-	cluster string
-}
+type instanceProfiles struct{ env }
 
 func (p instanceProfiles) changeRole(ctx context.Context, t task[topology.InstanceProfile]) error {
-	out, err := p.api.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.want.Name})
+	out, err := p.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.want.Name})
 	if err != nil {
 		return err
 	}
@@ -73,7 +70,7 @@ func (p instanceProfiles) setRole(ctx context.Context, want topology.InstancePro
 	if err := p.takeOut(ctx, want, holds); err != nil {
 		return err
 	}
-	_, err := p.api.AddRoleToInstanceProfile(ctx, &iam.AddRoleToInstanceProfileInput{InstanceProfileName: &want.Name, RoleName: &role})
+	_, err := p.clients.IAM.AddRoleToInstanceProfile(ctx, &iam.AddRoleToInstanceProfileInput{InstanceProfileName: &want.Name, RoleName: &role})
 	if awsapi.Code(err) == "LimitExceeded" {
 		// The answer to an earlier try was lost, or another caller was faster.
 		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the profile holds a role already"))
@@ -83,7 +80,7 @@ func (p instanceProfiles) setRole(ctx context.Context, want topology.InstancePro
 
 func (p instanceProfiles) takeOut(ctx context.Context, profile topology.InstanceProfile, roles []iamtypes.Role) error {
 	for _, role := range roles {
-		_, err := p.api.RemoveRoleFromInstanceProfile(ctx, &iam.RemoveRoleFromInstanceProfileInput{InstanceProfileName: &profile.Name, RoleName: role.RoleName})
+		_, err := p.clients.IAM.RemoveRoleFromInstanceProfile(ctx, &iam.RemoveRoleFromInstanceProfileInput{InstanceProfileName: &profile.Name, RoleName: role.RoleName})
 		if err != nil && !awsapi.NotFound(err) {
 			return err
 		}
@@ -92,6 +89,6 @@ func (p instanceProfiles) takeOut(ctx context.Context, profile topology.Instance
 }
 
 func (p instanceProfiles) tag(ctx context.Context, profile string, tags tagChange) error {
-	return retag(ctx, tags, p.api.TagInstanceProfile, &iam.TagInstanceProfileInput{InstanceProfileName: &profile, Tags: iamTags(tags.set)},
-		p.api.UntagInstanceProfile, &iam.UntagInstanceProfileInput{InstanceProfileName: &profile, TagKeys: tags.drop})
+	return retag(ctx, tags, p.clients.IAM.TagInstanceProfile, &iam.TagInstanceProfileInput{InstanceProfileName: &profile, Tags: iamTags(tags.set)},
+		p.clients.IAM.UntagInstanceProfile, &iam.UntagInstanceProfileInput{InstanceProfileName: &profile, TagKeys: tags.drop})
 }

@@ -54,7 +54,7 @@ func TestProfileThatIsFullAlreadyIsCheckedAgain(t *testing.T) {
 	inEveryWorld(t, func(t *testing.T, w *world) {
 		want := anInstanceProfile()
 		w.create(t, aRole(), want)
-		profiles := instanceProfiles{api: w.env.clients.IAM, cluster: testCluster}
+		profiles := instanceProfiles{w.env}
 		err := profiles.setRole(t.Context(), want, nil, aRole().Name)
 		if _, waits := errors.AsType[*condition.WaitError](err); !waits {
 			t.Errorf("got %v", err)

@@ -14,36 +14,33 @@ import (
 // OIDC providers are bound to their ARNs. An account has one provider of an issuer, so
 // that a lost answer cannot make a second.
 func (e env) oidcProviders() row {
-	p := oidcProviders{e.clients.IAM, e.cluster}
+	p := oidcProviders{e}
 	return handled(handler[topology.OIDCProvider]{
 		make: func(ctx context.Context, t task[topology.OIDCProvider]) (string, error) {
-			return idFrom(ctx, p.api.CreateOpenIDConnectProvider, &iam.CreateOpenIDConnectProviderInput{
+			return idFrom(ctx, p.clients.IAM.CreateOpenIDConnectProvider, &iam.CreateOpenIDConnectProviderInput{
 				Url: &t.want.Issuer, ClientIDList: t.want.ClientIDs, ThumbprintList: t.want.Thumbprints, Tags: iamTags(t.want.Tags),
 			}, func(out *iam.CreateOpenIDConnectProviderOutput) *string { return out.OpenIDConnectProviderArn })
 		},
 		takeUp: p.takeUp, tag: p.tag,
 		fields: []field[topology.OIDCProvider]{
-			{"thumbprints", calling(p.api.UpdateOpenIDConnectProviderThumbprint, func(t task[topology.OIDCProvider], in *iam.UpdateOpenIDConnectProviderThumbprintInput) {
+			{"thumbprints", calling(p.clients.IAM.UpdateOpenIDConnectProviderThumbprint, func(t task[topology.OIDCProvider], in *iam.UpdateOpenIDConnectProviderThumbprintInput) {
 				in.OpenIDConnectProviderArn, in.ThumbprintList = &t.id, t.want.Thumbprints
 			}), later},
 			{"clientIDs", p.setClients, later},
 		},
-		remove: calling(p.api.DeleteOpenIDConnectProvider, func(t task[topology.OIDCProvider], in *iam.DeleteOpenIDConnectProviderInput) {
+		remove: calling(p.clients.IAM.DeleteOpenIDConnectProvider, func(t task[topology.OIDCProvider], in *iam.DeleteOpenIDConnectProviderInput) {
 			in.OpenIDConnectProviderArn = &t.id
 		}),
 		inUse: busyWith("the provider"),
 	})
 }
 
-type oidcProviders struct {
-	api     *iam.Client
-	cluster string
-}
+type oidcProviders struct{ env }
 
 // takeUp finds the ARN of the issuer's provider, if it is ours.
 func (p oidcProviders) takeUp(ctx context.Context, t task[topology.OIDCProvider], conflict error) (string, error) {
 	unseen := notShown("the provider")
-	list, err := p.api.ListOpenIDConnectProviders(ctx, &iam.ListOpenIDConnectProvidersInput{})
+	list, err := p.clients.IAM.ListOpenIDConnectProviders(ctx, &iam.ListOpenIDConnectProvidersInput{})
 	if err != nil {
 		return "", err
 	}
@@ -51,7 +48,7 @@ func (p oidcProviders) takeUp(ctx context.Context, t task[topology.OIDCProvider]
 		if !strings.HasSuffix(aws.ToString(entry.Arn), ":oidc-provider/"+t.want.Ref().Name) {
 			continue
 		}
-		found, err := p.api.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: entry.Arn})
+		found, err := p.clients.IAM.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: entry.Arn})
 		if err != nil {
 			return "", settling(err, unseen)
 		}
@@ -66,13 +63,13 @@ func (p oidcProviders) takeUp(ctx context.Context, t task[topology.OIDCProvider]
 // setClients accepts new audiences before it refuses old ones.
 func (p oidcProviders) setClients(ctx context.Context, t task[topology.OIDCProvider]) error {
 	for _, id := range missing(t.want.ClientIDs, t.have.ClientIDs) {
-		_, err := p.api.AddClientIDToOpenIDConnectProvider(ctx, &iam.AddClientIDToOpenIDConnectProviderInput{OpenIDConnectProviderArn: &t.id, ClientID: &id})
+		_, err := p.clients.IAM.AddClientIDToOpenIDConnectProvider(ctx, &iam.AddClientIDToOpenIDConnectProviderInput{OpenIDConnectProviderArn: &t.id, ClientID: &id})
 		if err != nil {
 			return err
 		}
 	}
 	for _, id := range missing(t.have.ClientIDs, t.want.ClientIDs) {
-		_, err := p.api.RemoveClientIDFromOpenIDConnectProvider(ctx, &iam.RemoveClientIDFromOpenIDConnectProviderInput{OpenIDConnectProviderArn: &t.id, ClientID: &id})
+		_, err := p.clients.IAM.RemoveClientIDFromOpenIDConnectProvider(ctx, &iam.RemoveClientIDFromOpenIDConnectProviderInput{OpenIDConnectProviderArn: &t.id, ClientID: &id})
 		if err != nil {
 			return err
 		}
@@ -81,6 +78,6 @@ func (p oidcProviders) setClients(ctx context.Context, t task[topology.OIDCProvi
 }
 
 func (p oidcProviders) tag(ctx context.Context, arn string, tags tagChange) error {
-	return retag(ctx, tags, p.api.TagOpenIDConnectProvider, &iam.TagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, Tags: iamTags(tags.set)},
-		p.api.UntagOpenIDConnectProvider, &iam.UntagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, TagKeys: tags.drop})
+	return retag(ctx, tags, p.clients.IAM.TagOpenIDConnectProvider, &iam.TagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, Tags: iamTags(tags.set)},
+		p.clients.IAM.UntagOpenIDConnectProvider, &iam.UntagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, TagKeys: tags.drop})
 }

@@ -20,7 +20,7 @@ var queueNew = notShown("the new queue")
 // Queues are bound to their ARNs, which is what rules send to. SQS's own calls take
 // URLs, which follow from the name.
 func (e env) queues() row {
-	q := queues{e.clients.SQS, e.cluster}
+	q := queues{e}
 	return handled(handler[topology.Queue]{
 		make: q.make, tag: q.tag,
 		fields: []field[topology.Queue]{{"retention policy", func(ctx context.Context, t task[topology.Queue]) error {
@@ -33,7 +33,7 @@ func (e env) queues() row {
 		remove: func(ctx context.Context, t task[topology.Queue]) error {
 			url, err := q.url(ctx, t.have.Name)
 			if err == nil {
-				_, err = q.api.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: &url})
+				_, err = q.clients.SQS.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: &url})
 			}
 			return err
 		},
@@ -41,10 +41,7 @@ func (e env) queues() row {
 	})
 }
 
-type queues struct {
-	api     *sqs.Client
-	cluster string
-}
+type queues struct{ env }
 
 // make makes the queue and then writes its policy, which needs the queue's ARN. It
 // checks first, because SQS answers a creating call with a stranger's queue, too, if
@@ -57,7 +54,7 @@ func (q queues) make(ctx context.Context, t task[topology.Queue]) (string, error
 	if err != nil {
 		return "", err
 	}
-	out, err := q.api.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
+	out, err := q.clients.SQS.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
 		QueueUrl: &url, AttributeNames: []sqstypes.QueueAttributeName{sqstypes.QueueAttributeNameQueueArn},
 	})
 	if err != nil {
@@ -76,7 +73,7 @@ func (q queues) find(ctx context.Context, want topology.Queue) (url string, err 
 	if err != nil {
 		return "", err
 	}
-	tags, err := q.api.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &url})
+	tags, err := q.clients.SQS.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &url})
 	if err != nil {
 		return "", err
 	}
@@ -87,7 +84,7 @@ func (q queues) find(ctx context.Context, want topology.Queue) (url string, err 
 }
 
 func (q queues) create(ctx context.Context, want topology.Queue) (url string, err error) {
-	out, err := q.api.CreateQueue(ctx, &sqs.CreateQueueInput{
+	out, err := q.clients.SQS.CreateQueue(ctx, &sqs.CreateQueueInput{
 		QueueName:  &want.Name,
 		Attributes: map[string]string{retentionOf: strconv.Itoa(want.Retention)}, Tags: want.Tags,
 	})
@@ -107,11 +104,11 @@ const (
 )
 
 func (q queues) url(ctx context.Context, name string) (string, error) {
-	return idFrom(ctx, q.api.GetQueueUrl, &sqs.GetQueueUrlInput{QueueName: &name}, func(out *sqs.GetQueueUrlOutput) *string { return out.QueueUrl })
+	return idFrom(ctx, q.clients.SQS.GetQueueUrl, &sqs.GetQueueUrlInput{QueueName: &name}, func(out *sqs.GetQueueUrlOutput) *string { return out.QueueUrl })
 }
 
 func (q queues) set(ctx context.Context, want topology.Queue, url, arn string) error {
-	_, err := q.api.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: &url, Attributes: map[string]string{
+	_, err := q.clients.SQS.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: &url, Attributes: map[string]string{
 		retentionOf: strconv.Itoa(want.Retention), policyOf: want.PolicyIn(topology.AccountOf(arn)),
 	}})
 	return err
@@ -120,7 +117,7 @@ func (q queues) set(ctx context.Context, want topology.Queue, url, arn string) e
 func (q queues) tag(ctx context.Context, arn string, tags tagChange) error {
 	url, err := q.url(ctx, arn[strings.LastIndex(arn, ":")+1:])
 	if err == nil {
-		_, err = q.api.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: &url, Tags: tags.set})
+		_, err = q.clients.SQS.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: &url, Tags: tags.set})
 	}
 	return err
 }
