@@ -79,13 +79,7 @@ func (t task[T]) idOf(ref topology.Ref) *string {
 	return awsapi.Present(id)
 }
 
-func (t task[T]) idsOf(refs []topology.Ref) []string {
-	var ids []string
-	for _, ref := range refs {
-		ids = append(ids, aws.ToString(t.idOf(ref)))
-	}
-	return ids
-}
+func (t task[T]) idsOf(refs []topology.Ref) []string { return awsapi.Texts(refs, t.idOf) }
 
 // calling makes a verb of one call of the SDK, of whose answer nothing is needed.
 func calling[T topology.Resource, In, Out, Option any](call func(context.Context, *In, ...func(*Option)) (*Out, error), fill func(task[T], *In)) func(context.Context, task[T]) error {

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/kubectl/pkg/util/podutils"
 )
 
 // System is how Kubernetes itself is: what `kops validate cluster` asks beyond nodes.
@@ -92,7 +93,7 @@ func unhealthy(pod corev1.Pod) string {
 	default:
 		return "its phase is unknown"
 	}
-	if pod.DeletionTimestamp != nil || ready(pod) {
+	if pod.DeletionTimestamp != nil || podutils.IsPodReady(&pod) { // true only if the kubelet says so
 		return ""
 	}
 	var waiting []string
@@ -102,13 +103,6 @@ func unhealthy(pod corev1.Pod) string {
 		}
 	}
 	return strings.TrimSuffix("it is not ready: "+strings.Join(waiting, ", "), ": ")
-}
-
-// ready is true only if the kubelet says so.
-func ready(pod corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
 }
 
 func state(s corev1.ContainerState) string {
