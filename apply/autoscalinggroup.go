@@ -33,9 +33,7 @@ func (e env) autoScalingGroups() row {
 				return g.suspend(ctx, t.id, missing(t.want.SuspendedProcesses, t.have.SuspendedProcesses))
 			}, always},
 			{"max", g.hasRoom, later},
-			{"warmPool", func(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-				return g.removeWarmPool(ctx, t.have, t.want)
-			}, later},
+			{"warmPool", g.removeWarmPool, later},
 			{"min max protectFromScaleIn maxInstanceLifetime capacityRebalance subnets mixed", g.setShape, later},
 			{"targetGroups", g.setTargets, later},
 			{"classicLoadBalancers", g.setClassics, later},

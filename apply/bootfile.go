@@ -83,7 +83,7 @@ func (b bootFiles) read(ctx context.Context, ids topology.Bindings, group, versi
 		return nil, err
 	}
 	return awsapi.Each(ctx, names, func(ctx context.Context, name string) (topology.BootFile, error) {
-		text, err := b.store.get(ctx, folder.below(name))
+		text, _, err := b.store.tagged(ctx, folder.below(name))
 		return topology.BootFile{Path: name, Content: text}, err
 	})
 }

@@ -69,14 +69,6 @@ func descriptionOf(t topology.LaunchTemplate) *string {
 	return aws.String(topology.EtcdSetupPrefix + t.EtcdSetup)
 }
 
-// data is the content, when all of it is known.
-func (l launchTemplates) data(t task[topology.LaunchTemplate]) (*ec2types.RequestLaunchTemplateData, error) {
-	if t.want.UserDataPending != "" {
-		return nil, unknownYet(t.want.UserDataPending)
-	}
-	return templateData(t, l.clients.EC2.Options().Region)
-}
-
 // takeUp accepts nothing that is there already, not even what is ours: a group would be pinned to content that no plan has
 // compared.
 func (l launchTemplates) takeUp(ctx context.Context, t task[topology.LaunchTemplate], conflict error) (string, error) {

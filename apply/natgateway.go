@@ -14,7 +14,7 @@ import (
 )
 
 func (e env) natGateways() row {
-	n := natGateways{e.clients.EC2}
+	api := e.clients.EC2
 	return handled(handler[topology.NATGateway]{
 		// The gateway may be pending for long; the routes to it wait.
 		make: func(ctx context.Context, t task[topology.NATGateway]) (string, error) {
@@ -27,23 +27,21 @@ func (e env) natGateways() row {
 			}
 			return e.tokens().make(ctx, t.want.Ref(), in, func(token string) (string, error) {
 				in.ClientToken = &token
-				return idFrom(ctx, n.api.CreateNatGateway, in, func(out *ec2.CreateNatGatewayOutput) *string { return out.NatGateway.NatGatewayId })
-			}, n.lifeOf)
+				return idFrom(ctx, api.CreateNatGateway, in, func(out *ec2.CreateNatGatewayOutput) *string { return out.NatGateway.NatGatewayId })
+			}, e.lifeOfNAT)
 		},
 		takeUp: func(context.Context, task[topology.NATGateway], error) (string, error) {
 			return "", condition.Wait(busyWith("an older NAT gateway, which has the elastic IP"))
 		},
 		tag: e.tag,
 		// The elastic IP stays in use for a minute, and its release waits.
-		remove: calling(n.api.DeleteNatGateway, func(t task[topology.NATGateway], in *ec2.DeleteNatGatewayInput) { in.NatGatewayId = &t.id }),
+		remove: calling(api.DeleteNatGateway, func(t task[topology.NATGateway], in *ec2.DeleteNatGatewayInput) { in.NatGatewayId = &t.id }),
 		inUse:  busyWith("the NAT gateway"),
 	})
 }
 
-type natGateways struct{ api *ec2.Client }
-
-func (n natGateways) lifeOf(ctx context.Context, id string) (life, error) {
-	out, err := n.api.DescribeNatGateways(ctx, &ec2.DescribeNatGatewaysInput{NatGatewayIds: []string{id}})
+func (e env) lifeOfNAT(ctx context.Context, id string) (life, error) {
+	out, err := e.clients.EC2.DescribeNatGateways(ctx, &ec2.DescribeNatGatewaysInput{NatGatewayIds: []string{id}})
 	if err != nil || len(out.NatGateways) == 0 {
 		return unseen, err
 	}

@@ -123,10 +123,6 @@ func (s *stateStore) read(ctx context.Context, ids topology.Bindings, name strin
 	if err != nil {
 		return "", err
 	}
-	return s.get(ctx, at)
-}
-
-func (s *stateStore) get(ctx context.Context, at object) (string, error) {
 	text, _, err := s.tagged(ctx, at)
 	return text, err
 }

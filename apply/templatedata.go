@@ -10,11 +10,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// templateData writes the whole content of a template version. Reading it back gives the same content, and with it
-// the same digest. What is said and what is left out is as with kops, which compares that too.
-func templateData(t task[topology.LaunchTemplate], region string) (*ec2types.RequestLaunchTemplateData, error) {
+// data writes the whole content of a template version, when all of it is known. Reading it back gives the same content, and
+// with it the same digest. What is said and what is left out is as with kops, which compares that too.
+func (l launchTemplates) data(t task[topology.LaunchTemplate]) (*ec2types.RequestLaunchTemplateData, error) {
 	want := t.want
-	ami, root, err := imageOf(want, t.ids, region)
+	if want.UserDataPending != "" {
+		return nil, unknownYet(want.UserDataPending)
+	}
+	ami, root, err := imageOf(want, t.ids, l.clients.EC2.Options().Region)
 	if err != nil {
 		return nil, err
 	}

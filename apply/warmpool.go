@@ -36,14 +36,14 @@ func (g autoScalingGroups) putWarmPool(ctx context.Context, t task[topology.Auto
 // removeWarmPool begins to remove the pool, which is gone when its instances are, some
 // reconciles later. It goes before anything else changes: AWS takes no mixed-instances
 // policy beside a pool, and makes no new pool while it ends the old one.
-func (g autoScalingGroups) removeWarmPool(ctx context.Context, have, want topology.AutoScalingGroup) error {
+func (g autoScalingGroups) removeWarmPool(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	switch {
-	case have.WarmPool.Removing:
+	case t.have.WarmPool.Removing:
 		return &condition.WaitError{Reason: poolLeaving}
-	case have.WarmPool.IsZero() || !want.WarmPool.IsZero():
+	case t.have.WarmPool.IsZero() || !t.want.WarmPool.IsZero():
 		return nil
 	}
-	_, err := g.api.DeleteWarmPool(ctx, &autoscaling.DeleteWarmPoolInput{AutoScalingGroupName: aws.String(want.Name)})
+	_, err := g.api.DeleteWarmPool(ctx, &autoscaling.DeleteWarmPoolInput{AutoScalingGroupName: aws.String(t.want.Name)})
 	if err := removed(err, groupBusy); err != nil {
 		return err
 	}

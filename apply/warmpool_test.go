@@ -81,7 +81,7 @@ func TestAPoolThatGoesIsWaitedFor(t *testing.T) {
 	g := autoScalingGroups{} // nothing is called
 	have := topology.AutoScalingGroup{WarmPool: topology.WarmPool{State: topology.WarmPoolStopped, Removing: true}}
 	for _, want := range []topology.AutoScalingGroup{{}, {WarmPool: topology.WarmPool{State: topology.WarmPoolStopped}}} {
-		if _, waits := errors.AsType[*condition.WaitError](g.removeWarmPool(t.Context(), have, want)); !waits {
+		if _, waits := errors.AsType[*condition.WaitError](g.removeWarmPool(t.Context(), task[topology.AutoScalingGroup]{have: have, want: want})); !waits {
 			t.Error("nobody waits for the pool to be gone")
 		}
 	}
