@@ -26,9 +26,8 @@ var apiAndBastion = []string{"api", "bastion"}
 
 // observeClassicELBs asks by name, and only where something points to one: AWS cannot be asked for
 // them by tag, and a cluster that has none is not to pay for it.
-func observeClassicELBs(ctx context.Context, o *observation) error {
-	answers, err := awsapi.Each(ctx, o.classicNames(), awsapi.IfThere(o.classicNamed))
-	o.classics = existing(answers)
+func observeClassicELBs(ctx context.Context, o *observation) (err error) {
+	o.classics, err = existing(ctx, o.classicNames(), o.classicNamed)
 	return err
 }
 

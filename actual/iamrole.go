@@ -35,21 +35,9 @@ func (o *observation) roleNames() []string {
 	return slices.Compact(names)
 }
 
-func observeIAMRoles(ctx context.Context, o *observation) error {
-	roles, err := awsapi.Each(ctx, o.roleNames(), awsapi.IfThere(o.role))
-	o.roles.found = existing(roles)
+func observeIAMRoles(ctx context.Context, o *observation) (err error) {
+	o.roles.found, err = existing(ctx, o.roleNames(), o.role)
 	return err
-}
-
-// existing drops what was not found.
-func existing[T any](answers []*T) []T {
-	var found []T
-	for _, a := range answers {
-		if a != nil {
-			found = append(found, *a)
-		}
-	}
-	return found
 }
 
 // observePolicyNames asks which policies the cluster's own roles have.

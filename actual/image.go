@@ -109,10 +109,9 @@ func rootSize(image ec2types.Image) int {
 
 // observeStrayImages asks for the images of templates that the manifest no longer names,
 // because only the image knows which of the disks is the root device.
-func observeStrayImages(ctx context.Context, o *observation) error {
+func observeStrayImages(ctx context.Context, o *observation) (err error) {
 	ids := slices.DeleteFunc(o.templateImages(), func(id string) bool { return o.images.withID(id).ImageId != nil })
-	strays, err := awsapi.Each(ctx, ids, awsapi.IfThere(o.image))
-	o.images.strays = existing(strays)
+	o.images.strays, err = existing(ctx, ids, o.image)
 	return err
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	iamtypes "github.com/aws/aws-sdk-go-v2/service/iam/types"
 
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -31,14 +30,14 @@ func observeProfilesOfRoles(ctx context.Context, o *observation) error {
 }
 
 func (o *observation) askForProfiles(ctx context.Context, names []string) error {
-	profiles, err := awsapi.Each(ctx, names, awsapi.IfThere(func(ctx context.Context, name string) (*iamtypes.InstanceProfile, error) {
+	profiles, err := existing(ctx, names, func(ctx context.Context, name string) (*iamtypes.InstanceProfile, error) {
 		out, err := o.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &name})
 		if err != nil {
 			return nil, err
 		}
 		return out.InstanceProfile, nil
-	}))
-	o.profiles = distinct(append(o.profiles, existing(profiles)...), func(p iamtypes.InstanceProfile) *string { return p.InstanceProfileName })
+	})
+	o.profiles = distinct(append(o.profiles, profiles...), func(p iamtypes.InstanceProfile) *string { return p.InstanceProfileName })
 	return err
 }
 

@@ -101,16 +101,15 @@ func (o *observation) revision(l elbtypes.LoadBalancer) int64 {
 	return revision
 }
 
-func observeLoadBalancerAttributes(ctx context.Context, o *observation) error {
+func observeLoadBalancerAttributes(ctx context.Context, o *observation) (err error) {
 	arns := awsapi.Texts(o.ownLoadBalancers(), func(l elbtypes.LoadBalancer) *string { return l.LoadBalancerArn })
-	answers, err := awsapi.Each(ctx, arns, func(ctx context.Context, arn string) (attributes, error) {
+	o.loadBalancers.attributes, err = byKey(ctx, arns, func(ctx context.Context, arn string) (attributes, error) {
 		out, err := o.clients.ELB.DescribeLoadBalancerAttributes(ctx, &elb.DescribeLoadBalancerAttributesInput{LoadBalancerArn: &arn})
 		if err != nil {
 			return nil, err
 		}
 		return attributesFrom(out.Attributes, func(a elbtypes.LoadBalancerAttribute) (*string, *string) { return a.Key, a.Value }), nil
 	})
-	o.loadBalancers.attributes = zip(arns, answers)
 	return err
 }
 

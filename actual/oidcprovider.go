@@ -8,7 +8,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -57,12 +56,11 @@ func (o *observation) issues() bool {
 	return len(o.oidcProviders.candidates) > 0 || len(o.wanted(topology.KindOIDCProvider)) > 0
 }
 
-func observeOIDCProviderDetails(ctx context.Context, o *observation) error {
-	found, err := awsapi.Each(ctx, o.oidcProviders.candidates, awsapi.IfThere(func(ctx context.Context, arn string) (*oidcProviderAnswer, error) {
+func observeOIDCProviderDetails(ctx context.Context, o *observation) (err error) {
+	o.oidcProviders.found, err = existing(ctx, o.oidcProviders.candidates, func(ctx context.Context, arn string) (*oidcProviderAnswer, error) {
 		out, err := o.clients.IAM.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn})
 		return &oidcProviderAnswer{arn, out}, err
-	}))
-	o.oidcProviders.found = existing(found)
+	})
 	return err
 }
 

@@ -50,9 +50,8 @@ func accountRole(name, cluster string) bool {
 	return cut >= 0 && topology.IsCutName(name) && strings.HasPrefix(cluster, owner[:cut])
 }
 
-func observeStrayRoles(ctx context.Context, o *observation) error {
-	roles, err := awsapi.Each(ctx, o.strayRoles.names, awsapi.IfThere(o.role))
-	o.strayRoles.found = existing(roles)
+func observeStrayRoles(ctx context.Context, o *observation) (err error) {
+	o.strayRoles.found, err = existing(ctx, o.strayRoles.names, o.role)
 	return err
 }
 

@@ -124,7 +124,7 @@ func (l *storeObserver) read(ctx context.Context) error {
 			differ = append(differ, path)
 		}
 	}
-	texts, err := awsapi.Each(ctx, differ, func(ctx context.Context, path string) (string, error) {
+	texts, err := byKey(ctx, differ, func(ctx context.Context, path string) (string, error) {
 		store, key, err := kopsstore.Place(ctx, l.stores, l.home, path)
 		if err != nil {
 			return "", err
@@ -132,9 +132,7 @@ func (l *storeObserver) read(ctx context.Context) error {
 		text, err := store.Read(ctx, key)
 		return string(text), err
 	})
-	for i, text := range texts {
-		l.texts[differ[i]] = text
-	}
+	maps.Copy(l.texts, texts)
 	l.hideIPsecKeys()
 	return err
 }

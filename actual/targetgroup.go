@@ -24,21 +24,20 @@ func observeTargetGroups(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-func observeTargetGroupAttributes(ctx context.Context, o *observation) error {
+func observeTargetGroupAttributes(ctx context.Context, o *observation) (err error) {
 	var arns []string
 	for _, g := range o.targetGroups.found {
 		if who, _ := o.identifyTargetGroup(g); who.name != "" {
 			arns = append(arns, aws.ToString(g.TargetGroupArn))
 		}
 	}
-	answers, err := awsapi.Each(ctx, arns, func(ctx context.Context, arn string) (attributes, error) {
+	o.targetGroups.attributes, err = byKey(ctx, arns, func(ctx context.Context, arn string) (attributes, error) {
 		out, err := o.clients.ELB.DescribeTargetGroupAttributes(ctx, &elb.DescribeTargetGroupAttributesInput{TargetGroupArn: &arn})
 		if err != nil {
 			return nil, err
 		}
 		return attributesFrom(out.Attributes, func(a elbtypes.TargetGroupAttribute) (*string, *string) { return a.Key, a.Value }), nil
 	})
-	o.targetGroups.attributes = zip(arns, answers)
 	return err
 }
 
@@ -108,13 +107,4 @@ func (a attributes) flag(key string) bool { return a[key] == "true" }
 func (a attributes) number(key string) int {
 	n, _ := strconv.Atoi(a[key]) // zero if there is none
 	return n
-}
-
-// zip makes a map of keys and their values.
-func zip[V any](keys []string, values []V) map[string]V {
-	m := make(map[string]V, len(keys))
-	for i, key := range keys {
-		m[key] = values[i]
-	}
-	return m
 }

@@ -14,18 +14,17 @@ import (
 
 // observeWarmPools asks for the instances of pools, which AWS does not list with those of
 // their groups. Groups without a pool, which is most, cost no call.
-func observeWarmPools(ctx context.Context, o *observation) error {
+func observeWarmPools(ctx context.Context, o *observation) (err error) {
 	var names []string
 	for _, g := range o.groups.found {
 		if g.WarmPoolConfiguration != nil {
 			names = append(names, aws.ToString(g.AutoScalingGroupName))
 		}
 	}
-	answers, err := awsapi.Each(ctx, names, awsapi.IfThere(func(ctx context.Context, name string) ([]asgtypes.Instance, error) {
+	o.groups.warm, err = byKey(ctx, names, awsapi.IfThere(func(ctx context.Context, name string) ([]asgtypes.Instance, error) {
 		pages := autoscaling.NewDescribeWarmPoolPaginator(o.clients.AutoScaling, &autoscaling.DescribeWarmPoolInput{AutoScalingGroupName: &name})
 		return awsapi.All(ctx, pages, func(p *autoscaling.DescribeWarmPoolOutput) []asgtypes.Instance { return p.Instances })
 	}))
-	o.groups.warm = zip(names, answers)
 	return err
 }
 
