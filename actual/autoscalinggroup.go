@@ -61,14 +61,6 @@ func follows(g asgtypes.AutoScalingGroup) string {
 	return ""
 }
 
-func (o *observation) pinnedVersions() []templateVersion {
-	var versions []templateVersion
-	for _, g := range o.groups.found {
-		versions = append(versions, o.pinnedVersion(g))
-	}
-	return versions
-}
-
 func convertAutoScalingGroups(o *observation) {
 	for _, g := range o.groups.found {
 		name, tags := aws.ToString(g.AutoScalingGroupName), groupTags(g.Tags)

@@ -62,17 +62,6 @@ func (o *observation) madeFrom(i ec2types.Instance, m membership) templateVersio
 	return o.resolve(aws.ToString(m.LaunchTemplate.LaunchTemplateId), aws.ToString(m.LaunchTemplate.Version))
 }
 
-// instanceVersions runs side by side with the check of warm pools; their instances say
-// themselves what they were made from.
-func (o *observation) instanceVersions() []templateVersion {
-	members := o.memberships(nil)
-	var versions []templateVersion
-	for _, i := range o.described {
-		versions = append(versions, o.madeFrom(i, members[aws.ToString(i.InstanceId)]))
-	}
-	return versions
-}
-
 func convertInstances(o *observation) {
 	members := o.memberships(o.groups.warm)
 	for _, i := range o.described {

@@ -73,9 +73,19 @@ func (o *observation) versionsOf(ctx context.Context, t ec2types.LaunchTemplate)
 	})
 }
 
+// versionsNeeded runs side by side with the check of warm pools; their instances say
+// themselves what they were made from.
 func (o *observation) versionsNeeded(t ec2types.LaunchTemplate) []string {
+	var used []templateVersion
+	for _, g := range o.groups.found {
+		used = append(used, o.pinnedVersion(g))
+	}
+	members := o.memberships(nil)
+	for _, i := range o.described {
+		used = append(used, o.madeFrom(i, members[aws.ToString(i.InstanceId)]))
+	}
 	needed := map[string]bool{number(t.LatestVersionNumber): true}
-	for _, v := range slices.Concat(o.pinnedVersions(), o.instanceVersions()) {
+	for _, v := range used {
 		if v.template == aws.ToString(t.LaunchTemplateId) {
 			needed[v.number] = true
 		}
