@@ -87,7 +87,7 @@ func (o *observation) classicNamed(ctx context.Context, name string) (*classicAn
 	}, func() error {
 		out, err := o.clients.ClassicELB.DescribeTags(ctx, &classicelb.DescribeTagsInput{LoadBalancerNames: []string{name}})
 		if err == nil {
-			a.tags = classicTags(first(out.TagDescriptions).Tags)
+			a.tags = tagsFrom(first(out.TagDescriptions).Tags, func(t classictypes.Tag) (*string, *string) { return t.Key, t.Value })
 		}
 		return err
 	}, func() error {

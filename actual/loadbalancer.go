@@ -67,7 +67,7 @@ func observeLoadBalancerTags(ctx context.Context, o *observation) error {
 	o.loadBalancers.tags = map[string]topology.Tags{}
 	for _, a := range answers {
 		for _, d := range a.TagDescriptions {
-			o.loadBalancers.tags[aws.ToString(d.ResourceArn)] = elbTags(d.Tags)
+			o.loadBalancers.tags[aws.ToString(d.ResourceArn)] = tagsFrom(d.Tags, func(t elbtypes.Tag) (*string, *string) { return t.Key, t.Value })
 		}
 	}
 	return nil
