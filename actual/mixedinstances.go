@@ -18,7 +18,7 @@ func mixedInstances(policy *asgtypes.MixedInstancesPolicy) topology.MixedInstanc
 	d := cmp.Or(policy.InstancesDistribution, &asgtypes.InstancesDistribution{})
 	m := topology.MixedInstances{
 		OnDemandBase:    int(aws.ToInt32(d.OnDemandBaseCapacity)),
-		OnDemandPercent: topology.DefaultOnDemandPercent,
+		OnDemandPercent: intOr(d.OnDemandPercentageAboveBaseCapacity, topology.DefaultOnDemandPercent),
 		SpotStrategy:    cmp.Or(aws.ToString(d.SpotAllocationStrategy), topology.DefaultSpotStrategy),
 		SpotMaxPrice:    aws.ToString(d.SpotMaxPrice),
 	}
@@ -28,9 +28,6 @@ func mixedInstances(policy *asgtypes.MixedInstancesPolicy) topology.MixedInstanc
 		}
 	}
 	m.OnDemandStrategy = cmp.Or(aws.ToString(d.OnDemandAllocationStrategy), m.DefaultOnDemandStrategy())
-	if d.OnDemandPercentageAboveBaseCapacity != nil {
-		m.OnDemandPercent = int(*d.OnDemandPercentageAboveBaseCapacity)
-	}
 	if m.SpotStrategy == topology.SpotLowestPrice {
 		m.SpotPools = cmp.Or(int(aws.ToInt32(d.SpotInstancePools)), topology.DefaultSpotPools)
 	}

@@ -34,7 +34,8 @@ func convertScheduledActions(o *observation) {
 		}
 		action := topology.ScheduledAction{
 			Name: aws.ToString(a.ScheduledActionName), Group: group, Recurrence: aws.ToString(a.Recurrence), TimeZone: timeZone(a.TimeZone),
-			Min: orKept(a.MinSize), Max: orKept(a.MaxSize), Desired: orKept(a.DesiredCapacity), Ownership: topology.Owned,
+			Min: intOr(a.MinSize, topology.KeepDesired), Max: intOr(a.MaxSize, topology.KeepDesired),
+			Desired: intOr(a.DesiredCapacity, topology.KeepDesired), Ownership: topology.Owned,
 		}
 		if a.EndTime != nil {
 			action.End = a.EndTime.UTC().Format(time.RFC3339)
@@ -51,10 +52,10 @@ func timeZone(zone *string) string {
 	return ""
 }
 
-// orKept is a size that an action sets, if it does.
-func orKept(size *int32) int {
-	if size == nil {
-		return topology.KeepDesired
+// intOr is a number that AWS may leave out, where zero means something else.
+func intOr(n *int32, absent int) int {
+	if n == nil {
+		return absent
 	}
-	return int(*size)
+	return int(*n)
 }

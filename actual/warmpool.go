@@ -32,15 +32,11 @@ func warmPool(c *asgtypes.WarmPoolConfiguration) topology.WarmPool {
 	if c == nil {
 		return topology.WarmPool{}
 	}
-	pool := topology.WarmPool{
+	return topology.WarmPool{
 		State:       string(cmp.Or(c.PoolState, asgtypes.WarmPoolStateStopped)),
 		MinSize:     int(aws.ToInt32(c.MinSize)),
-		MaxPrepared: topology.GroupMaximum,
+		MaxPrepared: intOr(c.MaxGroupPreparedCapacity, topology.GroupMaximum),
 		Reuse:       c.InstanceReusePolicy != nil && aws.ToBool(c.InstanceReusePolicy.ReuseOnScaleIn),
 		Removing:    c.Status == asgtypes.WarmPoolStatusPendingDelete,
 	}
-	if c.MaxGroupPreparedCapacity != nil {
-		pool.MaxPrepared = int(*c.MaxGroupPreparedCapacity)
-	}
-	return pool
 }
