@@ -88,19 +88,12 @@ var otherwise = map[[2]string]bool{
 // Busy reports that something else must end first: a child must go, a state must
 // settle. Time, or another step, repairs it.
 func Busy(err error) bool {
-	if busy, special := otherwise[[2]string{operation(err), Code(err)}]; special {
-		return busy
+	if op, called := errors.AsType[*smithy.OperationError](err); called {
+		if busy, special := otherwise[[2]string{op.Operation(), Code(err)}]; special {
+			return busy
+		}
 	}
 	return busyCodes[Code(err)] || refusedBatch(err, "do not match the current values")
-}
-
-// operation is the call that the error is of, or empty.
-func operation(err error) string {
-	op, _ := errors.AsType[*smithy.OperationError](err)
-	if op == nil {
-		return ""
-	}
-	return op.Operation()
 }
 
 // DryRunPassed reports that EC2 would have carried out a call whose input says DryRun.
