@@ -2,7 +2,6 @@ package topology
 
 import (
 	"encoding/base32"
-	"encoding/binary"
 	"hash/fnv"
 	"strconv"
 	"strings"
@@ -52,8 +51,7 @@ func Minor(version string) (minor int, ok bool) {
 func nameHash(text string) string {
 	h := fnv.New32a()
 	h.Write([]byte(text))
-	sum := binary.BigEndian.AppendUint32(nil, h.Sum32())
-	return strings.ToLower(base32.HexEncoding.EncodeToString(sum))[:nameHashLen]
+	return strings.ToLower(base32.HexEncoding.EncodeToString(h.Sum(nil)))[:nameHashLen]
 }
 
 // Rooms that kops gives to the cluster's name in front of the ends that it adds.

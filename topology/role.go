@@ -12,20 +12,15 @@ const (
 	Bastion      Role = "bastion"
 )
 
-// RoleTags are the tags that mark an instance's role.
-func RoleTags(r Role) Tags {
-	switch r {
-	case ControlPlane:
-		return Tags{TagRoleMaster: "1", TagRoleControl: "1"}
-	case APIServer:
-		return Tags{TagRoleAPI: "1"}
-	case Bastion:
-		return Tags{TagRoleBastion: "1"}
-	case Worker:
-		return Tags{TagRoleNode: "1"}
-	}
-	return Tags{}
+var roleTags = map[Role]Tags{
+	ControlPlane: {TagRoleMaster: "1", TagRoleControl: "1"},
+	APIServer:    {TagRoleAPI: "1"},
+	Bastion:      {TagRoleBastion: "1"},
+	Worker:       {TagRoleNode: "1"},
 }
+
+// RoleTags are the tags that mark an instance's role.
+func RoleTags(r Role) Tags { return Tags{}.With(roleTags[r]) }
 
 // RoleOf reads the role back from tags; it is empty if they carry none.
 func RoleOf(tags Tags) Role {

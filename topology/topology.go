@@ -30,23 +30,17 @@ func New(resources ...Resource) (Topology, error) {
 		t.refs = append(t.refs, ref)
 	}
 	slices.SortFunc(t.refs, CompareRefs)
-	problems = append(problems, t.dangling()...)
+	for ref, r := range t.All() {
+		for _, need := range Needs(r) {
+			if _, ok := t.byRef[need]; !ok && need.Kind != KindGiven {
+				problems = append(problems, fmt.Errorf("%s needs %s, which is not there", ref, need))
+			}
+		}
+	}
 	if len(problems) > 0 {
 		return Topology{}, errors.Join(problems...)
 	}
 	return t, nil
-}
-
-func (t Topology) dangling() []error {
-	var problems []error
-	for _, r := range t.All() {
-		for _, need := range Needs(r) {
-			if _, ok := t.byRef[need]; !ok && need.Kind != KindGiven {
-				problems = append(problems, fmt.Errorf("%s needs %s, which is not there", r.Ref(), need))
-			}
-		}
-	}
-	return problems
 }
 
 // All yields every resource, sorted by [CompareRefs].
@@ -86,25 +80,24 @@ func Find[T Resource](t Topology, ref Ref) (T, bool) {
 	return typed, ok
 }
 
+// entry is a resource in JSON.
+type entry[R any] struct {
+	Ref      Ref `json:"ref"`
+	Resource R   `json:"resource"`
+}
+
 // MarshalJSON writes the resources by kind, in the order of [Kinds].
 func (t Topology) MarshalJSON() ([]byte, error) {
-	type entry struct {
-		Ref      Ref      `json:"ref"`
-		Resource Resource `json:"resource"`
-	}
-	entries := make([]entry, 0, t.Len())
+	entries := make([]entry[Resource], 0, t.Len())
 	for ref, r := range t.All() {
-		entries = append(entries, entry{ref, r})
+		entries = append(entries, entry[Resource]{ref, r})
 	}
 	return json.Marshal(entries)
 }
 
 // UnmarshalJSON reads what [Topology.MarshalJSON] writes.
 func (t *Topology) UnmarshalJSON(text []byte) error {
-	var entries []struct {
-		Ref      Ref             `json:"ref"`
-		Resource json.RawMessage `json:"resource"`
-	}
+	var entries []entry[json.RawMessage]
 	if err := json.Unmarshal(text, &entries); err != nil {
 		return err
 	}
