@@ -54,7 +54,7 @@ func (r *reach) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.Conf
 			}
 			authorities = append(authorities, a)
 		}
-		return kopskeys.TLS(nil, authorities...), nil
+		return kopskeys.TLS(time.Now, authorities...), nil
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
@@ -122,7 +123,7 @@ func (r *reach) administrator(ctx context.Context, cluster desired.Cluster) (adm
 			return administrator{}, err
 		}
 		dial, err := r.dialer()
-		return administrator{authority, rest.Config{Host: server, Transport: authority.Transport(dial, nil)}}, err
+		return administrator{authority, rest.Config{Host: server, Transport: authority.Transport(dial, time.Now)}}, err
 	})
 }
 

@@ -138,11 +138,8 @@ func (h *holder) certificate(now time.Time) (*tls.Certificate, error) {
 }
 
 // TLS is for clients of servers that these authorities signed for. A connection gets a certificate by the authority that
-// its server asks for. A nil clock is the computer's.
+// its server asks for.
 func TLS(now func() time.Time, authorities ...Authority) *tls.Config {
-	if now == nil {
-		now = time.Now
-	}
 	roots := x509.NewCertPool()
 	var holders []*holder
 	for _, a := range authorities {

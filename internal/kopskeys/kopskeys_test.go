@@ -175,7 +175,7 @@ func TestAServerOfAnotherAuthorityIsNotBelieved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := &http.Client{Transport: a.Transport(toServer(server), nil)}
+	client := &http.Client{Transport: a.Transport(toServer(server), time.Now)}
 	answer, err := client.Get("https://api.ha.example.com/")
 	if err == nil {
 		answer.Body.Close()
@@ -202,7 +202,7 @@ func TestAServerGetsTheCertificateThatItAsksFor(t *testing.T) {
 	}
 	for _, p := range []pair{main, cilium} {
 		server := p.server(t, tls.RequireAndVerifyClientCert, time.Now)
-		client := &http.Client{Transport: &http.Transport{DialContext: toServer(server), TLSClientConfig: TLS(nil, authorities...)}}
+		client := &http.Client{Transport: &http.Transport{DialContext: toServer(server), TLSClientConfig: TLS(time.Now, authorities...)}}
 		answer, err := client.Get("https://api.ha.example.com/")
 		if err != nil {
 			t.Fatal(err)
@@ -222,7 +222,7 @@ func TestADistrustedAuthorityIsBelievedNoMore(t *testing.T) {
 		t.Fatal(err)
 	}
 	server := old.server(t, tls.RequireAnyClientCert, time.Now)
-	client := &http.Client{Transport: &http.Transport{DialContext: toServer(server), TLSClientConfig: TLS(nil, a)}}
+	client := &http.Client{Transport: &http.Transport{DialContext: toServer(server), TLSClientConfig: TLS(time.Now, a)}}
 	answer, err := client.Get("https://api.ha.example.com/")
 	if err == nil {
 		answer.Body.Close()

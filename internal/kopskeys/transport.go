@@ -11,17 +11,13 @@ import (
 // Dial connects to an address.
 type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Transport speaks to the API servers of the cluster as an administrator. A nil dial goes directly, and a nil
-// clock is the computer's.
+// Transport speaks to the API servers of the cluster as an administrator. A nil dial goes directly.
 //
 // The API server checks the certificate of a connection with every request, so connections are made anew,
 // with another certificate, when half of its life is over.
 func (a Authority) Transport(dial Dial, now func() time.Time) http.RoundTripper {
 	if dial == nil {
 		dial = (&net.Dialer{Timeout: 30 * time.Second}).DialContext
-	}
-	if now == nil {
-		now = time.Now
 	}
 	return &renewing{authority: a, dial: dial, now: now}
 }

@@ -144,5 +144,5 @@ func certificatesOf(ctx context.Context, stores kopsstore.Opener, c desired.Clus
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return kopskeys.TLS(nil, authority), err
+	return kopskeys.TLS(time.Now, authority), err
 }
