@@ -131,7 +131,7 @@ func (c Cluster) SetAside(ctx context.Context, node Node) error {
 	return c.giveBack(ctx, node, c.now().UTC().Format(time.RFC3339))
 }
 
-// Release takes back what [Cluster.Drain] wrote on a node that is to stay. What others wrote stays.
+// Release takes back what [Cluster.Drain] wrote on a node that is to stay, even if a user had written the same before.
 func (c Cluster) Release(ctx context.Context, node Node) error {
 	if node.Draining.IsZero() && !node.SetAside {
 		return nil // a cordon that Quorate did not set stays
