@@ -35,9 +35,9 @@ func (c Cluster) Sketch(account string) rendering.Request {
 	}
 	if m.publishesDNS() {
 		zone := m.hostedZone()
-		r.HostedZones = []rendering.HostedZone{{ID: topology.UnknownZone, Name: m.Name(), Private: zone.Private}}
+		r.HostedZone = rendering.HostedZone{ID: topology.UnknownZone, Name: m.Name(), Private: zone.Private}
 		if zone.IsID() {
-			r.HostedZones[0].ID = zone.Name
+			r.HostedZone.ID = zone.Name
 		}
 	}
 	for _, g := range m.groups {

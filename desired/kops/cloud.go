@@ -37,7 +37,7 @@ func newCloud(request rendering.Request, cluster string) cloud {
 	mock, _ := awsup.BuildMockAWSCloud(request.Account.Region, "").WithTags(map[string]string{awsup.TagClusterName: cluster}).(*awsup.MockAWSCloud)
 	c := cloud{mock, request, cluster}
 	c.MockELBV2 = balancers{lb: request.LoadBalancer, cluster: cluster}
-	c.MockRoute53, c.MockIAM, c.MockEC2 = zones{known: request.HostedZones}, profiles{roles: request.Profiles}, gateways{}
+	c.MockRoute53, c.MockIAM, c.MockEC2 = zones{known: request.HostedZone}, profiles{roles: request.Profiles}, gateways{}
 	return c
 }
 
@@ -172,27 +172,25 @@ func (b balancers) DescribeTags(context.Context, *elbv2.DescribeTagsInput, ...fu
 	return &elbv2.DescribeTagsOutput{TagDescriptions: []elbv2types.TagDescription{{ResourceArn: aws.String(balancerARN), Tags: tags}}}, nil
 }
 
-// zones are the hosted zones of Route 53.
+// zones has the cluster's hosted zone, if there is one.
 type zones struct {
 	awsinterfaces.Route53API
-	known []rendering.HostedZone
+	known rendering.HostedZone
 }
 
 func (z zones) GetHostedZone(_ context.Context, in *route53.GetHostedZoneInput, _ ...func(*route53.Options)) (*route53.GetHostedZoneOutput, error) {
 	zone := &route53types.HostedZone{Id: in.Id, Name: in.Id, Config: &route53types.HostedZoneConfig{}}
-	for _, known := range z.known {
-		if known.ID == aws.ToString(in.Id) {
-			zone.Name, zone.Config.PrivateZone = aws.String(known.Name+"."), known.Private
-		}
+	if z.known.ID == aws.ToString(in.Id) {
+		zone.Name, zone.Config.PrivateZone = aws.String(z.known.Name+"."), z.known.Private
 	}
 	return &route53.GetHostedZoneOutput{HostedZone: zone}, nil
 }
 
 func (z zones) ListHostedZonesByName(_ context.Context, in *route53.ListHostedZonesByNameInput, _ ...func(*route53.Options)) (*route53.ListHostedZonesByNameOutput, error) {
 	out := &route53.ListHostedZonesByNameOutput{}
-	for _, known := range z.known {
+	if z.known.ID != "" {
 		out.HostedZones = append(out.HostedZones, route53types.HostedZone{
-			Id: aws.String(known.ID), Name: in.DNSName, Config: &route53types.HostedZoneConfig{PrivateZone: known.Private},
+			Id: aws.String(z.known.ID), Name: in.DNSName, Config: &route53types.HostedZoneConfig{PrivateZone: z.known.Private},
 		})
 	}
 	return out, nil
@@ -220,16 +218,11 @@ func (gateways) DescribeInternetGateways(_ context.Context, in *ec2.DescribeInte
 	return &ec2.DescribeInternetGatewaysOutput{InternetGateways: []ec2types.InternetGateway{{InternetGatewayId: aws.String(id)}}}, nil
 }
 
-// defaultZone is the hosted zone that kops takes for a cluster that names none: of those whose name the
-// cluster's ends in, and that are as public as its DNS, the one with the longest name.
-func defaultZone(zones []rendering.HostedZone, cluster *kops.Cluster) (rendering.HostedZone, bool) {
-	private := cluster.UsesPrivateDNS()
-	undotted := func(name string) string { return strings.TrimSuffix(name, ".") }
-	best, found := rendering.HostedZone{}, false
-	for _, z := range zones {
-		if z.Private == private && strings.HasSuffix("."+cluster.Name, "."+undotted(z.Name)) && (!found || len(z.Name) > len(best.Name)) {
-			best, found = z, true
-		}
+// defaultZone is the id of the hosted zone that kops takes for a cluster that names none: the request's, if that is as
+// public as the cluster's DNS. It is empty otherwise.
+func (c cloud) defaultZone(cluster *kops.Cluster) string {
+	if zone := c.request.HostedZone; zone.Private == cluster.UsesPrivateDNS() {
+		return zone.ID
 	}
-	return best, found
+	return ""
 }

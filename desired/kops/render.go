@@ -76,10 +76,10 @@ func (w *world) run(ctx context.Context, command *cloudup.ApplyClusterCmd) rende
 
 // placeZone gives the hosted zone the id that kops finds when it checks Route 53: policies tell it.
 func (w *world) placeZone(tasks map[string]fi.CloudupTask) {
-	found, known := defaultZone(w.cloud.request.HostedZones, w.cluster)
+	id := w.cloud.defaultZone(w.cluster)
 	for _, task := range tasks {
-		if zone, is := task.(*awstasks.DNSZone); is && known {
-			zone.ZoneID = new(found.ID)
+		if zone, is := task.(*awstasks.DNSZone); is && id != "" {
+			zone.ZoneID = new(id)
 		}
 	}
 }

@@ -70,8 +70,8 @@ func worldOf(ctx context.Context, request rendering.Request) (*world, error) {
 		w.cluster.Spec.ConfigStore.Base = strings.TrimSuffix(request.StateStore, "/") + "/" + w.cluster.Name
 	}
 	w.cloud = newCloud(request, w.cluster.Name)
-	if zone, found := defaultZone(request.HostedZones, w.cluster); found && w.cluster.Spec.DNSZone == "" && w.cluster.PublishesDNSRecords() {
-		w.cluster.Spec.DNSZone = zone.ID
+	if w.cluster.Spec.DNSZone == "" && w.cluster.PublishesDNSRecords() {
+		w.cluster.Spec.DNSZone = w.cloud.defaultZone(w.cluster)
 	}
 	w.store.region = cmp.Or(request.DiscoveryRegion, request.Account.Region)
 	fs, err := w.store.open(ctx, request.Account.Region)

@@ -25,11 +25,11 @@ const image = "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-s
 // example is what is asked for the HA example before anything of it exists.
 func example() rendering.Request {
 	return rendering.Request{
-		Manifests:   strings.Split(string(examples.HA), "\n---\n"),
-		StateStore:  "s3://state",
-		Account:     rendering.Account{ID: "123456789012", Partition: "aws", Region: "us-east-1", Zones: []string{"us-east-1a", "us-east-1b", "us-east-1c"}},
-		HostedZones: []rendering.HostedZone{{ID: "Z1", Name: "example.com"}},
-		Images:      map[string]rendering.Image{image: {ID: "ami-1", Architecture: "x86_64", RootDevice: "/dev/sda1"}},
+		Manifests:  strings.Split(string(examples.HA), "\n---\n"),
+		StateStore: "s3://state",
+		Account:    rendering.Account{ID: "123456789012", Partition: "aws", Region: "us-east-1", Zones: []string{"us-east-1a", "us-east-1b", "us-east-1c"}},
+		HostedZone: rendering.HostedZone{ID: "Z1", Name: "example.com"},
+		Images:     map[string]rendering.Image{image: {ID: "ami-1", Architecture: "x86_64", RootDevice: "/dev/sda1"}},
 	}
 }
 

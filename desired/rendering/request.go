@@ -25,7 +25,7 @@ type Request struct {
 	Account      Account          `json:"account"`
 	Network      Network          `json:"network"`
 	LoadBalancer LoadBalancer     `json:"loadBalancer,omitzero"`
-	HostedZones  []HostedZone     `json:"hostedZones,omitempty"`
+	HostedZone   HostedZone       `json:"hostedZone,omitzero"`
 	Images       map[string]Image `json:"images,omitempty"` // by the names that the manifests use
 	// Profiles are the roles in the instance profiles that the manifests give, by the profile's name.
 	Profiles    map[string]string `json:"profiles,omitempty"`
@@ -74,7 +74,7 @@ type LoadBalancer struct {
 	Classic bool `json:"classic,omitempty"`
 }
 
-// HostedZone is a zone of Route 53.
+// HostedZone is the zone of Route 53 that has the cluster's names; zero while none is known.
 type HostedZone struct {
 	ID      string `json:"id"`
 	Name    string `json:"name"`

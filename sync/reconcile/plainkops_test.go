@@ -29,7 +29,7 @@ type plainKops struct{ bootfiles.Renderer }
 
 func (k plainKops) Render(ctx context.Context, version string, r rendering.Request) (rendering.Result, error) {
 	boots := !r.Sketch
-	r = rendering.Request{Sketch: true, Manifests: r.Manifests, StateStore: r.StateStore, Account: r.Account, HostedZones: r.HostedZones}
+	r = rendering.Request{Sketch: true, Manifests: r.Manifests, StateStore: r.StateStore, Account: r.Account, HostedZone: r.HostedZone}
 	made, err := k.Renderer.Render(ctx, version, r)
 	if !boots || err != nil {
 		return made, err

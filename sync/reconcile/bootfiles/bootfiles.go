@@ -165,7 +165,7 @@ func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.
 		LoadBalancer: rendering.LoadBalancer(state.Facts.API),
 		Images:       imagesOf(c, state),
 		Network:      networkOf(c.Topology, state),
-		HostedZones:  zonesFound(c, state),
+		HostedZone:   zoneFound(c, state),
 		Profiles:     rolesOf(state.Topology),
 		Store:        map[string]string{},
 	}
@@ -334,11 +334,11 @@ func networkOf(want topology.Topology, state actual.State) rendering.Network {
 	return network
 }
 
-func zonesFound(c desired.Cluster, state actual.State) []rendering.HostedZone {
+func zoneFound(c desired.Cluster, state actual.State) rendering.HostedZone {
 	records := topology.Of[topology.DNSRecord](c.Topology)
 	id, found := state.Bindings.ID(topology.HostedZoneRef(c.Name))
 	if len(records) == 0 || !found {
-		return nil
+		return rendering.HostedZone{}
 	}
-	return []rendering.HostedZone{{ID: id, Name: c.Name, Private: records[0].Zone.Private}}
+	return rendering.HostedZone{ID: id, Name: c.Name, Private: records[0].Zone.Private}
 }
