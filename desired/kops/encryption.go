@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/sha256"
 	"encoding/base64"
@@ -90,12 +91,9 @@ func inUserData(text string, change *strings.Replacer) (string, error) {
 	// Written, flushed and closed as kops does it, so that the bytes are the same.
 	var again bytes.Buffer
 	writer := gzip.NewWriter(&again)
-	for _, step := range []func() error{
-		func() error { _, err := change.WriteString(writer, string(plain)); return err }, writer.Flush, writer.Close,
-	} {
-		if err := step(); err != nil {
-			return "", err
-		}
+	_, err = change.WriteString(writer, string(plain))
+	if err := cmp.Or(err, writer.Flush(), writer.Close()); err != nil {
+		return "", err
 	}
 	return strings.Replace(text, found[1], base64.StdEncoding.EncodeToString(again.Bytes()), 1), nil
 }

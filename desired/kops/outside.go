@@ -69,11 +69,7 @@ func (o *outside) RoundTrip(r *http.Request) (*http.Response, error) {
 	if isImage {
 		return answer, nil
 	}
-	text, known := o.textAt(r.URL.String())
-	if !known {
-		text = o.miss(r.URL.String())
-	}
-	answer.StatusCode, answer.Body = http.StatusOK, io.NopCloser(strings.NewReader(text))
+	answer.StatusCode, answer.Body = http.StatusOK, io.NopCloser(strings.NewReader(o.textAt(r.URL.String())))
 	return answer, nil
 }
 
@@ -90,19 +86,18 @@ spec:
   - {providerID: aws, architectureID: arm64, kubernetesVersion: ">=1.27.0 <1.32.0", name: 099720109477/ubuntu/images/hvm-ssd/ubuntu-jammy-22.04-arm64-server-20260410}
 `
 
-func (o *outside) textAt(url string) (text string, known bool) {
-	if strings.Contains(url, "/channels/") {
-		return channel, true
-	}
-	text, known = o.fetched[url]
-	return text, known
-}
-
 // stand is a placeholder for a checksum that the request lacks, so that kops continues and asks for the
 // others, too.
 var stand = strings.TrimPrefix(rendering.Placeholder, "sha256:")
 
-func (o *outside) miss(url string) string {
+// textAt notes a text that the request lacks as missing.
+func (o *outside) textAt(url string) string {
+	if strings.Contains(url, "/channels/") {
+		return channel
+	}
+	if text, known := o.fetched[url]; known {
+		return text
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.missing = append(o.missing, url)

@@ -53,17 +53,14 @@ func complaints(err error) []rendering.Problem {
 // problemsOf are the errors that the author of a manifest can repair; nil if err is of another sort.
 func problemsOf(err error) []rendering.Problem {
 	var problems []rendering.Problem
-	add := func(err error) {
+	each := []error{err}
+	if all, is := errors.AsType[utilerrors.Aggregate](err); is {
+		each = utilerrors.Flatten(all).Errors()
+	}
+	for _, err := range each {
 		if wrong, is := errors.AsType[*field.Error](err); is {
 			problems = append(problems, rendering.Problem{Path: wrong.Field, Message: sentence(wrong)})
 		}
-	}
-	if all, is := errors.AsType[utilerrors.Aggregate](err); is {
-		for _, err := range utilerrors.Flatten(all).Errors() {
-			add(err)
-		}
-	} else {
-		add(err)
 	}
 	return problems
 }

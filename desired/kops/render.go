@@ -32,7 +32,7 @@ func render(ctx context.Context, request rendering.Request) (any, error) {
 	if refused := w.run(ctx, command); refused.KopsVersion != "" {
 		return refused, nil
 	}
-	c := collection{world: w, result: rendering.Result{
+	c := collection{world: w, userData: map[string]string{}, result: rendering.Result{
 		KopsVersion: kopsbase.Version,
 		Groups:      map[string]rendering.Group{}, Files: map[string]string{}, Public: map[string]bool{},
 	}}
@@ -128,9 +128,6 @@ func (c *collection) takeUserData(t *awstasks.LaunchTemplate) error {
 	text, err := fi.ResourceAsString(t.UserData)
 	if err != nil {
 		return fmt.Errorf("render the user data of %s: %w", fi.ValueOf(t.Name), err)
-	}
-	if c.userData == nil {
-		c.userData = map[string]string{}
 	}
 	c.userData[fi.ValueOf(t.Name)] = text
 	return nil

@@ -37,19 +37,6 @@ func (m *memory) get(path string) []byte {
 	return m.objects[path]
 }
 
-// below are the objects of a folder, by their path below it.
-func (m *memory) below(folder string) map[string][]byte {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	found := map[string][]byte{}
-	for name, data := range m.objects {
-		if rest, is := strings.CutPrefix(name, folder+"/"); is {
-			found[rest] = data
-		}
-	}
-	return found
-}
-
 // open serves the store on loopback, and returns kops's file systems with it as S3. kops makes one client for
 // each region and keeps it: those made here know this store's address, which the environment forgets again,
 // for kops would write it into user data.
@@ -125,11 +112,13 @@ func (m *memory) list(w io.Writer, bucket, prefix, delimiter string) {
 		XMLName  xml.Name `xml:"ListBucketResult"`
 		Contents []object
 	}{}
-	below := m.below(bucket)
-	for _, key := range slices.Sorted(maps.Keys(below)) {
-		rest, is := strings.CutPrefix(key, prefix)
+	m.mu.Lock()
+	names := slices.Sorted(maps.Keys(m.objects))
+	m.mu.Unlock()
+	for _, name := range names {
+		rest, is := strings.CutPrefix(name, bucket+"/"+prefix)
 		if is && (delimiter == "" || !strings.Contains(rest, delimiter)) {
-			answer.Contents = append(answer.Contents, object{key})
+			answer.Contents = append(answer.Contents, object{prefix + rest})
 		}
 	}
 	xml.NewEncoder(w).Encode(answer) //nolint:errcheck // who asked has gone

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -25,7 +24,6 @@ import (
 	"k8s.io/kops/pkg/model/iam"
 	"k8s.io/kops/pkg/sshcredentials"
 	"k8s.io/kops/upup/pkg/fi/cloudup"
-	"k8s.io/kops/upup/pkg/fi/cloudup/awsup"
 	"k8s.io/kops/util/pkg/vfs"
 
 	"github.com/quorate/quorate/desired/rendering"
@@ -147,7 +145,7 @@ func (w *world) storeLogins(ctx context.Context) error {
 // decode sorts the documents by what they are. Those of other APIs are for the cluster itself.
 func (w *world) decode(manifests []string) error {
 	for _, text := range manifests {
-		if len(bytes.TrimSpace([]byte(text))) == 0 {
+		if strings.TrimSpace(text) == "" {
 			continue
 		}
 		object, _, err := kopscodecs.Decode([]byte(text), nil)
@@ -208,8 +206,13 @@ func withoutOurs(o metav1.Object) {
 	}
 }
 
-// keepOurs takes over those that the store has, where a user gave kops the whole document: they are no difference.
-func keepOurs(o *metav1.ObjectMeta, stored metav1.ObjectMeta) {
+// succeed makes a document the next version of the stored one. It takes over those of our annotations that the store has,
+// where a user gave kops the whole document: they are no difference.
+func succeed(o *metav1.ObjectMeta, stored metav1.ObjectMeta, sameSpec bool) {
+	o.CreationTimestamp, o.Generation = stored.CreationTimestamp, stored.Generation
+	if !sameSpec {
+		o.Generation++
+	}
 	for name, value := range stored.Annotations {
 		if strings.HasPrefix(name, ours) {
 			metav1.SetMetaDataAnnotation(o, name, value)
@@ -222,19 +225,11 @@ func keepOurs(o *metav1.ObjectMeta, stored metav1.ObjectMeta) {
 // it, and kops adds that when it reads.
 func (w *world) rememberTimes() {
 	if old, ok := w.storedObject("config").(*kops.Cluster); ok {
-		keepOurs(&w.cluster.ObjectMeta, old.ObjectMeta)
-		w.cluster.CreationTimestamp, w.cluster.Generation = old.CreationTimestamp, old.Generation
-		if !apiequality.Semantic.DeepEqual(old.Spec, w.cluster.Spec) {
-			w.cluster.Generation++
-		}
+		succeed(&w.cluster.ObjectMeta, old.ObjectMeta, apiequality.Semantic.DeepEqual(old.Spec, w.cluster.Spec))
 	}
 	for _, g := range w.groups {
 		if old, ok := w.storedObject("instancegroup/" + g.Name).(*kops.InstanceGroup); ok {
-			keepOurs(&g.ObjectMeta, old.ObjectMeta)
-			g.CreationTimestamp, g.Generation = old.CreationTimestamp, old.Generation
-			if !apiequality.Semantic.DeepEqual(old.Spec, g.Spec) {
-				g.Generation++
-			}
+			succeed(&g.ObjectMeta, old.ObjectMeta, apiequality.Semantic.DeepEqual(old.Spec, g.Spec))
 			if old.Labels[kops.LabelClusterName] == "" {
 				delete(g.Labels, kops.LabelClusterName)
 			}
@@ -296,5 +291,3 @@ func (c *collection) keep(path string, object runtime.Object) error {
 	c.result.Files[path] = string(text)
 	return nil
 }
-
-var _ awsup.AWSCloud = cloud{}
