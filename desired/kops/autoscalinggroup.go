@@ -6,6 +6,7 @@ import (
 
 	"k8s.io/kops/upup/pkg/fi"
 	"k8s.io/kops/upup/pkg/fi/cloudup/awstasks"
+	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/topology"
 )
@@ -24,10 +25,7 @@ func (tasks) autoScalingGroup(t *awstasks.AutoscalingGroup) (topology.AutoScalin
 	}
 	g.Zones = slices.Compact(sorted(g.Zones))
 	if pool := t.WarmPool; pool != nil && fi.ValueOf(pool.Enabled) {
-		g.WarmPool = topology.WarmPool{State: topology.WarmPoolStopped, MinSize: int(pool.MinSize), MaxPrepared: topology.GroupMaximum}
-		if pool.MaxSize != nil {
-			g.WarmPool.MaxPrepared = int(*pool.MaxSize)
-		}
+		g.WarmPool = topology.WarmPool{State: topology.WarmPoolStopped, MinSize: int(pool.MinSize), MaxPrepared: int(ptr.Deref(pool.MaxSize, topology.GroupMaximum))}
 	}
 	return g, nil
 }
@@ -38,7 +36,7 @@ func mixedInstances(t *awstasks.AutoscalingGroup) topology.MixedInstances {
 		return topology.MixedInstances{}
 	}
 	m := topology.MixedInstances{
-		OnDemandBase: int(fi.ValueOf(t.MixedOnDemandBase)), OnDemandPercent: topology.DefaultOnDemandPercent,
+		OnDemandBase: int(fi.ValueOf(t.MixedOnDemandBase)), OnDemandPercent: int(ptr.Deref(t.MixedOnDemandAboveBase, topology.DefaultOnDemandPercent)),
 		SpotStrategy: cmp.Or(fi.ValueOf(t.MixedSpotAllocationStrategy), topology.DefaultSpotStrategy), SpotMaxPrice: fi.ValueOf(t.MixedSpotMaxPrice),
 	}
 	if r := t.InstanceRequirements; r != nil {
@@ -50,9 +48,6 @@ func mixedInstances(t *awstasks.AutoscalingGroup) topology.MixedInstances {
 	}
 	for _, name := range t.MixedInstanceOverrides {
 		m.Overrides = append(m.Overrides, topology.InstanceOverride{InstanceType: name})
-	}
-	if t.MixedOnDemandAboveBase != nil {
-		m.OnDemandPercent = int(*t.MixedOnDemandAboveBase)
 	}
 	m.OnDemandStrategy = cmp.Or(fi.ValueOf(t.MixedOnDemandAllocationStrategy), m.DefaultOnDemandStrategy())
 	if m.SpotStrategy == topology.SpotLowestPrice {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+
 	"k8s.io/kops/upup/pkg/fi"
 	"k8s.io/kops/upup/pkg/fi/cloudup/awstasks"
 
@@ -11,14 +13,9 @@ import (
 func (ts tasks) routeTable(t *awstasks.RouteTable) (topology.RouteTable, error) {
 	table := topology.RouteTable{Name: fi.ValueOf(t.Name), VPC: vpcRef(t.VPC), Tags: t.Tags, Ownership: topology.Owned}
 	for _, r := range all[*awstasks.Route](ts) {
-		if fi.ValueOf(r.RouteTable.Name) != table.Name {
-			continue
+		if fi.ValueOf(r.RouteTable.Name) == table.Name {
+			table.Routes = append(table.Routes, topology.Route{Destination: prefix(cmp.Or(r.IPv6CIDR, r.CIDR)), Target: ts.target(r)})
 		}
-		destination := prefix(r.CIDR)
-		if r.IPv6CIDR != nil {
-			destination = prefix(r.IPv6CIDR)
-		}
-		table.Routes = append(table.Routes, topology.Route{Destination: destination, Target: ts.target(r)})
 	}
 	for _, a := range all[*awstasks.RouteTableAssociation](ts) {
 		if fi.ValueOf(a.RouteTable.Name) == table.Name {

@@ -2,10 +2,10 @@ package main
 
 import (
 	"cmp"
-	"net/netip"
 
 	"k8s.io/kops/upup/pkg/fi"
 	"k8s.io/kops/upup/pkg/fi/cloudup/awstasks"
+	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/topology"
 )
@@ -14,24 +14,14 @@ import (
 func (ts tasks) securityGroupRule(t *awstasks.SecurityGroupRule) (topology.SecurityGroupRule, error) {
 	r := topology.SecurityGroupRule{
 		Group: ts.securityGroupRef(t.SecurityGroup), Direction: topology.Ingress,
-		Protocol: cmp.Or(fi.ValueOf(t.Protocol), "-1"), FromPort: port(t.FromPort), ToPort: port(t.ToPort),
-		CIDR: prefix(t.CIDR), PrefixList: fi.ValueOf(t.PrefixList), Tags: t.Tags, Ownership: topology.Owned,
+		Protocol: cmp.Or(fi.ValueOf(t.Protocol), "-1"), FromPort: int(ptr.Deref(t.FromPort, -1)), ToPort: int(ptr.Deref(t.ToPort, -1)),
+		CIDR: cmp.Or(prefix(t.CIDR), prefix(t.IPv6CIDR)), PrefixList: fi.ValueOf(t.PrefixList), Tags: t.Tags, Ownership: topology.Owned,
 	}
 	if fi.ValueOf(t.Egress) {
 		r.Direction = topology.Egress
-	}
-	if r.CIDR == (netip.Prefix{}) {
-		r.CIDR = prefix(t.IPv6CIDR)
 	}
 	if t.SourceGroup != nil {
 		r.Peer = ts.securityGroupRef(t.SourceGroup)
 	}
 	return r, nil
-}
-
-func port(p *int32) int {
-	if p == nil {
-		return -1
-	}
-	return int(*p)
 }
