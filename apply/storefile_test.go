@@ -134,7 +134,7 @@ func TestSecretsAreMadeOnceAndNeverOverwritten(t *testing.T) {
 		plan.Changes = append(plan.Changes, diff.Change{Ref: secret.Ref(), Effect: diff.Create, Want: secret})
 	}
 	keys := &maker{}
-	report := New(Config{Clients: w.env.clients, Cluster: testCluster, Etcd: nobodysEtcd{}, Keys: keys}).Run(t.Context(), Input{Plan: plan, Bindings: w.ids})
+	report := New(Config{Clients: w.env.clients, Cluster: testCluster, Etcd: nobodysEtcd{}, Keys: keys.Make}).Run(t.Context(), Input{Plan: plan, Bindings: w.ids})
 	if report.State() != Done || len(keys.asked) != 1 {
 		t.Errorf("asked %v: %+v", keys.asked, report)
 	}
@@ -155,7 +155,7 @@ func TestTheCertificatesOfAKeysetArePublished(t *testing.T) {
 	for there, want := range map[string]string{"": "new pki/private/kubernetes-ca/keyset.yaml", "kubernetes-ca": "cut off", "ca": "of an old kops"} {
 		t.Run("there is "+cmp.Or(there, "none"), func(t *testing.T) {
 			w := simulatedWorld(t, testRegion).withStore(t)
-			w.env.keys = &keyring{keys: &maker{}}
+			w.env.keys = &keyring{keys: new(maker).Make}
 			secret := topology.StoreSecret{Path: "pki/private/kubernetes-ca/keyset.yaml", Ownership: topology.Owned}
 			if there != "" {
 				w.create(t, aStoreFile("pki/private/"+there+"/keyset.yaml", aKeyset(want)))

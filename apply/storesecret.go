@@ -13,11 +13,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Keys makes keysets and secrets as kops does.
-type Keys interface {
-	// Make gives the content of new ones by their paths in the cluster's folder. It writes nothing.
-	Make(ctx context.Context, paths []string) (map[string]string, error)
-}
+// Keys makes keysets and secrets as kops does. It gives the content of new ones by their paths in the cluster's folder, and
+// writes nothing.
+type Keys func(ctx context.Context, paths []string) (map[string]string, error)
 
 // Secrets of the state store are bound to their paths. What is there already is never written.
 func (e env) storeSecrets(store *stateStore) row {
@@ -131,7 +129,7 @@ func (k *keyring) take(ctx context.Context, path string) (string, error) {
 		if !slices.Contains(k.wanted, path) {
 			k.wanted = []string{path}
 		}
-		k.made, k.err = k.keys.Make(ctx, k.wanted)
+		k.made, k.err = k.keys(ctx, k.wanted)
 		k.wanted = nil
 	}
 	content := k.made[path]

@@ -266,22 +266,15 @@ func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []k
 }
 
 // Keys makes the keysets and secrets of a cluster, as apply.Keys wants it.
-type Keys struct {
-	furnisher Furnisher
-	cluster   desired.Cluster
-}
-
-// Keys are those of a cluster.
-func (f Furnisher) Keys(c desired.Cluster) Keys { return Keys{f.of(c), c} }
-
-// Make gives the content of new ones by their paths in the cluster's folder. It writes nothing.
-func (k Keys) Make(ctx context.Context, paths []string) (map[string]string, error) {
-	request, err := k.furnisher.request(ctx, k.cluster, actual.State{})
-	if err != nil {
-		return nil, err
+func (f Furnisher) Keys(c desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error) {
+	return func(ctx context.Context, paths []string) (map[string]string, error) {
+		request, err := f.of(c).request(ctx, c, actual.State{})
+		if err != nil {
+			return nil, err
+		}
+		request.Make = paths
+		return f.Renderer.Keys(ctx, kopsVersion(c, request.Request), request.Request)
 	}
-	request.Make = paths
-	return k.furnisher.Renderer.Keys(ctx, kopsVersion(k.cluster, request.Request), request.Request)
 }
 
 func zonesOf(t topology.Topology) []string {
