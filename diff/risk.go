@@ -124,9 +124,12 @@ func (p Plan) running() bool {
 	return slices.ContainsFunc(p.Changes, func(c Change) bool {
 		volume, ok := c.Want.(topology.Volume)
 		lost := ok && c.Effect == Create && etcdVolume(volume) && !made[volume.Zone]
-		return lost || controlPlane(c.Have) || etcdVolume(c.Have)
+		return lost || CarriesMember(c.Have)
 	})
 }
+
+// CarriesMember reports whether a resource carries a member of etcd.
+func CarriesMember(r topology.Resource) bool { return controlPlane(r) || etcdVolume(r) }
 
 func etcdVolume(r topology.Resource) bool {
 	volume, ok := r.(topology.Volume)
@@ -146,7 +149,7 @@ func (c Change) risk(running bool) Risk {
 	case None, Forbid:
 		return RiskNothing // a forbidden change is not made
 	case Create:
-		if running && (controlPlane(c.Want) || etcdVolume(c.Want)) {
+		if running && CarriesMember(c.Want) {
 			return RiskQuorum
 		}
 		return RiskInPlace

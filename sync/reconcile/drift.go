@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/topology"
 )
@@ -22,19 +23,14 @@ func (p Planner) judge(ctx context.Context, c desired.Cluster, planned *Planned)
 
 // asFound is what is wanted, with what drifted and waits for a decision as it is: no step waits for it.
 func asFound(want topology.Topology, report drift.Report) topology.Topology {
-	drifted := map[topology.Ref]topology.Resource{}
-	for _, c := range report.Blocked {
-		if c.Want != nil && c.Have != nil {
-			drifted[c.Ref] = c.Have
-		}
-	}
-	if len(drifted) == 0 {
+	blocked := diff.Plan{Changes: report.Blocked}
+	if blocked.Empty() {
 		return want
 	}
 	var resources []topology.Resource
 	for ref, r := range want.All() {
-		if found, is := drifted[ref]; is {
-			r = found
+		if c := blocked.Change(ref); c.Want != nil && c.Have != nil {
+			r = c.Have
 		}
 		resources = append(resources, r)
 	}

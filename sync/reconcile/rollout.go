@@ -92,14 +92,10 @@ func readyAfter(instances []topology.Instance, role topology.Role) (typical time
 
 // pace is how many instances of a group go at a time, and how many turns that takes.
 func (p Planned) pace(c diff.Change, limits topology.RollingUpdate, going int) (pace *render.Pace, turns int) {
-	size, proven := 0, false
-	for _, m := range topology.Members(c.Ref, p.State.Instances) {
-		size++
-		goes := slices.ContainsFunc(c.Old, func(old diff.OldInstance) bool { return old.ID == m.ID })
-		proven = proven || m.InService() && !goes
-	}
+	members := topology.Members(c.Ref, p.State.Instances)
+	proven := slices.ContainsFunc(members, func(m topology.Instance) bool { return m.InService() && !diff.Among(c.Old, m) })
 	pace = &render.Pace{SurgeOnly: limits.SurgeOnly}
-	pace.Surge, pace.Unavailable = limits.Pace(size)
+	pace.Surge, pace.Unavailable = limits.Pace(len(members))
 	if pace.SurgeOnly {
 		return pace, 0 // the operator who ends the instances decides how long that takes
 	}

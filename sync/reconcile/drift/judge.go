@@ -104,7 +104,7 @@ func Judge(plan diff.Plan, policy desired.DriftPolicy, memory Memory, now time.T
 // member that was on it leaves etcd, and another one joins.
 func riskOf(plan diff.Plan, c diff.Change) diff.Risk {
 	risk := plan.RiskOf(c)
-	if c.Effect == diff.Create && etcd(c.Want) && slices.ContainsFunc(plan.Changes, func(other diff.Change) bool {
+	if c.Effect == diff.Create && diff.CarriesMember(c.Want) && slices.ContainsFunc(plan.Changes, func(other diff.Change) bool {
 		volume, made := other.Want.(topology.Volume) // for a member whose own is gone
 		return made && other.Effect == diff.Create && volume.EtcdCluster != ""
 	}) {
@@ -119,17 +119,6 @@ func riskOf(plan diff.Plan, c diff.Change) diff.Risk {
 		}
 	}
 	return risk
-}
-
-// etcd reports whether a resource carries a member.
-func etcd(r topology.Resource) bool {
-	switch r := r.(type) {
-	case topology.AutoScalingGroup:
-		return r.Role == topology.ControlPlane
-	case topology.Volume:
-		return r.EtcdCluster != ""
-	}
-	return false
 }
 
 // findings are what is drift of a change. A group whose instances are due, because a time has come or a user
@@ -162,12 +151,7 @@ func without(plan diff.Plan, blocked map[topology.Ref]bool) (diff.Plan, []diff.C
 			}
 		}
 	}
-	var out []diff.Change
-	for _, c := range plan.Changes {
-		if blocked[c.Ref] {
-			out = append(out, c)
-		}
-	}
+	out := slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return !blocked[c.Ref] })
 	plan.Changes = slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return blocked[c.Ref] })
 	return plan, out
 }

@@ -196,10 +196,7 @@ func names(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string {
 	if bound {
 		all = append(all, id)
 	}
-	for _, c := range plan.Changes {
-		if c.Ref != ref || bound && !partOf[ref.Kind] {
-			continue
-		}
+	if c := plan.Change(ref); !bound || partOf[ref.Kind] {
 		for _, parent := range topology.Needs(cmp.Or(c.Have, c.Want)) {
 			if id, known := ids.ID(parent); known && !slices.Contains(all, id) && len(all) < 2 {
 				all = append(all, id)
