@@ -30,20 +30,13 @@ func (c *Change) shrink(instances []topology.Instance) {
 		c.Old = slices.DeleteFunc(c.Old, func(old OldInstance) bool { return old.ID == m.ID })
 	}
 	c.Old = append(c.Old, surplus...)
-	c.suspend("Launch")
+	c.Want = suspending(group, "Launch")
+	c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool { return f.Path == "suspendedProcesses" })
+	c.Fields = append(c.Fields, on(InPlace, "suspendedProcesses")(c.Want, c.Have)...)
 	c.Fields = append(c.Fields, FieldChange{
 		Path: SurplusField, Effect: Roll, Have: strings.Join(ids, ", "), Reason: condition.Of(condition.SurplusDrained),
 	})
 	c.settle()
-}
-
-// suspend makes the change want one process of the group suspended, besides what it wants.
-func (c *Change) suspend(process string) {
-	want, have := suspending(c.Want.(topology.AutoScalingGroup), process), c.Have.(topology.AutoScalingGroup)
-	const path = "suspendedProcesses"
-	c.Want = want
-	c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool { return f.Path == path })
-	c.Fields = append(c.Fields, on(InPlace, path)(want, have)...)
 }
 
 // excess are the instances to end: first those that do no work, then those that would be replaced anyway, then from the

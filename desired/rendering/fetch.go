@@ -3,7 +3,6 @@ package rendering
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -95,8 +94,7 @@ func (r *Renderer) texts(b Build) map[string]string {
 func (r *Renderer) textsAt(b Build) string {
 	name := "checksums-" + b.Version
 	if r.Region != "" {
-		sum := sha256.Sum256([]byte(r.Region))
-		name += "-" + hex.EncodeToString(sum[:6])
+		name += fmt.Sprintf("-%.6x", sha256.Sum256([]byte(r.Region)))
 	}
 	return r.cached(name)
 }

@@ -2,7 +2,6 @@ package drift
 
 import (
 	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,8 +24,7 @@ func (r Report) Answer() string {
 		return ""
 	}
 	slices.Sort(blocked)
-	sum := sha256.Sum256([]byte(strings.Join(blocked, "")))
-	return hex.EncodeToString(sum[:6])
+	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(strings.Join(blocked, ""))))
 }
 
 // Answered reports that a user answered one of the findings.
