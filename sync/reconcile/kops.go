@@ -23,11 +23,8 @@ type Kops interface {
 	Complete(ctx context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error)
 }
 
-// sketch asks kops, if there is one. The end of a cluster does not wait for its manifest to be repaired.
+// sketch asks kops. The end of a cluster does not wait for its manifest to be repaired.
 func (p Planner) sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
-	if p.Kops == nil {
-		return c, nil
-	}
 	sketched, err := p.Kops.Sketch(ctx, c)
 	if _, refused := errors.AsType[bootfiles.RefusalError](err); refused && c.Policy.Deletion {
 		return c, nil
@@ -46,14 +43,11 @@ type leg struct {
 // next finds the leg of a cluster. The store tells which versions run where Kubernetes cannot be asked, so it is
 // checked before; an upgrade step on the way is rendered besides.
 func (p Planner) next(ctx context.Context, c desired.Cluster, seen actual.State) (l leg, err error) {
-	l.cluster, l.state = c, seen
-	if p.Kops != nil {
-		if l.cluster, l.state, err = p.Kops.Complete(ctx, c, seen); err != nil {
-			return l, err
-		}
+	if l.cluster, l.state, err = p.Kops.Complete(ctx, c, seen); err != nil {
+		return l, err
 	}
 	l.cluster, l.upgradeStep, l.deferred = nextUpgradeStep(l.cluster, l.state.Topology, l.state.Instances)
-	if p.Kops != nil && l.cluster.KubernetesVersion != c.KubernetesVersion {
+	if l.cluster.KubernetesVersion != c.KubernetesVersion {
 		l.cluster, l.state, err = p.Kops.Complete(ctx, l.cluster, seen)
 	}
 	return l, err

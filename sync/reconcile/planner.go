@@ -28,8 +28,7 @@ type Observe func(ctx context.Context, scope actual.Scope) (actual.State, error)
 // A Planner compares what a manifest wants with what AWS has.
 type Planner struct {
 	Observe Observe
-	// Kops is asked what the cluster is. Without it, which only tests of other things can use, a cluster is what it brings
-	// along, and its instances boot from nothing.
+	// Kops is asked what the cluster is.
 	Kops Kops
 	// Prices tell what a plan costs; without any it is not said.
 	Prices prices.Table
