@@ -32,7 +32,7 @@ func render(ctx context.Context, request rendering.Request) (any, error) {
 	if refused := w.run(ctx, command); refused.KopsVersion != "" {
 		return refused, nil
 	}
-	c := collection{world: w, result: rendering.Result{
+	c := collection{world: w, userData: map[string]string{}, result: rendering.Result{
 		KopsVersion: kopsbase.Version,
 		Groups:      map[string]rendering.Group{}, Files: map[string]string{}, Public: map[string]bool{},
 	}}
@@ -76,10 +76,10 @@ func (w *world) run(ctx context.Context, command *cloudup.ApplyClusterCmd) rende
 
 // placeZone gives the hosted zone the id that kops finds when it checks Route 53: policies tell it.
 func (w *world) placeZone(tasks map[string]fi.CloudupTask) {
-	found, known := defaultZone(w.cloud.request.HostedZones, w.cluster)
+	id := w.cloud.defaultZone(w.cluster)
 	for _, task := range tasks {
-		if zone, is := task.(*awstasks.DNSZone); is && known {
-			zone.ZoneID = new(found.ID)
+		if zone, is := task.(*awstasks.DNSZone); is && id != "" {
+			zone.ZoneID = new(id)
 		}
 	}
 }
@@ -128,9 +128,6 @@ func (c *collection) takeUserData(t *awstasks.LaunchTemplate) error {
 	text, err := fi.ResourceAsString(t.UserData)
 	if err != nil {
 		return fmt.Errorf("render the user data of %s: %w", fi.ValueOf(t.Name), err)
-	}
-	if c.userData == nil {
-		c.userData = map[string]string{}
 	}
 	c.userData[fi.ValueOf(t.Name)] = text
 	return nil
