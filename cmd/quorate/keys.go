@@ -25,9 +25,8 @@ import (
 // wanted, and a reconcile carries that out.
 type edit func(ctx context.Context, word string, cluster desired.Cluster, stores *kopsstore.Buckets) error
 
-// edits gives a command its arguments: one of the words, then the paths of one cluster's manifests.
+// edits gives a command with the flags of a cluster its arguments: one of the words, then the paths of one cluster's manifests.
 func (x *chosen) edits(c *cobra.Command, words []string, do edit) *cobra.Command {
-	x.clusterFlags(c)
 	paths := c.Args
 	c.Use += " " + strings.Join(words, "|") + " [PATH…]"
 	c.ValidArgs, c.Args = words, func(c *cobra.Command, args []string) error {
@@ -59,6 +58,8 @@ func secretCommand() *cobra.Command {
 exist yet. The next reconcile carries out what follows, except for dockerconfig:
 instances read that when they boot, so ask for a roll with quorate.dev/roll-at.`,
 	}
+	x.clusterFlags(c)
+	cobra.CheckErr(errors.Join(c.Flags().MarkHidden("keys-from-state"), c.Flags().MarkHidden("kubeconfig"), c.Flags().MarkHidden("proxy"))) // it asks no instance
 	from := c.Flags().String("from", "", "`FILE` with the secret, or - for standard input")
 	force := c.Flags().Bool("force", false, "replace the secret if it exists")
 	cobra.CheckErr(c.MarkFlagRequired("from"))
@@ -95,6 +96,7 @@ Members of etcd that do not trust each other lose quorum, so a step is refused
 until the plan has no changes and the control plane is ready. A step that was
 taken already changes nothing.`,
 	}
+	x.clusterFlags(c)
 	only := c.Flags().String("keyset", "", "rotate only this keyset, such as kubernetes-ca or service-account (default: all)")
 	return x.edits(c, rendering.RotationSteps, func(ctx context.Context, step string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
 		url := topology.StoreURL(cluster.ConfigBase, cluster.Elsewhere(), "pki/")

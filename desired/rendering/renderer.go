@@ -172,7 +172,7 @@ func (r *Renderer) ask(ctx context.Context, build Build, request Request, verb .
 	}
 	kept := r.cached(key)
 	answer, err := os.ReadFile(kept)
-	fresh := err != nil
+	fresh := err != nil || !json.Valid(answer) // a power loss can leave half a file
 	if fresh {
 		if answer, err = r.run(ctx, build.Path, verb, question); err != nil {
 			return Result{}, err

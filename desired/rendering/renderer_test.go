@@ -64,6 +64,14 @@ func TestKopsIsAskedTheSameOnlyOnce(t *testing.T) {
 	if again, err := restarted.Render(t.Context(), "", example()); err != nil || again.KopsVersion != "from disk" {
 		t.Errorf("the same request is rendered again: %v", err)
 	}
+	for _, path := range kept {
+		if err := os.Truncate(path, 10); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if again, err := rendering.New(programs(t), cache, published).Render(t.Context(), "", example()); err != nil || len(again.Groups) != 4 {
+		t.Errorf("a damaged answer is not rendered again: %v", err)
+	}
 	other := example()
 	other.Account.ID = "210987654321"
 	if again, err := restarted.Render(t.Context(), "", other); err != nil || again.KopsVersion == "from disk" {

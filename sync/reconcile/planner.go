@@ -195,9 +195,11 @@ func (p Planner) compare(ctx context.Context, c desired.Cluster, state actual.St
 // refused is the plan for manifests that kops does not take: nothing is done before they are repaired.
 func refused(c desired.Cluster, r bootfiles.RefusalError) diff.Plan {
 	plan := diff.Plan{Cluster: c.Name, Region: c.Region}
+	said := map[string][]string{} // a plan has one change for each place
 	for _, p := range r.Problems {
 		at := fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column)
-		plan.Refuse(topology.Ref{Kind: topology.KindManifest, Name: at}, condition.Of(condition.ManifestRefused, "why", strings.TrimPrefix(p.Path+": "+p.Message, ": ")))
+		said[at] = append(said[at], strings.TrimPrefix(p.Path+": "+p.Message, ": "))
+		plan.Refuse(topology.Ref{Kind: topology.KindManifest, Name: at}, condition.Of(condition.ManifestRefused, "why", strings.Join(said[at], "; ")))
 	}
 	return plan
 }
