@@ -1,0 +1,17 @@
+package reconcile
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+)
+
+func TestAllProblemsOfOnePlaceAreTold(t *testing.T) {
+	problems := []desired.Problem{{File: "cluster.yaml", Line: 3, Message: "the first"}, {File: "cluster.yaml", Line: 3, Message: "the second"}}
+	plan := refused(desired.Cluster{}, bootfiles.RefusalError{Problems: problems})
+	if told := plan.Changes[0].Reason.String(); !strings.Contains(told, "the first; the second") {
+		t.Errorf("the plan says %q", told)
+	}
+}
