@@ -1,6 +1,7 @@
 package kopsspec
 
 import (
+	"fmt"
 	"maps"
 	"reflect"
 	"strings"
@@ -38,6 +39,28 @@ func Strict(file string, data []byte, section string, into any) (Source, []Probl
 		return c.Source, []Problem{syntaxProblem(file, 0, err)}
 	}
 	return c.Source, nil
+}
+
+// A Report collects what is wrong with a file that [Strict] has read.
+type Report struct {
+	Source
+	Problems []Problem
+}
+
+// Errorf adds an error at a path of the file.
+func (r *Report) Errorf(path, format string, args ...any) {
+	r.Problems = append(r.Problems, r.Problem(Error, path, fmt.Sprintf(format, args...)))
+}
+
+// Expect adds errors unless the file says that it is Quorate's, and of the wanted kind.
+func (r *Report) Expect(wanted, apiVersion, kind string) {
+	const version = "quorate.dev/v1"
+	if apiVersion != version {
+		r.Errorf("apiVersion", "%q is not read; write apiVersion: %s", apiVersion, version)
+	}
+	if kind != wanted {
+		r.Errorf("kind", "%q is not read; write kind: %s", kind, wanted)
+	}
 }
 
 // only is the one document of a file.

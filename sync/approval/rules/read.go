@@ -14,45 +14,32 @@ import (
 	"github.com/quorate/quorate/internal/pathpattern"
 )
 
-// version names the format of the file.
-const version = "quorate.dev/v1"
-
 // Read decodes the rules. With any problem they are the zero value and must not be gone
 // by: a rule that is misspelt would be a rule that is missing.
 func Read(data []byte) (Rules, []desired.Problem) {
 	r := &reader{}
 	var doc document
-	r.file, r.problems = kopsspec.Strict(File, data, "", &doc)
-	if len(r.problems) == 0 {
+	r.Source, r.Problems = kopsspec.Strict(File, data, "", &doc)
+	if len(r.Problems) == 0 {
 		r.check(doc)
 	}
-	if len(r.problems) > 0 {
-		return Rules{}, r.problems
+	if len(r.Problems) > 0 {
+		return Rules{}, r.Problems
 	}
 	return r.rules, nil
 }
 
 type reader struct {
-	file     kopsspec.Source
-	problems []desired.Problem
-	rules    Rules
-}
-
-func (r *reader) problem(path, format string, args ...any) {
-	r.problems = append(r.problems, r.file.Problem(desired.Error, path, fmt.Sprintf(format, args...)))
+	kopsspec.Report
+	rules Rules
 }
 
 func (r *reader) check(doc document) {
-	if doc.APIVersion != version {
-		r.problem("apiVersion", "%q is not read; write apiVersion: %s", doc.APIVersion, version)
-	}
-	if doc.Kind != "Rules" {
-		r.problem("kind", "%q is not read; write kind: Rules", doc.Kind)
-	}
+	r.Expect("Rules", doc.APIVersion, doc.Kind)
 	r.rules.AtOnce, r.rules.QuorumAtOnce = r.bound("atOnce", doc.AtOnce), r.bound("quorumAtOnce", doc.QuorumAtOnce)
 	r.rules.Overriders = doc.Override.By
 	if r.rules.StateStore = doc.StateStore; doc.StateStore != "" && !strings.HasPrefix(doc.StateStore, "s3://") {
-		r.problem("stateStore", "%q is not a state store; write s3://BUCKET", doc.StateStore)
+		r.Errorf("stateStore", "%q is not a state store; write s3://BUCKET", doc.StateStore)
 	}
 	for i, e := range doc.Environments {
 		r.rules.Environments = append(r.rules.Environments, r.environment(fmt.Sprintf("environments[%d]", i), e, r.rules.Environments))
@@ -61,26 +48,26 @@ func (r *reader) check(doc document) {
 
 func (r *reader) bound(path string, n int) int {
 	if n < 0 {
-		r.problem(path, "%d is no number of clusters; write 1 or more, or leave it out for no bound", n)
+		r.Errorf(path, "%d is no number of clusters; write 1 or more, or leave it out for no bound", n)
 	}
 	return n
 }
 
 func (r *reader) environment(at string, e environmentDocument, earlier []Environment) Environment {
 	if e.Name == "" || slices.ContainsFunc(earlier, func(other Environment) bool { return other.Name == e.Name }) {
-		r.problem(at+".name", "%q is no name of its own; give every environment one", e.Name)
+		r.Errorf(at+".name", "%q is no name of its own; give every environment one", e.Name)
 	}
 	if len(e.Paths) == 0 {
-		r.problem(at+".paths", "no manifest belongs to it; write patterns such as clusters/%s/**", e.Name)
+		r.Errorf(at+".paths", "no manifest belongs to it; write patterns such as clusters/%s/**", e.Name)
 	}
 	for i, p := range e.Paths {
 		if err := pathpattern.Check(p); err != nil {
-			r.problem(fmt.Sprintf("%s.paths[%d]", at, i), "%q %v", p, err)
+			r.Errorf(fmt.Sprintf("%s.paths[%d]", at, i), "%q %v", p, err)
 		}
 	}
 	for i, name := range e.After {
 		if !slices.ContainsFunc(earlier, func(other Environment) bool { return other.Name == name }) {
-			r.problem(fmt.Sprintf("%s.after[%d]", at, i), "no environment above is named %q; an environment comes after ones that stand before it", name)
+			r.Errorf(fmt.Sprintf("%s.after[%d]", at, i), "no environment above is named %q; an environment comes after ones that stand before it", name)
 		}
 	}
 	zone := r.zone(at+".timeZone", e)
@@ -104,7 +91,7 @@ func (r *reader) zone(at string, e environmentDocument) *time.Location {
 	}
 	zone, err := time.LoadLocation(e.TimeZone)
 	if err != nil || e.TimeZone == "" || e.TimeZone == "Local" {
-		r.problem(at, "%q is no time zone; windows and freezes need one such as Europe/Berlin or UTC", e.TimeZone)
+		r.Errorf(at, "%q is no time zone; windows and freezes need one such as Europe/Berlin or UTC", e.TimeZone)
 		return time.UTC
 	}
 	return zone
@@ -116,10 +103,10 @@ func (r *reader) soak(at string, e environmentDocument) time.Duration {
 	}
 	d, err := time.ParseDuration(e.Soak)
 	if err != nil || d < 0 {
-		r.problem(at, "%q is no time; write one such as 2h", e.Soak)
+		r.Errorf(at, "%q is no time; write one such as 2h", e.Soak)
 	}
 	if len(e.After) == 0 {
-		r.problem(at, "it soaks in the environments that it comes after, and there are none; write after: [name]")
+		r.Errorf(at, "it soaks in the environments that it comes after, and there are none; write after: [name]")
 	}
 	return d
 }
@@ -127,7 +114,7 @@ func (r *reader) soak(at string, e environmentDocument) time.Duration {
 func (r *reader) overrun(at, value string) Overrun {
 	o := Overrun(cmp.Or(value, string(StopAtSafePoint)))
 	if o != StopAtSafePoint && o != Finish {
-		r.problem(at, "%q is neither stop nor finish", value)
+		r.Errorf(at, "%q is neither stop nor finish", value)
 	}
 	return o
 }
@@ -138,7 +125,7 @@ func (r *reader) percent(at, value string) int {
 	}
 	n, err := strconv.Atoi(strings.TrimSuffix(value, "%"))
 	if err != nil || n < 1 || n > 100 || !strings.HasSuffix(value, "%") {
-		r.problem(at, "%q is no share; write one from 1%% to 100%%", value)
+		r.Errorf(at, "%q is no share; write one from 1%% to 100%%", value)
 	}
 	return n
 }
@@ -160,7 +147,7 @@ func (r *reader) days(at, value string) []time.Weekday {
 		}
 		from, to := slices.Index(weekdays, first), slices.Index(weekdays, last)
 		if from < 0 || to < 0 {
-			r.problem(at, "%q are no days; write them as Mon-Thu or Mon, Wed", value)
+			r.Errorf(at, "%q are no days; write them as Mon-Thu or Mon, Wed", value)
 			return nil
 		}
 		for d := from; ; d = (d + 1) % len(weekdays) {
@@ -177,7 +164,7 @@ func (r *reader) days(at, value string) []time.Weekday {
 func (r *reader) minutes(at, value string) int {
 	t, err := time.Parse("15:04", value)
 	if err != nil {
-		r.problem(at, "%q is no time of day; write one such as \"09:00\"", value)
+		r.Errorf(at, "%q is no time of day; write one such as \"09:00\"", value)
 	}
 	return t.Hour()*60 + t.Minute()
 }
@@ -186,7 +173,7 @@ func (r *reader) minutes(at, value string) int {
 func (r *reader) freeze(at string, f freezeDocument, zone *time.Location) Freeze {
 	out := Freeze{From: r.moment(at+".from", f.From, zone, 0), To: r.moment(at+".to", f.To, zone, 1), Reason: f.Reason}
 	if !out.From.IsZero() && !out.To.IsZero() && !out.From.Before(out.To) {
-		r.problem(at+".to", "it ends before it begins")
+		r.Errorf(at+".to", "it ends before it begins")
 	}
 	return out
 }
@@ -197,7 +184,7 @@ func (r *reader) moment(at, value string, zone *time.Location, day int) time.Tim
 	}
 	t, err := time.ParseInLocation("2006-01-02 15:04", value, zone)
 	if err != nil {
-		r.problem(at, "%q is no moment; write a day such as 2026-12-20, or a day with its time such as \"2026-12-20 18:00\"", value)
+		r.Errorf(at, "%q is no moment; write a day such as 2026-12-20, or a day with its time such as \"2026-12-20 18:00\"", value)
 	}
 	return t
 }
@@ -205,15 +192,15 @@ func (r *reader) moment(at, value string, zone *time.Location, day int) time.Tim
 func (r *reader) approval(at string, a approvalDocument) Approval {
 	out := Approval{Count: a.Count, From: a.From}
 	if a.Count < 1 {
-		r.problem(at+".count", "%d approvals are no rule; write 1 or more", a.Count)
+		r.Errorf(at+".count", "%d approvals are no rule; write 1 or more", a.Count)
 	}
 	if len(a.Risks) == 0 {
-		r.problem(at+".risks", "it applies to nothing; write risks such as [quorum-affecting, destructive]")
+		r.Errorf(at+".risks", "it applies to nothing; write risks such as [quorum-affecting, destructive]")
 	}
 	for i, name := range a.Risks {
 		risk, err := diff.ParseRisk(name)
 		if err != nil {
-			r.problem(fmt.Sprintf("%s.risks[%d]", at, i), "%v", err)
+			r.Errorf(fmt.Sprintf("%s.risks[%d]", at, i), "%v", err)
 		}
 		out.Risks = append(out.Risks, risk)
 	}

@@ -13,8 +13,6 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-const version = "quorate.dev/v1"
-
 // document is the file as it is written.
 type document struct {
 	APIVersion   string  `yaml:"apiVersion"`
@@ -44,50 +42,38 @@ type ref struct {
 }
 
 // reader collects the problems with where they stand.
-type reader struct {
-	file     kopsspec.Source
-	problems []desired.Problem
-}
+type reader struct{ kopsspec.Report }
 
 // Read decodes the file of that name. With any problem there are no repositories: one that is left out would
 // go unwatched.
 func Read(file string, data []byte) ([]Repository, []desired.Problem) {
 	r := &reader{}
 	var doc document
-	r.file, r.problems = kopsspec.Strict(file, data, "", &doc)
-	if len(r.problems) > 0 {
-		return nil, r.problems
+	r.Source, r.Problems = kopsspec.Strict(file, data, "", &doc)
+	if len(r.Problems) > 0 {
+		return nil, r.Problems
 	}
 	all := r.check(doc)
-	if len(r.problems) > 0 {
-		return nil, r.problems
+	if len(r.Problems) > 0 {
+		return nil, r.Problems
 	}
 	return all, nil
 }
 
-func (r *reader) problem(path, format string, args ...any) {
-	r.problems = append(r.problems, r.file.Problem(desired.Error, path, fmt.Sprintf(format, args...)))
-}
-
 func (r *reader) check(doc document) []Repository {
-	if doc.APIVersion != version {
-		r.problem("apiVersion", "%q is not read; write apiVersion: %s", doc.APIVersion, version)
-	}
-	if doc.Kind != "Repositories" {
-		r.problem("kind", "%q is not read; write kind: Repositories", doc.Kind)
-	}
+	r.Expect("Repositories", doc.APIVersion, doc.Kind)
 	if len(doc.Repositories) == 0 {
-		r.problem("repositories", "there is none; name one at least")
+		r.Errorf("repositories", "there is none; name one at least")
 	}
 	var all []Repository
 	names, urls := map[string]bool{}, map[string]string{}
 	for i, e := range doc.Repositories {
 		path := fmt.Sprintf("repositories[%d]", i)
 		if names[e.Name] {
-			r.problem(path+".name", "another repository is called %q, too", e.Name)
+			r.Errorf(path+".name", "another repository is called %q, too", e.Name)
 		}
 		if other, twice := urls[e.URL]; twice {
-			r.problem(path+".url", "%s is this repository, too; say under clusters which of them follow something else", other)
+			r.Errorf(path+".url", "%s is this repository, too; say under clusters which of them follow something else", other)
 		}
 		names[e.Name], urls[e.URL] = true, e.Name
 		all = append(all, r.repository(path, e))
@@ -100,17 +86,17 @@ var nameShape = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
 func (r *reader) repository(path string, e entry) Repository {
 	if !nameShape.MatchString(e.Name) {
-		r.problem(path+".name", "%q is no name; write at most 63 lower-case letters, digits and dashes", e.Name)
+		r.Errorf(path+".name", "%q is no name; write at most 63 lower-case letters, digits and dashes", e.Name)
 	}
 	if e.URL == "" {
-		r.problem(path+".url", "it is missing: a path, or a file, https or ssh URL")
+		r.Errorf(path+".url", "it is missing: a path, or a file, https or ssh URL")
 	}
 	git := gitrepo.Config{URL: e.URL, Branch: e.Branch, Tag: e.Tag, Commit: e.Commit, Auth: e.Git.Auth}
 	if err := git.Check(); err != nil {
-		r.problem(path, "%v", err)
+		r.Errorf(path, "%v", err)
 	}
 	if e.TrustedCommit != "" && (gitrepo.Config{Commit: e.TrustedCommit}).Check() != nil {
-		r.problem(path+".trustedCommit", "%q is no commit; write all 40 digits", e.TrustedCommit)
+		r.Errorf(path+".trustedCommit", "%q is no commit; write all 40 digits", e.TrustedCommit)
 	}
 	return Repository{
 		Name: e.Name, Git: git, Path: e.Path, WebhookSecretFile: e.WebhookSecretFile, TrustedCommit: e.TrustedCommit,
@@ -120,10 +106,10 @@ func (r *reader) repository(path string, e entry) Repository {
 
 func (r *reader) host(path string, cfg host.Config) host.Config {
 	if cfg.Kind != "" && !slices.Contains(host.Kinds(), string(cfg.Kind)) {
-		r.problem(path+".kind", "%q is no Git host; write one of %s", cfg.Kind, strings.Join(host.Kinds(), ", "))
+		r.Errorf(path+".kind", "%q is no Git host; write one of %s", cfg.Kind, strings.Join(host.Kinds(), ", "))
 	}
 	if cfg.App != (host.App{}) && cfg.TokenFile != "" {
-		r.problem(path, "give a tokenFile or an app, not both")
+		r.Errorf(path, "give a tokenFile or an app, not both")
 	}
 	return cfg
 }
@@ -135,10 +121,10 @@ func (r *reader) pins(path string, e entry) []Pin {
 		at := e.Clusters[name]
 		git := gitrepo.Config{URL: e.URL, Branch: at.Branch, Tag: at.Tag, Commit: at.Commit}
 		if err := git.Check(); err != nil {
-			r.problem(kopsspec.Join(path, name), "%v", err)
+			r.Errorf(kopsspec.Join(path, name), "%v", err)
 		}
 		if at == (ref{}) {
-			r.problem(kopsspec.Join(path, name), "say what it follows: a branch, a tag or a commit")
+			r.Errorf(kopsspec.Join(path, name), "say what it follows: a branch, a tag or a commit")
 		}
 		i := slices.IndexFunc(pins, func(p Pin) bool { return at == ref{p.Branch, p.Tag, p.Commit} })
 		if i < 0 {

@@ -64,36 +64,31 @@ func Read(data []byte, file func(path string) ([]byte, error)) (Policy, []desire
 	if len(problems) > 0 || !section.Has("signatures") {
 		return Policy{}, problems
 	}
-	r := &reader{file: file, section: section}
+	r := &reader{kopsspec.Report{Source: section}, file}
 	p := r.policy(doc.Signatures)
-	if len(r.problems) > 0 {
-		return Policy{}, r.problems
+	if len(r.Problems) > 0 {
+		return Policy{}, r.Problems
 	}
 	return p, nil
 }
 
 type reader struct {
-	file     func(path string) ([]byte, error)
-	section  kopsspec.Source
-	problems []desired.Problem
-}
-
-func (r *reader) problem(path, format string, args ...any) {
-	r.problems = append(r.problems, r.section.Problem(desired.Error, path, fmt.Sprintf(format, args...)))
+	kopsspec.Report
+	file func(path string) ([]byte, error)
 }
 
 // text is what is written inline, or the file that is named instead; place is where its first line
 // stands, for problems with one of its lines.
 func (r *reader) text(path, inline, name string, sources *[]string) (text string, place lines) {
 	if inline != "" && name != "" {
-		r.problem(path, "it is written here and in a file; keep one")
+		r.Errorf(path, "it is written here and in a file; keep one")
 	}
 	if name == "" {
-		return inline, lines{file: File, before: r.section.TextLine(path) - 1, path: path}
+		return inline, lines{file: File, before: r.TextLine(path) - 1, path: path}
 	}
 	data, err := r.file(name)
 	if err != nil {
-		r.problem(path+"File", "%s cannot be read: %v", name, err)
+		r.Errorf(path+"File", "%s cannot be read: %v", name, err)
 		return "", lines{}
 	}
 	*sources = append(*sources, name)
@@ -108,7 +103,7 @@ type lines struct {
 }
 
 func (r *reader) lineProblem(l lines, line int, message string) {
-	r.problems = append(r.problems, desired.Problem{File: l.file, Line: l.before + line, Column: 1, Path: l.path, Severity: desired.Error, Message: message})
+	r.Problems = append(r.Problems, desired.Problem{File: l.file, Line: l.before + line, Column: 1, Path: l.path, Severity: desired.Error, Message: message})
 }
 
 func (r *reader) policy(doc document) Policy {
@@ -121,7 +116,7 @@ func (r *reader) policy(doc document) Policy {
 		r.openPGP(fmt.Sprintf("signatures.openpgp[%d]", i), k, &p)
 	}
 	if len(doc.Allow) == 0 {
-		r.problem("signatures.allow", "no signer may change anything; write which signers may change which paths")
+		r.Errorf("signatures.allow", "no signer may change anything; write which signers may change which paths")
 	}
 	for i, a := range doc.Allow {
 		r.rule(fmt.Sprintf("signatures.allow[%d]", i), a, &p)
@@ -131,12 +126,12 @@ func (r *reader) policy(doc document) Policy {
 
 func (r *reader) openPGP(path string, k keyDocument, p *Policy) {
 	if k.Name == "" {
-		r.problem(path+".name", "the key needs the name by which rules call its owner")
+		r.Errorf(path+".name", "the key needs the name by which rules call its owner")
 	}
 	text, _ := r.text(path+".key", k.Key, k.KeyFile, &p.sources)
 	entity, err := readKey(text)
 	if err != nil {
-		r.problem(path+".key", "%v", err)
+		r.Errorf(path+".key", "%v", err)
 		return
 	}
 	s := pgpSigner{k.Name, entity}
@@ -148,14 +143,14 @@ func (r *reader) openPGP(path string, k keyDocument, p *Policy) {
 
 func (r *reader) rule(path string, a allowDocument, p *Policy) {
 	if err := pathpattern.Check(a.Path); err != nil {
-		r.problem(path+".path", "%q %v", a.Path, err)
+		r.Errorf(path+".path", "%q %v", a.Path, err)
 	}
 	if len(a.Signers) == 0 {
-		r.problem(path+".signers", "no signer may change %s; name who may", a.Path)
+		r.Errorf(path+".signers", "no signer may change %s; name who may", a.Path)
 	}
 	for i, name := range a.Signers {
 		if !p.knows(name) {
-			r.problem(fmt.Sprintf("%s.signers[%d]", path, i), "%q has no key here", name)
+			r.Errorf(fmt.Sprintf("%s.signers[%d]", path, i), "%q has no key here", name)
 		}
 	}
 	p.rules = append(p.rules, rule{a.Path, a.Signers})
