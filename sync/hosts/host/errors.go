@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
@@ -57,6 +58,9 @@ func (a address) failed(ctx context.Context, verb string, err error) error {
 func classed(ctx context.Context, err error) error {
 	if known, ok := errors.AsType[*Error](err); ok {
 		return known
+	}
+	if _, large := errors.AsType[*http.MaxBytesError](err); large {
+		return &Error{Class: ErrTooLarge}
 	}
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
 		return context.Canceled

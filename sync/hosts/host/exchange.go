@@ -98,7 +98,7 @@ func (x *exchange) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, classed(ctx, err)
 	}
 	if resp.StatusCode < http.StatusBadRequest {
-		resp.Body = &bounded{ReadCloser: resp.Body, left: maxAnswer}
+		resp.Body = http.MaxBytesReader(nil, resp.Body, maxAnswer-1) // it reads one byte more to find out
 		return resp, nil
 	}
 	return nil, x.refusal(req, resp)
@@ -229,20 +229,4 @@ func detail(body []byte, authorization string) string {
 		text = strings.ReplaceAll(text, token, "(our token)")
 	}
 	return printable.Shorten(text, maxDetail)
-}
-
-// bounded is an answer of which no more than some bytes are read.
-type bounded struct {
-	io.ReadCloser
-
-	left int64
-}
-
-func (b *bounded) Read(p []byte) (int, error) {
-	if b.left <= 0 {
-		return 0, &Error{Class: ErrTooLarge}
-	}
-	n, err := b.ReadCloser.Read(p[:min(int64(len(p)), b.left)])
-	b.left -= int64(n)
-	return n, err
 }

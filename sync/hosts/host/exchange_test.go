@@ -202,7 +202,7 @@ func TestAnEndlessAnswerIsNotReadToItsEnd(t *testing.T) {
 		return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(body)}, nil
 	}}
 	err := send(t, newExchange(host), http.MethodGet, "https://git.example.com/")
-	if !errors.Is(err, ErrTooLarge) || body.read > maxAnswer {
+	if !errors.Is(classed(t.Context(), err), ErrTooLarge) || body.read > maxAnswer {
 		t.Errorf("read %d bytes: %v", body.read, err)
 	}
 }
