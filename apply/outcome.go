@@ -89,15 +89,15 @@ func (r Report) has(s State) bool {
 	return slices.ContainsFunc(r.Outcomes, func(o Outcome) bool { return o.State == s })
 }
 
-// Done counts the outcomes that are done.
-func (r Report) Done() int {
-	n := 0
+// Done are the resources of which the change was carried out to its end.
+func (r Report) Done() []topology.Ref {
+	var refs []topology.Ref
 	for _, o := range r.Outcomes {
 		if o.State == Done {
-			n++
+			refs = append(refs, o.Ref)
 		}
 	}
-	return n
+	return refs
 }
 
 // Acted reports whether the run changed anything at all.

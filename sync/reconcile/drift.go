@@ -3,7 +3,6 @@ package reconcile
 import (
 	"context"
 
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/reconcile/drift"
@@ -72,7 +71,7 @@ func (p Reconciler) learn(ctx context.Context, c desired.Cluster, r *Result) {
 	var err error
 	switch report := r.Planned.Drift; {
 	case len(report.Findings) > 0:
-		err = p.Drift.Corrected(c, *report, done(r.Report), r.Planned.At)
+		err = p.Drift.Corrected(c, *report, r.Report.Done(), r.Planned.At)
 	case r.Converged() && !r.Planned.Plan.EndsCluster():
 		err = p.ends(ctx, c, r.Planned)
 	}
@@ -87,17 +86,6 @@ func (p Reconciler) ends(ctx context.Context, c desired.Cluster, planned Planned
 		return err
 	}
 	return p.mark(ctx, planned, drift.After(planned.State.Facts.Marks, drift.Groups(planned.State.Topology), key))
-}
-
-// done are the resources of which the change was carried out to its end.
-func done(r apply.Report) []topology.Ref {
-	var refs []topology.Ref
-	for _, o := range r.Outcomes {
-		if o.State == apply.Done {
-			refs = append(refs, o.Ref)
-		}
-	}
-	return refs
 }
 
 // blocked counts the fields that drifted and wait for a decision.

@@ -71,7 +71,7 @@ func (p Planned) done() (commitstatus.State, string) {
 // statuses are cut at their end.
 func (r Result) waiting(waited time.Duration) string {
 	far, since := "", ""
-	if done := r.Report.Done(); done > 0 && done < len(r.Report.Outcomes) { // how many zones of the control plane are is part of the reason
+	if done := len(r.Report.Done()); done > 0 && done < len(r.Report.Outcomes) { // how many zones of the control plane are is part of the reason
 		far = fmt.Sprintf("%d of %d done, ", done, len(r.Report.Outcomes))
 	}
 	if waited >= 10*time.Second {
