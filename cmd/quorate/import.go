@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
 )
 
@@ -57,9 +56,7 @@ func (i importing) run(ctx context.Context, c *cobra.Command) error {
 	if i.state == "" {
 		return errors.New("--state-store is required: s3://bucket/prefix, or a folder")
 	}
-	store, err := kopsstore.Open(ctx, i.state, i.region, func(ctx context.Context, region string) (awsapi.Clients, error) {
-		return awsapi.Load(ctx, i.reach.options(i.name, region))
-	})
+	store, err := i.reach.buckets(desired.Cluster{Name: i.name, Region: i.region}).Open(ctx, i.state)
 	if err != nil {
 		return explained(err)
 	}

@@ -40,9 +40,6 @@ func (x *chosen) edits(c *cobra.Command, words []string, do edit) *cobra.Command
 		if err != nil {
 			return err
 		}
-		if cluster.ConfigBase == "" {
-			return errors.New("the state store is not given: write spec.configBase, or give --state-store")
-		}
 		return do(c.Context(), args[0], cluster, x.r.notebooks(cluster))
 	}
 	return c

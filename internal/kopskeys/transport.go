@@ -11,14 +11,11 @@ import (
 // Dial connects to an address.
 type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Transport speaks to the API servers of the cluster as an administrator. A nil dial goes directly.
+// Transport speaks to the API servers of the cluster as an administrator.
 //
 // The API server checks the certificate of a connection with every request, so connections are made anew,
 // with another certificate, when half of its life is over.
 func (a Authority) Transport(dial Dial, now func() time.Time) http.RoundTripper {
-	if dial == nil {
-		dial = (&net.Dialer{Timeout: 30 * time.Second}).DialContext
-	}
 	return &renewing{authority: a, dial: dial, now: now}
 }
 
