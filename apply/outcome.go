@@ -49,6 +49,9 @@ type Outcome struct {
 	RequestCount int
 }
 
+// Refused reports whether the gate said no, as opposed to not yet.
+func (o Outcome) Refused() bool { return o.Verdict != nil && o.Verdict.Answer == quorum.Refuse }
+
 // A Request is one request to AWS that could change something.
 type Request = awsapi.Request
 

@@ -101,7 +101,7 @@ func recordOf(r reconcile.Result) (audit.Record, bool) {
 			continue
 		}
 		changed = changed || o.Acted || o.RequestCount > 0
-		refused = refused || audit.GateRefused(o)
+		refused = refused || o.Refused()
 		record.Steps = append(record.Steps, audit.StepOf(o, len(r.Planned.Plan.Forbidden()) > 0))
 	}
 	for _, m := range r.Report.Repairs {

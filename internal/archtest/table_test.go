@@ -93,13 +93,13 @@ var table = map[string]row{
 		"it knows how far a change has come and who agreed to it; what a reconcile is stays unknown to it",
 	},
 
-	"sync/view/audit": {[]string{"apply", "apply/controlplane/quorum", "internal/durable", "internal/printable"}, "it writes down what it is told; what it needs of a repository is an interface beside it"},
+	"sync/view/audit": {[]string{"apply", "internal/durable", "internal/printable"}, "it writes down what it is told; what it needs of a repository is an interface beside it"},
 	"sync/view/metrics": {
-		[]string{"apply", "apply/controlplane/quorum", "diff", "sync/reconcile", "sync/reconcile/lease", "sync/view/notify"},
+		[]string{"apply", "diff", "sync/reconcile", "sync/reconcile/lease", "sync/view/notify"},
 		"it counts what reconciles come to; requests to AWS are told to it by whoever made the clients",
 	},
 	"sync/view/notify": {
-		[]string{"apply", "apply/controlplane/quorum", "condition", "internal/durable", "internal/printable", "sync/reconcile", "sync/reconcile/lease"},
+		[]string{"apply", "condition", "internal/durable", "internal/printable", "sync/reconcile", "sync/reconcile/lease"},
 		"it says what reconciles come to, and to whom that is new; it changes nothing",
 	},
 	"sync/view/review": {

@@ -1,12 +1,6 @@
 package audit
 
-import (
-	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
-)
-
-// GateRefused reports whether the gate said no, as opposed to not yet.
-func GateRefused(o apply.Outcome) bool { return o.Verdict != nil && o.Verdict.Answer == quorum.Refuse }
+import "github.com/quorate/quorate/apply"
 
 // StepOf is an outcome as the trail tells it; of a plan that is forbidden, it was refused.
 func StepOf(o apply.Outcome, forbidden bool) Step {
@@ -14,7 +8,7 @@ func StepOf(o apply.Outcome, forbidden bool) Step {
 		Ref: o.Ref.String(), Effect: o.Effect.String(), State: string(o.State), Reason: o.Reason.String(), Code: string(o.Reason.Code), Zone: o.Zone,
 		Began: o.Began, Milliseconds: o.Took.Milliseconds(), MoreRequests: o.RequestCount - len(o.Requests),
 	}
-	if forbidden || GateRefused(o) {
+	if forbidden || o.Refused() {
 		s.State = "refused"
 	}
 	if v := o.Verdict; v != nil {

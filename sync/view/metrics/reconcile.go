@@ -9,7 +9,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
@@ -112,7 +111,7 @@ func outcomeOf(r reconcile.Result) string {
 }
 
 func stepOutcome(o apply.Outcome) string {
-	if o.Verdict != nil && o.Verdict.Answer == quorum.Refuse {
+	if o.Refused() {
 		return refused
 	}
 	return string(o.State)

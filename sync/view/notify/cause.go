@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
@@ -47,7 +46,6 @@ type Cause struct {
 // CauseOf says what is wrong at the end of a reconcile; its kind is empty if nothing is. ok is false if the reconcile
 // tells nothing of its cluster.
 func CauseOf(r reconcile.Result) (c Cause, ok bool) {
-	refuses := func(o apply.Outcome) bool { return o.Verdict != nil && o.Verdict.Answer == quorum.Refuse }
 	why := r.Why()
 	c = Cause{Code: why.Code, About: why.About, Sentence: why.Cause(), Remedy: why.Remedy()}
 	switch {
@@ -59,7 +57,7 @@ func CauseOf(r reconcile.Result) (c Cause, ok bool) {
 		c.Kind = NeedsAction
 	case r.Report.Halted:
 		c.Kind = Halted
-	case slices.ContainsFunc(r.Report.Outcomes, refuses) || r.NeedsAction():
+	case slices.ContainsFunc(r.Report.Outcomes, apply.Outcome.Refused) || r.NeedsAction():
 		c.Kind = NeedsAction
 	case r.Report.State() == apply.Failed:
 		c.Kind = Failed
