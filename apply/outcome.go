@@ -49,6 +49,9 @@ type Outcome struct {
 	RequestCount int
 }
 
+// Refused reports whether the gate said no, as opposed to not yet.
+func (o Outcome) Refused() bool { return o.Verdict != nil && o.Verdict.Answer == quorum.Refuse }
+
 // A Request is one request to AWS that could change something.
 type Request = awsapi.Request
 
@@ -89,15 +92,15 @@ func (r Report) has(s State) bool {
 	return slices.ContainsFunc(r.Outcomes, func(o Outcome) bool { return o.State == s })
 }
 
-// Done counts the outcomes that are done.
-func (r Report) Done() int {
-	n := 0
+// Done are the resources of which the change was carried out to its end.
+func (r Report) Done() []topology.Ref {
+	var refs []topology.Ref
 	for _, o := range r.Outcomes {
 		if o.State == Done {
-			n++
+			refs = append(refs, o.Ref)
 		}
 	}
-	return n
+	return refs
 }
 
 // Acted reports whether the run changed anything at all.
