@@ -47,7 +47,7 @@ func Checksums(region string, others ...string) Fetch {
 	return func(ctx context.Context, address string) (string, error) {
 		u, err := url.Parse(address)
 		if err != nil || !slices.Contains(allowed, u.Host) || !strings.Contains(u.Path, ".sha256") {
-			return "", fmt.Errorf("kops wants %s, and this service fetches checksums from %s only", address, strings.Join(publishers, ", "))
+			return "", fmt.Errorf("kops wants %s, and this service fetches checksums only from %s; QUORATE_CHECKSUM_HOSTS allows others", address, strings.Join(allowed, ", "))
 		}
 		if region != "" {
 			text, err := get(ctx, client, strings.TrimRight(region, "/")+Published+u.Host+u.Path)

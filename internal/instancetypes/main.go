@@ -54,59 +54,43 @@ func run(ctx context.Context, out io.Writer, region, source string, now time.Tim
 	if len(all) == 0 {
 		return fmt.Errorf("none of %d regions sells any instance type", len(regions))
 	}
-	return write(out, all, head(source, now, len(regions), len(all)))
-}
-
-func head(source string, now time.Time, regions, types int) string {
-	return fmt.Sprintf("# The %d instance types that %d regions sell, as %s answered on %s.\n"+
-		"# Made by `make instance-types` from DescribeInstanceTypes and DescribeInstanceTypeOfferings; do not edit.\n",
-		types, regions, source, now.UTC().Format(time.DateOnly))
-}
-
-func write(out io.Writer, all map[string]instancetype.Type, head string) error {
-	var b strings.Builder
-	b.WriteString(head + strings.Join(instancetype.Columns, ",") + "\n")
+	table := fmt.Sprintf("# The %d instance types that %d regions sell, as %s answered on %s.\n"+
+		"# Made by `make instance-types` from DescribeInstanceTypes and DescribeInstanceTypeOfferings; do not edit.\n%s\n",
+		len(all), len(regions), source, now.UTC().Format(time.DateOnly), strings.Join(instancetype.Columns, ","))
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		b.WriteString(all[name].Line() + "\n")
+		table += all[name].Line() + "\n"
 	}
-	_, err := io.WriteString(out, b.String())
+	_, err = io.WriteString(out, table)
 	return err
-}
-
-func client(ctx context.Context, region string) (*ec2.Client, error) {
-	clients, err := awsapi.Load(ctx, awsapi.Options{Region: region})
-	return clients.EC2, err
 }
 
 // regionNames are the regions that the account has switched on.
 func regionNames(ctx context.Context, from string) ([]string, error) {
-	c, err := client(ctx, from)
+	c, err := awsapi.Load(ctx, awsapi.Options{Region: from})
 	if err != nil {
 		return nil, err
 	}
-	out, err := c.DescribeRegions(ctx, &ec2.DescribeRegionsInput{})
+	out, err := c.EC2.DescribeRegions(ctx, &ec2.DescribeRegionsInput{})
 	if err != nil {
 		return nil, err
 	}
-	names := awsapi.Texts(out.Regions, func(r types.Region) *string { return r.RegionName })
-	slices.Sort(names)
-	return names, nil
+	return slices.Sorted(slices.Values(awsapi.Texts(out.Regions, func(r types.Region) *string { return r.RegionName }))), nil
 }
 
 // sold are the types that the region describes and offers: a few are described only.
 func sold(ctx context.Context, region string) (map[string]instancetype.Type, error) {
-	c, err := client(ctx, region)
+	c, err := awsapi.Load(ctx, awsapi.Options{Region: region})
 	if err != nil {
 		return nil, err
 	}
-	offered, err := awsapi.All(ctx, ec2.NewDescribeInstanceTypeOfferingsPaginator(c, &ec2.DescribeInstanceTypeOfferingsInput{LocationType: types.LocationTypeRegion}),
+	offered, err := awsapi.All(ctx, ec2.NewDescribeInstanceTypeOfferingsPaginator(c.EC2, &ec2.DescribeInstanceTypeOfferingsInput{LocationType: types.LocationTypeRegion}),
 		func(p *ec2.DescribeInstanceTypeOfferingsOutput) []types.InstanceTypeOffering {
 			return p.InstanceTypeOfferings
 		})
 	if err != nil {
 		return nil, err
 	}
-	described, err := awsapi.All(ctx, ec2.NewDescribeInstanceTypesPaginator(c, &ec2.DescribeInstanceTypesInput{}),
+	described, err := awsapi.All(ctx, ec2.NewDescribeInstanceTypesPaginator(c.EC2, &ec2.DescribeInstanceTypesInput{}),
 		func(p *ec2.DescribeInstanceTypesOutput) []types.InstanceTypeInfo { return p.InstanceTypes })
 	found := map[string]instancetype.Type{}
 	for _, info := range described {

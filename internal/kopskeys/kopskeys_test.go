@@ -94,7 +94,7 @@ func store(t *testing.T, documents map[string]string) kopsstore.Store {
 			t.Fatal(err)
 		}
 	}
-	s, err := kopsstore.Open(t.Context(), dir, "", nil)
+	s, err := kopsstore.NewBuckets("", nil).Open(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -276,7 +276,7 @@ func TestKeysetsOfEveryAgeAreRead(t *testing.T) {
 
 func TestTheTrustedCertificatesAreReadWhereControlPlaneNodesFindThem(t *testing.T) {
 	dir := t.TempDir()
-	s, err := kopsstore.Open(t.Context(), dir, "", nil)
+	s, err := kopsstore.NewBuckets("", nil).Open(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -59,7 +59,7 @@ func TestANoteIsWrittenOnlyByAWriterThatKnowsWhatIsThere(t *testing.T) {
 			t.Errorf("%s: what is gone was written over: %v", url, err)
 		}
 	}
-	store, err := kopsstore.Open(t.Context(), bucket, "us-east-1", readOnly)
+	store, err := kopsstore.NewBuckets("us-east-1", readOnly).Open(t.Context(), bucket)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 // Package kopsstore answers one question: what does a kops state store say of a cluster?
 //
-// Start with [Open], then [Read] (cluster.go). Objects that hold keys, secrets, tokens or the data of etcd are listed
+// Start with [Buckets.Open], then [Read] (cluster.go). Objects that hold keys, secrets, tokens or the data of etcd are listed
 // and never opened: the stores of this package refuse. The exceptions are [ReadPrivateKeyset] and [Buckets.Unguarded],
 // whose only caller is internal/kopskeys.
 package kopsstore
@@ -126,12 +126,6 @@ func opened(s Store) Store {
 // Load makes clients for a region.
 type Load func(ctx context.Context, region string) (awsapi.Clients, error)
 
-// Open opens s3://bucket/prefix, file:///folder or a path. The bucket may be in any region; the
-// clients of another region than the first are made by load.
-func Open(ctx context.Context, url, region string, load Load) (Store, error) {
-	return NewBuckets(region, load).Open(ctx, url)
-}
-
 // Buckets opens stores, and asks for each bucket only once where it is.
 type Buckets struct {
 	region string
@@ -147,7 +141,7 @@ func NewBuckets(region string, load Load) *Buckets {
 	return &Buckets{region: region, load: load, homes: map[string]*s3.Client{}}
 }
 
-// Open opens what the function [Open] does.
+// Open opens s3://bucket/prefix, file:///folder or a path. The bucket may be in any region.
 func (b *Buckets) Open(ctx context.Context, url string) (Store, error) {
 	rest, isS3 := strings.CutPrefix(url, "s3://")
 	if !isS3 {

@@ -87,7 +87,7 @@ func readOnly(ctx context.Context, region string) (awsapi.Clients, error) {
 func TestAStoreGivesManifestsAsTheyWereWritten(t *testing.T) {
 	bucket, region := inBucket(t)
 	for _, url := range []string{inFolder(t), bucket} {
-		store, err := kopsstore.Open(t.Context(), url, "us-east-1", readOnly)
+		store, err := kopsstore.NewBuckets("us-east-1", readOnly).Open(t.Context(), url)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -122,7 +122,7 @@ func TestAStoreGivesManifestsAsTheyWereWritten(t *testing.T) {
 }
 
 func TestAClusterThatIsNotInTheStoreIsSaid(t *testing.T) {
-	store, err := kopsstore.Open(t.Context(), inFolder(t), "us-east-1", readOnly)
+	store, err := kopsstore.NewBuckets("us-east-1", readOnly).Open(t.Context(), inFolder(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,7 +203,7 @@ func TestKeysElsewhereAreAtTheirUsualPathsAndAsClosed(t *testing.T) {
 func TestSecretsAreOpenedByOneFunctionAndNoOther(t *testing.T) {
 	bucket, region := inBucket(t)
 	for _, url := range []string{inFolder(t), bucket} {
-		store, err := kopsstore.Open(t.Context(), url, "eu-west-1", readOnly)
+		store, err := kopsstore.NewBuckets("eu-west-1", readOnly).Open(t.Context(), url)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -266,7 +266,7 @@ func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
 }
 
 func TestTheConfigurationOfAGroupCalledBackupsIsNoSecret(t *testing.T) {
-	store, err := kopsstore.Open(t.Context(), t.TempDir(), "", readOnly)
+	store, err := kopsstore.NewBuckets("", readOnly).Open(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -82,7 +82,7 @@ func furnisher(t *testing.T, w *kopstest.World) bootfiles.Furnisher {
 // imported is a cluster as the store has it.
 func imported(t *testing.T, w *kopstest.World, name string) desired.Cluster {
 	t.Helper()
-	store, err := kopsstore.Open(t.Context(), "s3://"+kopstest.Bucket, "us-east-1", func(context.Context, string) (awsapi.Clients, error) { return w.Clients, nil })
+	store, err := kopsstore.NewBuckets("us-east-1", func(context.Context, string) (awsapi.Clients, error) { return w.Clients, nil }).Open(t.Context(), "s3://"+kopstest.Bucket)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -120,7 +120,7 @@ func wantNoChanges(t *testing.T, w *kopstest.World) {
 // stored is what a bucket has below a cluster's folder, by path; of what kops keeps the time of, without the time.
 func stored(t *testing.T, w *kopstest.World, bucket string) map[string]string {
 	t.Helper()
-	store, err := kopsstore.Open(t.Context(), "s3://"+bucket+"/"+w.Cluster, "us-east-1", func(context.Context, string) (awsapi.Clients, error) { return w.Clients, nil })
+	store, err := kopsstore.NewBuckets("us-east-1", func(context.Context, string) (awsapi.Clients, error) { return w.Clients, nil }).Open(t.Context(), "s3://"+bucket+"/"+w.Cluster)
 	if err != nil {
 		t.Fatal(err)
 	}

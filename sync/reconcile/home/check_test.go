@@ -79,7 +79,7 @@ func (w *world) Open(ctx context.Context, url string) (kopsstore.Store, error) {
 	if bucket, is := strings.CutPrefix(url, "s3://"); is {
 		url = w.file(bucket)
 	}
-	return kopsstore.Open(ctx, url, "", nil)
+	return kopsstore.NewBuckets("", nil).Open(ctx, url)
 }
 
 // reconcile checks, and saves the result.
