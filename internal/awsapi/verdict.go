@@ -72,7 +72,7 @@ func (e *LateError) reason() condition.Condition {
 // RetryableError tells the SDK not to try again.
 func (e *LateError) RetryableError() bool { return false }
 
-// onceError is AWS's answer to a call that is not sent again.
+// onceError ends a call: it is not sent again.
 type onceError struct{ error }
 
 func (e onceError) Unwrap() error { return e.error }

@@ -130,21 +130,11 @@ func (o Options) inTime(ctx context.Context, operation string) (context.Context,
 	}
 	until := o.Until()
 	if !time.Now().Before(until) {
-		return nil, nil, &notSentError{operation}
+		return nil, nil, onceError{errors.New(operation + " was not sent: the lease could not be renewed in time")}
 	}
 	ctx, cancel := context.WithDeadlineCause(ctx, until, errLate)
 	return ctx, cancel, nil
 }
-
-// notSentError says that the right to change anything ended while a call waited for its turn.
-type notSentError struct{ operation string }
-
-func (e *notSentError) Error() string {
-	return e.operation + " was not sent: the lease could not be renewed in time"
-}
-
-// RetryableError tells the SDK not to try again.
-func (e *notSentError) RetryableError() bool { return false }
 
 // An Answer is how one request ended, a retry being a request of its own.
 type Answer struct {
