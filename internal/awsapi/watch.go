@@ -30,9 +30,6 @@ func beginsWith(operation string, verbs ...string) bool {
 // dryRunPrefix stands before the operations of dry runs where calls are counted.
 const dryRunPrefix = "DryRun "
 
-// dryRunKey marks the context of a call whose input says DryRun.
-type dryRunKey struct{}
-
 // isDryRun reports whether EC2 is only asked what it would say: it checks the
 // permission and changes nothing. The inputs have no common type, but all have the
 // field of that name.
@@ -72,9 +69,10 @@ var errReadOnly = errors.New("these AWS clients are read-only")
 // watch puts the guard in front of each mutating call and, inside the retry loop,
 // the counter and the rule for lost answers.
 func (o Options) watch(stack *middleware.Stack) error {
+	var operation string // each call has a stack of its own
 	guard := middleware.InitializeMiddlewareFunc("quorate/guard", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
-		if operation := awsmiddleware.GetOperationName(ctx); isDryRun(in.Parameters) {
-			ctx = middleware.WithStackValue(ctx, dryRunKey{}, true)
+		if operation = awsmiddleware.GetOperationName(ctx); isDryRun(in.Parameters) {
+			operation = dryRunPrefix + operation
 		} else if Mutating(operation) {
 			if err := o.allow(ctx, operation); err != nil {
 				return middleware.InitializeOutput{}, middleware.Metadata{}, err
@@ -89,10 +87,6 @@ func (o Options) watch(stack *middleware.Stack) error {
 		return next.HandleInitialize(ctx, in)
 	})
 	attempt := middleware.FinalizeMiddlewareFunc("quorate/attempt", func(ctx context.Context, in middleware.FinalizeInput, next middleware.FinalizeHandler) (middleware.FinalizeOutput, middleware.Metadata, error) {
-		operation := awsmiddleware.GetOperationName(ctx)
-		if dry, _ := middleware.GetStackValue(ctx, dryRunKey{}).(bool); dry {
-			operation = dryRunPrefix + operation
-		}
 		if err := late(ctx, operation); err != nil {
 			return middleware.FinalizeOutput{}, middleware.Metadata{}, err
 		}
