@@ -121,12 +121,7 @@ func (w Workers) healthy() Advice {
 	return Advice{Verb: none}
 }
 
-func (w Workers) waits() Advice {
-	if !w.Judged {
-		return Advice{Verb: none}
-	}
-	return Advice{}
-}
+func (w Workers) waits() Advice { return noneIf(!w.Judged) }
 
 // established is the age, in limits, at which an instance has probably worked. It may have pods that cannot be drained.
 const established = 4
