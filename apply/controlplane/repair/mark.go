@@ -87,21 +87,15 @@ func parse(value string) Mark {
 
 // Read reads the marks among the tags of a group; the digest is that of the manifests now.
 func Read(tags topology.Tags, digest string) Marks {
-	var m Marks
+	m := Marks{
+		Halt:      parse(tags[topology.TagHalted]).of(digest),
+		From:      parse(tags[topology.TagRolledFrom]),
+		Ended:     parse(tags[topology.TagEnded]).of(digest),
+		Unhealthy: parse(tags[topology.TagUnhealthy]),
+	}
 	for _, key := range topology.MarkTags {
-		if value, marked := tags[key]; marked {
-			mark := parse(value)
+		if _, marked := tags[key]; marked {
 			m.Old = append(m.Old, key)
-			switch key {
-			case topology.TagHalted:
-				m.Halt = mark.of(digest)
-			case topology.TagRolledFrom:
-				m.From = mark
-			case topology.TagEnded:
-				m.Ended = mark.of(digest)
-			case topology.TagUnhealthy:
-				m.Unhealthy = mark
-			}
 		}
 	}
 	return m
