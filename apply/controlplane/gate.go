@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
@@ -112,11 +111,6 @@ func (s Status) unready(besides topology.Ref) (Node, bool) {
 		return Node{}, false
 	}
 	return s.Nodes[i], true
-}
-
-// leads reports that a member on the node leads its etcd cluster.
-func (s Status) leads(n Node) bool {
-	return slices.ContainsFunc(s.Etcd, func(r health.Report) bool { return r.Leader != "" && n.carries(r.Name, r.Leader) })
 }
 
 // otherBroken says which other node is unhealthy, and of what.

@@ -130,7 +130,7 @@ func (p *replacement) judge(s Status) {
 	p.facts.OtherBroken = s.otherBroken(p.group.Ref())
 	p.facts.Unhealthy, p.facts.Repair = len(p.mine.Faults) > 0, p.broken != nil
 	p.facts.Downtime = s.alone(p.mine)
-	p.facts.Leads = s.leads(p.mine)
+	p.facts.Leads = len(p.mine.Leads()) > 0
 	p.facts.Balancers = p.mine.Balancers
 	if p.mine.Instance == "" {
 		return
