@@ -66,23 +66,23 @@ type Instance struct {
 
 // nodeRows are asked in this order, and the first that has something to say is heard.
 var nodeRows = []row[Node]{
-	{"halted and not stepped back", Node.stepsBack},
-	{"back", Node.back},
-	{"zone down", Node.zoneDown},
-	{"no instance", Node.lost},
-	{"volume in use", Node.volumeInUse},
-	{"member corrupt", Node.corrupt},
-	{"halted", Node.halted},
-	{"rolls", Node.rolls},
-	{"boots", Node.boots},
-	{"waits to join", Node.waitsToJoin},
-	{"unseen", Node.unseen},
-	{"unhealthy", Node.unhealthy},
-	{"bad template", Node.badTemplate},
-	{"one member lost", Node.oneIsLost},
-	{"in doubt", Node.doubtful},
-	{"hangs", Node.hangs},
-	{"hangs again", Node.hangsAgain},
+	Node.stepsBack,
+	Node.back,
+	Node.zoneDown,
+	Node.lost,
+	Node.volumeInUse,
+	Node.corrupt,
+	Node.halted,
+	Node.rolls,
+	Node.boots,
+	Node.waitsToJoin,
+	Node.unseen,
+	Node.unhealthy,
+	Node.badTemplate,
+	Node.oneIsLost,
+	Node.doubtful,
+	Node.hangs,
+	Node.hangsAgain,
 }
 
 // none is the advice of a row that settles that there is nothing to do, so that no later one is asked.
@@ -103,17 +103,14 @@ func (n Node) Judge() Advice {
 }
 
 // A row is one rule about a group.
-type row[G any] struct {
-	name string
-	say  func(G) Advice
-}
+type row[G any] func(G) Advice
 
 func judge[G any](group G, g Group, rows []row[G]) Advice {
 	if g.Deleting {
 		return Advice{}
 	}
 	for _, row := range rows {
-		switch a := row.say(group); a.Verb {
+		switch a := row(group); a.Verb {
 		case "":
 		case none:
 			return Advice{}

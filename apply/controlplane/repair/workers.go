@@ -36,12 +36,12 @@ type Worker struct {
 }
 
 var workerRows = []row[Workers]{
-	{"halted", Workers.halted},
-	{"launches fail", Workers.fails},
-	{"canary", Workers.canary},
-	{"healthy", Workers.healthy},
-	{"control plane first", Workers.waits},
-	{"never joined", Workers.neverJoined},
+	Workers.halted,
+	Workers.fails,
+	Workers.canary,
+	Workers.healthy,
+	Workers.waits,
+	Workers.neverJoined,
 }
 
 // Judge says what is to be done about the group now.
