@@ -45,8 +45,8 @@ func (n Node) stepsBack() Advice {
 	if n.Pinned != n.Marks.Halt.Good {
 		return n.Group.stepBack(n.Zone)
 	}
-	instance, one := n.instance()
-	if !one || instance.Version == n.Pinned || len(n.Missing) == 0 || !Failing(n.Witnesses) {
+	instance := n.instance()
+	if len(n.Instances) != 1 || instance.Version == n.Pinned || len(n.Missing) == 0 || !Failing(n.Witnesses) {
 		return Advice{}
 	}
 	reason := condition.Of(condition.InstanceStepsBack, "story", n.Group.story(n.Zone), "instance", instance.ID, "group", n.Ref, "version", n.Pinned)
@@ -63,7 +63,7 @@ func (n Node) halted() Advice {
 	if !n.Marks.Halt.Set() {
 		return Advice{}
 	}
-	instance, _ := n.instance()
+	instance := n.instance()
 	good := n.Marks.Halt.Good
 	switch {
 	case good == "":

@@ -37,7 +37,7 @@ func (n Node) oneIsLost() Advice {
 }
 
 func (n Node) damaged(member Member, why string) Advice {
-	instance, _ := n.instance()
+	instance := n.instance()
 	reason := condition.Of(condition.MemberDamaged, "member", member.Name, "etcd", member.Etcd, "zone", n.Zone, "why", why)
 	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.Begun(n.since(instance))}
 }

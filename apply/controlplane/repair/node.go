@@ -122,12 +122,12 @@ func judge[G any](group G, g Group, rows []row[G]) Advice {
 	return Advice{}
 }
 
-// instance is the one instance of the group; false if there is none or more.
-func (n Node) instance() (Instance, bool) {
+// instance is the one instance of the group; zero if there is none or more.
+func (n Node) instance() Instance {
 	if len(n.Instances) != 1 {
-		return Instance{}, false
+		return Instance{}
 	}
-	return n.Instances[0], true
+	return n.Instances[0]
 }
 
 // back takes the marks away, but for that of a roll which has not replaced the instance yet.
@@ -138,8 +138,7 @@ func (n Node) back() Advice {
 	if n.Marks.Halt.Set() {
 		return n.halted()
 	}
-	instance, _ := n.instance()
-	begun := n.Marks.From.Set() && instance.Version != n.Pinned
+	begun := n.Marks.From.Set() && n.instance().Version != n.Pinned
 	if len(n.Marks.Old) > 0 && !begun && !n.Rolls {
 		return Advice{Verb: Forget}
 	}
@@ -200,14 +199,13 @@ func (n Node) rolls() Advice { return noneIf(n.Rolls) }
 
 // boots gives a new instance its time; settling tells what it misses.
 func (n Node) boots() Advice {
-	instance, _ := n.instance()
-	return noneIf(n.Now.Sub(instance.Launched) < n.Limit)
+	return noneIf(n.Now.Sub(n.instance().Launched) < n.Limit)
 }
 
 // unhealthy gives an instance that had been ready the same time, from when it was first missed. That Quorate could not
 // reach it for long says nothing against it: the time begins anew when it is known to be broken.
 func (n Node) unhealthy() Advice {
-	instance, _ := n.instance()
+	instance := n.instance()
 	since, doubt := n.Marks.Unhealthy, !Condemned(n.Witnesses)
 	switch {
 	case n.fresh(instance):
@@ -235,7 +233,7 @@ func (n Node) away(instance Instance) condition.Condition {
 }
 
 func (n Node) badTemplate() Advice {
-	instance, _ := n.instance()
+	instance := n.instance()
 	if !n.unproven() || instance.Version != n.Pinned || !Failing(n.Witnesses) {
 		return Advice{}
 	}
@@ -243,7 +241,7 @@ func (n Node) badTemplate() Advice {
 }
 
 func (n Node) hangs() Advice {
-	instance, _ := n.instance()
+	instance := n.instance()
 	if n.Marks.Ended.Set() && n.Marks.Ended.Instance != instance.ID {
 		return Advice{}
 	}
@@ -259,7 +257,7 @@ func (n Node) since(instance Instance) time.Time {
 }
 
 func (n Node) hangsAgain() Advice {
-	instance, _ := n.instance()
+	instance := n.instance()
 	reason := condition.Of(condition.NodeHangsAgain, "zone", n.Zone, "before", n.Marks.Ended.Instance, "instance", instance.ID, "why", n.Missing[0])
 	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.Begun(instance.Launched)}
 }

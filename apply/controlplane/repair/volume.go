@@ -32,7 +32,7 @@ type Volume struct {
 // volumeInUse finds a volume attached to an instance other than the group's. Only an instance that is no
 // longer running is made to give it up: what runs may write.
 func (n Node) volumeInUse() Advice {
-	instance, _ := n.instance()
+	instance := n.instance()
 	for _, v := range n.Volumes {
 		if v.Holder == "" || v.Holder == instance.ID {
 			continue

@@ -47,7 +47,7 @@ func Failing(all []Witness) bool {
 func (n Node) unseen() Advice {
 	known := func(c condition.Condition) bool { return !c.Unseen() }
 	against := func(w Witness) bool { return w.Says == Unhealthy }
-	instance, _ := n.instance()
+	instance := n.instance()
 	timed := n.Marks.Unhealthy.Instance == instance.ID && !n.Marks.Unhealthy.Doubt // the next row stops that clock
 	if timed || slices.ContainsFunc(n.Missing, known) || slices.ContainsFunc(n.Witnesses, against) {
 		return Advice{}
@@ -61,7 +61,7 @@ func (n Node) doubtful() Advice {
 	if Condemned(n.Witnesses) {
 		return Advice{}
 	}
-	instance, _ := n.instance()
+	instance := n.instance()
 	reason := condition.Of(condition.NodeInDoubt, "what", n.away(instance), "doubt", doubt(n.Witnesses))
 	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.Begun(n.since(instance))}
 }
