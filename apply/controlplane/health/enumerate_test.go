@@ -57,7 +57,7 @@ func TestAMemberIsHealthyOrUnhealthyOnlyIfAMajorityAgreesInBothRounds(t *testing
 	var try func([]behaviour)
 	try = func(members []behaviour) {
 		c, rounds := answering(members)
-		r := judge(c, rounds[0], rounds[1], alarms{}, 100)
+		r := judge(c, rounds[0], rounds[1], alarms{})
 		known := outnumber(members, 0) && outnumber(members, 1)
 		if (r.Leader != "") != known || (r.Listed != nil) != known {
 			t.Fatalf("%v: leader %q and member list %v; a majority agrees: %t", r.Members, r.Leader, r.Listed, known)
@@ -90,7 +90,7 @@ func TestALearnerDoesNotCountTowardsTheMajority(t *testing.T) {
 	for n := range rounds {
 		rounds[n] = rounds[n].with(learner, func(a *answer) { a.learner, a.members = true, nil })
 	}
-	for name, h := range healths(judge(c, rounds[0], rounds[1], alarms{}, 100)) {
+	for name, h := range healths(judge(c, rounds[0], rounds[1], alarms{})) {
 		if h != quorum.Unknown {
 			t.Errorf("%q is %s on the word of one voter of two", name, h)
 		}
@@ -99,7 +99,7 @@ func TestALearnerDoesNotCountTowardsTheMajority(t *testing.T) {
 
 func TestOnlyTheAlarmCorruptMarksDataAsDamaged(t *testing.T) {
 	raised := alarms{byMember: map[uint64]string{0xb: "CORRUPT", 0xc: "NOSPACE"}}
-	if got := judge(wanted(), fine(500), fine(510), raised, 100).Corrupt; !slices.Equal(got, []string{"b"}) {
+	if got := judge(wanted(), fine(500), fine(510), raised).Corrupt; !slices.Equal(got, []string{"b"}) {
 		t.Errorf("corrupt: %v", got)
 	}
 }

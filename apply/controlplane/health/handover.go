@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +23,7 @@ func (p Prober) HandOver(ctx context.Context, c Cluster, member string) error {
 	if now.name(now.leader) != member {
 		return nil
 	}
-	to, err := successor(c, member, now, answers, cmp.Or(p.Lag, 100))
+	to, err := successor(c, member, now, answers)
 	if err != nil {
 		return fmt.Errorf("hand over etcd %s from %s: %w", c.Name, member, err)
 	}
@@ -41,11 +40,11 @@ func (p Prober) HandOver(ctx context.Context, c Cluster, member string) error {
 }
 
 // successor is the best other voter; of equals, the first in the order of the cluster.
-func successor(c Cluster, member string, now view, answers round, lag uint64) (string, error) {
+func successor(c Cluster, member string, now view, answers round) (string, error) {
 	best := ""
 	for _, m := range c.Members {
 		a, asked := answers[m.Name]
-		fit := asked && m.Name != member && !a.learner && now.sharedBy(a) && a.applied+lag >= now.index && now.name(a.id) == m.Name
+		fit := asked && m.Name != member && !a.learner && now.sharedBy(a) && a.applied+maxLag >= now.index && now.name(a.id) == m.Name
 		if fit && (best == "" || a.applied > answers[best].applied) {
 			best = m.Name
 		}

@@ -44,8 +44,6 @@ type Prober struct {
 	Pause time.Duration
 	// Timeout bounds each question; 0 means two seconds. Nothing is asked again.
 	Timeout time.Duration
-	// Lag is how many log entries a healthy member may not have applied yet; 0 means 100.
-	Lag uint64
 }
 
 // Cluster is an etcd cluster, and where its wanted members are now.
@@ -104,7 +102,7 @@ func (p Prober) Observe(ctx context.Context, clusters []Cluster) []Report {
 		wg.Go(func() {
 			var bug error
 			if reports[i], bug = p.observe(ctx, c); bug != nil {
-				reports[i] = judge(c, nil, nil, alarms{}, 0) // nothing was heard
+				reports[i] = judge(c, nil, nil, alarms{}) // nothing was heard
 				for name := range reports[i].Reasons {
 					reports[i].Reasons[name] = bug.Error()
 				}
@@ -126,5 +124,5 @@ func (p Prober) observe(ctx context.Context, c Cluster) (_ Report, bug error) {
 	}
 	second := s.round(ctx)
 	alarms := s.alarms(ctx, second)
-	return judge(c, first, second, alarms, cmp.Or(p.Lag, 100)), nil
+	return judge(c, first, second, alarms), nil
 }

@@ -11,10 +11,13 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
+// maxLag is how many log entries a healthy member may not have applied yet.
+const maxLag = 100
+
 // judge turns two rounds of answers into a report. It trusts nothing that only one member says.
-func judge(c Cluster, first, second round, raised alarms, lag uint64) Report {
+func judge(c Cluster, first, second round, raised alarms) Report {
 	before, after := agreed(first), agreed(second)
-	t := trial{before: before, after: after, first: first, second: second, alarms: raised, lag: lag}
+	t := trial{before: before, after: after, first: first, second: second, alarms: raised}
 	t.unsettled = unsettled(before, after, raised)
 	r := Report{Cluster: quorum.Cluster{Name: c.Name}, Reasons: map[string]string{}, Silent: map[string]bool{}, Sizes: map[string]Size{}, Behind: map[string]uint64{}}
 	if t.unsettled == "" {
@@ -163,7 +166,6 @@ type trial struct {
 	before, after view
 	first, second round
 	alarms        alarms
-	lag           uint64
 	unsettled     string
 }
 
@@ -226,7 +228,7 @@ func (t trial) against(m Member) string {
 		return "it does not agree with the majority on leader and member list"
 	case t.alarms.byMember[l.id] != "":
 		return "it has raised the alarm " + t.alarms.byMember[l.id]
-	case second.applied+t.lag < t.after.index:
+	case second.applied+maxLag < t.after.index:
 		return fmt.Sprintf("it is %d log entries behind", t.after.index-second.applied)
 	case second.applied < t.before.index:
 		return "it has not applied what was committed when it was first asked"

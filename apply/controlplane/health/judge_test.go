@@ -98,7 +98,7 @@ func TestWhatTwoRoundsOfAnswersSay(t *testing.T) {
 		{"nobody knows about alarms", wanted(), fine(500), fine(510), alarms{err: errors.New("timed out")}, three(dunno, dunno, dunno), "alarms are not known: timed out"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			r := judge(tc.cluster, tc.first, tc.second, tc.alarms, 100)
+			r := judge(tc.cluster, tc.first, tc.second, tc.alarms)
 			if diff := cmp.Diff(tc.want, healths(r)); diff != "" {
 				t.Error(diff)
 			}
@@ -111,7 +111,7 @@ func TestWhatTwoRoundsOfAnswersSay(t *testing.T) {
 
 func TestAReportTellsHowFarMembersAreBehind(t *testing.T) {
 	second := fine(1000).with("b", func(a *answer) { a.applied = 990 }).with("c", silent)
-	if d := cmp.Diff(map[string]uint64{"a": 0, "b": 10}, judge(wanted(), fine(500), second, alarms{}, 100).Behind); d != "" {
+	if d := cmp.Diff(map[string]uint64{"a": 0, "b": 10}, judge(wanted(), fine(500), second, alarms{}).Behind); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 }
@@ -131,7 +131,7 @@ func TestLearnersAreMarkedAndJudgedLikeTheOthers(t *testing.T) {
 		return r.with("a", func(a *answer) { a.members = list }).with("b", func(a *answer) { a.members = list }).
 			with("c", func(a *answer) { a.learner, a.members = true, nil })
 	}
-	r := judge(wanted(), learns(fine(500)), learns(fine(510)), alarms{}, 100)
+	r := judge(wanted(), learns(fine(500)), learns(fine(510)), alarms{})
 	want := []quorum.Member{
 		{Name: "a", Zone: "us-test-1a", Health: quorum.Healthy},
 		{Name: "b", Zone: "us-test-1b", Health: quorum.Healthy},
@@ -141,7 +141,7 @@ func TestLearnersAreMarkedAndJudgedLikeTheOthers(t *testing.T) {
 		t.Error(diff)
 	}
 	late := learns(fine(510)).with("c", func(a *answer) { a.applied = 1 })
-	if r := judge(wanted(), learns(fine(500)), late, alarms{}, 100); r.Members[2].Health != quorum.Unhealthy {
+	if r := judge(wanted(), learns(fine(500)), late, alarms{}); r.Members[2].Health != quorum.Unhealthy {
 		t.Errorf("a learner that has not caught up: %+v", r.Members[2])
 	}
 }
@@ -155,7 +155,7 @@ func TestUnwantedMembersAreListedAsUnknown(t *testing.T) {
 		}
 		return r
 	}
-	r := judge(wanted(), grown(fine(500)), grown(fine(510)), alarms{}, 100)
+	r := judge(wanted(), grown(fine(500)), grown(fine(510)), alarms{})
 	want := []quorum.Member{{Name: "d"}, {Name: "e", Learner: true}}
 	if diff := cmp.Diff(want, r.Members[3:]); diff != "" {
 		t.Error(diff)
@@ -174,7 +174,7 @@ func TestAMemberWithAnotherNameIsNotTakenForTheWantedOne(t *testing.T) {
 		}
 		return r
 	}
-	r := judge(wanted(), renamed(fine(500)), renamed(fine(510)), alarms{}, 100)
+	r := judge(wanted(), renamed(fine(500)), renamed(fine(510)), alarms{})
 	want := map[string]quorum.Health{"a": quorum.Healthy, "b": quorum.Unhealthy, "c": quorum.Healthy, "x": quorum.Unknown}
 	if diff := cmp.Diff(want, healths(r)); diff != "" || !r.Silent["b"] || !strings.HasSuffix(r.Reasons["b"], "another member answers at 172.20.2.5:4001: x") {
 		t.Errorf("%s\n%s", diff, r.Reasons["b"])
@@ -196,7 +196,7 @@ func TestWhoTakesOver(t *testing.T) {
 		{"nobody is fit", fine(500).with("b", func(a *answer) { a.applied = 1 }).with("c", func(a *answer) { a.applied = 1 }), "", errNoSuccessor},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			got, err := successor(wanted(), "a", agreed(tc.in), tc.in, 100)
+			got, err := successor(wanted(), "a", agreed(tc.in), tc.in)
 			if got != tc.want || !errors.Is(err, tc.err) {
 				t.Errorf("got %q, %v; want %q, %v", got, err, tc.want, tc.err)
 			}
