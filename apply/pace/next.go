@@ -68,9 +68,6 @@ type Decision struct {
 	Wait condition.Condition
 }
 
-// Done reports that every instance is as wanted.
-func (d Decision) Done() bool { return len(d.Actions) == 0 && d.Wait.Code == "" }
-
 // Next decides. Whatever it does leaves the group's desired capacity, less the instances that may be
 // unavailable, at work; the first instance made anew has to be ready before a second one is touched.
 func Next(g Group) Decision {

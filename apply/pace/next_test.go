@@ -167,7 +167,7 @@ func judge(g Group, d Decision) (complaint string) {
 		return "several go before the new template has shown that it works"
 	case old == 0 && len(d.Actions) > 0:
 		return "something is done although nothing is old"
-	case old > 0 && d.Done():
+	case old > 0 && d.done():
 		return "it says that it is done"
 	}
 	return ""
@@ -188,7 +188,7 @@ func TestEveryGroupEndsAnew(t *testing.T) {
 				t.Fatalf("seed %d: no end in sight: %+v", seed, w.group)
 			}
 			d := Next(w.group)
-			if d.Done() {
+			if d.done() {
 				break
 			}
 			if complaint := judge(w.group, d); complaint != "" {
@@ -279,3 +279,6 @@ func TestInstancesThatAreTooManyLeaveAtTheGroupsPace(t *testing.T) {
 		})
 	}
 }
+
+// done reports that every instance is as wanted.
+func (d Decision) done() bool { return len(d.Actions) == 0 && d.Wait.Code == "" }
