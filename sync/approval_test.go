@@ -387,10 +387,10 @@ func (k *talk) serve() {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	k.stop, k.done = stop, make(chan struct{})
-	s := New(Config{
+	s := New(alone(Config{
 		Repository: k, Poster: k, Auditor: k, Schedule: stream, Run: reconciler.Run, Promotion: progress, Log: slog.New(slog.DiscardHandler),
-		Plan: reconciler.Plan,
-	})
+		Plan: reconciler.Plan, Pending: func() []commitstatus.Status { return nil },
+	}))
 	go func() { defer close(k.done); s.Run(ctx) }()
 }
 

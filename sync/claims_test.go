@@ -2,7 +2,6 @@ package sync
 
 import (
 	"context"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,11 +25,9 @@ func serveAmong(t *testing.T, w *world, claims *Claims, name string, own func(st
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	w.stop = stop
-	s := New(Config{
-		Repository: &w.branch, Poster: &w.wall, Schedule: stream, Run: w.run, Plan: w.plan, Log: slog.New(slog.DiscardHandler),
-		Own: own, Claimant: claims.Claimant(name, func() { stream.Wake("") }),
-	})
-	go s.Run(ctx)
+	cfg := w.config(t, stream)
+	cfg.Own, cfg.Claimant = own, claims.Claimant(name, func() { stream.Wake("") })
+	go New(cfg).Run(ctx)
 	t.Cleanup(func() { stop(); synctest.Wait() })
 }
 

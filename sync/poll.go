@@ -19,13 +19,11 @@ import (
 
 // poll asks for the head of the branch, and returns the clusters whose manifests changed.
 func (s *Service) poll(ctx context.Context) []string {
-	if s.cfg.Leads != nil && !s.cfg.Leads(ctx) {
+	if !s.cfg.Leads(ctx) {
 		return nil
 	}
 	commit, err := s.cfg.Repository.Head(ctx)
-	if s.cfg.OnPoll != nil {
-		s.cfg.OnPoll(err)
-	}
+	s.cfg.OnPoll(err)
 	if err != nil {
 		if ctx.Err() == nil {
 			s.cfg.Log.Error("cannot poll the repository", "error", err)
@@ -88,9 +86,7 @@ func (s *Service) take(ctx context.Context, commit gitrepo.Commit, book promotio
 		return nil
 	}
 	s.report(ctx, commit.Hash, old, units)
-	if s.cfg.OnHead != nil {
-		s.cfg.OnHead(commit, units)
-	}
+	s.cfg.OnHead(commit, units)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

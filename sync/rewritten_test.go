@@ -3,7 +3,6 @@ package sync
 import (
 	"context"
 	"io/fs"
-	"log/slog"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -51,11 +50,10 @@ func TestARewriteWhileNoServiceWatchedIsSaidAndRecordedOnce(t *testing.T) {
 				t.Fatal(err)
 			}
 			ctx, stop := context.WithCancel(t.Context())
-			s := New(Config{
-				Repository: &w.branch, Poster: &w.wall, Auditor: clerk, Schedule: stream, Run: w.run, Plan: w.plan, Log: slog.New(slog.DiscardHandler),
-				Signatures: &signature.Verifier{Histories: lineage{"b": "a", "c": "", "d": "c"}, Anchor: anchor, Now: time.Now},
-			})
-			go s.Run(ctx)
+			cfg := w.config(t, stream)
+			cfg.Auditor = clerk
+			cfg.Signatures = &signature.Verifier{Histories: lineage{"b": "a", "c": "", "d": "c"}, Anchor: anchor, Now: time.Now}
+			go New(cfg).Run(ctx)
 			time.Sleep(5 * time.Minute)
 			stop()
 			synctest.Wait()

@@ -40,7 +40,7 @@ type Config struct {
 	// Claimant, if set, is this repository among others of the same service.
 	Claimant *Claimant
 	Poster   commitstatus.Poster
-	// Pending, if set, are the statuses that were posted and never ended, of all commits.
+	// Pending are the statuses that were posted and never ended, of all commits.
 	Pending func() []commitstatus.Status
 	// Auditor, if set, is told what every reconcile came to.
 	Auditor audit.Recorder
@@ -55,18 +55,18 @@ type Config struct {
 	Judge desired.Judge
 	// Plan plans for a cluster without changing anything; [reconcile.Planner.Plan] does.
 	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
-	// Slots bound the clusters at work at once, and may be shared; nil means 4.
+	// Slots bound the clusters at work at once, and may be shared.
 	Slots Slots
 	Log   *slog.Logger
-	// OnResult, if set, hears the end of every reconcile with what brought it about. It
+	// OnResult hears the end of every reconcile with what brought it about. It
 	// may be called from several goroutines.
 	OnResult func(reason schedule.Reason, c desired.Cluster, r reconcile.Result)
-	// OnTurn, if set, hears of each turn of the loop, and OnPoll how each poll of the repository ended.
+	// OnTurn hears of each turn of the loop, and OnPoll how each poll of the repository ended.
 	OnTurn func()
 	OnPoll func(error)
-	// OnHead, if set, hears which commit counts from now on, with the manifests in it by path.
+	// OnHead hears which commit counts from now on, with the manifests in it by path.
 	OnHead func(gitrepo.Commit, map[string]manifests.Unit)
-	// Leads, if set, is asked before each poll of the repository. Nothing is checked and nothing said while it is false.
+	// Leads is asked before each poll of the repository. Nothing is checked and nothing said while it is false.
 	Leads func(context.Context) bool
 }
 
@@ -113,18 +113,13 @@ type member struct {
 
 // New makes a service.
 func New(cfg Config) *Service {
-	if cfg.Slots == nil {
-		cfg.Slots = NewSlots(4)
-	}
 	return &Service{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge}, clusters: map[string]*member{}}
 }
 
 // Run polls and reconciles until ctx ends. Then it lets the calls in progress finish, posts what it knows, and returns.
 func (s *Service) Run(ctx context.Context) {
 	for trigger := range s.cfg.Schedule.Triggers(ctx) {
-		if s.cfg.OnTurn != nil {
-			s.cfg.OnTurn()
-		}
+		s.cfg.OnTurn()
 		switch trigger.Reason {
 		case schedule.Poll, schedule.Webhook:
 			s.flushTrail(ctx)
@@ -230,9 +225,7 @@ func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reas
 	}
 	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", commit, "trigger", reason, "state", state,
 		"changes", len(result.Planned.Plan.Changes), "text", m.changes+text, "code", result.Why().Code)
-	if s.cfg.OnResult != nil {
-		s.cfg.OnResult(reason, want, result)
-	}
+	s.cfg.OnResult(reason, want, result)
 }
 
 // guarded keeps a bug in one cluster's reconcile from ending the whole service.

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
@@ -125,9 +126,28 @@ func serve(t *testing.T, w *world) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	w.stop = stop
-	s := New(Config{Repository: &w.branch, Poster: &w.wall, Pending: w.wall.pending, Auditor: w.auditor, Schedule: stream, Run: w.run, Plan: w.plan, Log: slog.New(slog.DiscardHandler)})
-	go s.Run(ctx)
+	cfg := w.config(t, stream)
+	cfg.Auditor = w.auditor
+	go New(cfg).Run(ctx)
 	t.Cleanup(func() { stop(); synctest.Wait() })
+}
+
+// config is all that a service requires.
+func (w *world) config(t *testing.T, stream *schedule.Schedule) Config {
+	t.Helper()
+	log := slog.New(slog.DiscardHandler)
+	return alone(Config{
+		Repository: &w.branch, Poster: &w.wall, Pending: w.wall.pending, Schedule: stream, Run: w.run, Plan: w.plan, Log: log,
+	})
+}
+
+// alone is for a service that always leads, shares no slots, and has no listener.
+func alone(cfg Config) Config {
+	cfg.Slots, cfg.Leads = NewSlots(4), func(context.Context) bool { return true }
+	cfg.OnTurn, cfg.OnPoll = func() {}, func(error) {}
+	cfg.OnHead = func(gitrepo.Commit, map[string]manifests.Unit) {}
+	cfg.OnResult = func(schedule.Reason, desired.Cluster, reconcile.Result) {}
+	return cfg
 }
 
 func (w *world) run(_ context.Context, c desired.Cluster, commit string) reconcile.Result {

@@ -56,7 +56,7 @@ func (w wait) after(r reconcile.Result, now time.Time) wait {
 // the same if they say the same of the cluster. Otherwise nothing is to be done for them any more, which is no failure of
 // their authors; no Git host has a state of its own for that.
 func (s *Service) endPending(ctx context.Context, commit string, want desired.Cluster, state commitstatus.State, text string) {
-	if s.cfg.Pending == nil || state == commitstatus.Pending {
+	if state == commitstatus.Pending {
 		return
 	}
 	commits := []string{commit}

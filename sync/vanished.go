@@ -13,7 +13,7 @@ import (
 // nothing is wrong if the cluster was deleted before.
 func (s *Service) tellVanished(ctx context.Context, commit string, c desired.Cluster) {
 	state, text := commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
-	if !c.Policy.Deletion || s.cfg.Plan == nil {
+	if !c.Policy.Deletion {
 		s.cfg.Log.Warn("a manifest is gone; nothing is destroyed", "cluster", c.Name, "commit", commit)
 	} else {
 		state, text = s.vanished(ctx, c)

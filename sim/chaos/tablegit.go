@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -90,6 +91,10 @@ func (f *following) wire(state string) (cfg sync.Config, err error) {
 	polling := false
 	return sync.Config{
 		Repository: repo, Poster: commitstatus.NewNotes(repo), Promotion: f.promotion, Schedule: f.schedule, Slots: f.slot, Log: log,
+		Leads: func(context.Context) bool { return true }, Pending: func() []commitstatus.Status { return nil },
+		Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
+			return reconcile.Planned{}, errors.New("no scene removes the manifest of a deleted cluster")
+		},
 		Run: func(ctx context.Context, c desired.Cluster, commit string) reconcile.Result {
 			if ctx.Err() != nil { // the table is being cleared
 				return reconcile.Result{Err: ctx.Err()}

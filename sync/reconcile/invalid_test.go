@@ -2,6 +2,7 @@ package reconcile_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -15,6 +16,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
@@ -56,13 +58,26 @@ func (s *served) push(file, text string) (commit string) {
 	return s.git("rev-parse", "HEAD")
 }
 
+// alone is for a service that always leads, shares no slots, has no listener, and knows of no status that is pending.
+func alone(cfg sync.Config) sync.Config {
+	cfg.Slots, cfg.Leads = sync.NewSlots(4), func(context.Context) bool { return true }
+	cfg.Pending = func() []commitstatus.Status { return nil }
+	cfg.OnTurn, cfg.OnPoll = func() {}, func(error) {}
+	cfg.OnHead = func(gitrepo.Commit, map[string]manifests.Unit) {}
+	cfg.OnResult = func(schedule.Reason, desired.Cluster, reconcile.Result) {}
+	return cfg
+}
+
 // serve starts a service that knows nothing of the one before.
 func (s *served) serve() (stop func()) {
 	repo, err := gitrepo.Open(gitrepo.Config{URL: s.dir, Branch: "main", Dir: s.TempDir()})
 	s.must(err)
 	stream, err := schedule.New(schedule.Config{Poll: 10 * time.Millisecond, Soon: time.Millisecond, Drift: "@every 1s", DriftJitter: time.Millisecond})
 	s.must(err)
-	service := sync.New(sync.Config{Repository: repo, Poster: s, Schedule: stream, Log: slog.New(slog.DiscardHandler),
+	service := sync.New(alone(sync.Config{Repository: repo, Poster: s, Schedule: stream, Log: slog.New(slog.DiscardHandler),
+		Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
+			return reconcile.Planned{}, errors.New("no cluster is deleted here")
+		},
 		Run: func(ctx context.Context, c desired.Cluster, commit string) reconcile.Result {
 			result := make(chan reconcile.Result, 1)
 			select {
@@ -75,7 +90,7 @@ func (s *served) serve() (stop func()) {
 			case <-ctx.Done():
 				return reconcile.Result{Err: ctx.Err()}
 			}
-		}})
+		}}))
 	ctx, cancel := context.WithCancel(s.Context())
 	var task gosync.WaitGroup
 	task.Go(func() { service.Run(ctx) })

@@ -108,12 +108,12 @@ func (s *story) serve() {
 		},
 	})
 	s.must(err)
-	service := sync.New(sync.Config{
+	service := sync.New(alone(sync.Config{
 		Repository: repo, Poster: spool, Auditor: s.trail, Schedule: s.stream, Log: quiet,
 		Run: s.reconcile, Plan: func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
 			return s.life.knowing(s, s.sim, c).Plan(ctx, c)
 		},
-	})
+	}))
 	s.hear(quiet)
 	ctx, stop := context.WithCancel(s.Context())
 	var tasks gosync.WaitGroup
