@@ -46,7 +46,7 @@ type Config struct {
 	Auditor audit.Recorder
 	// Signatures, if set, decide which commits are applied at all.
 	Signatures *signature.Verifier
-	// Promotion, if set, knows the rules of the repository; Run asks it for approval.
+	// Promotion knows the rules of the repository; Run asks it for approval.
 	Promotion *promotion.Promotion
 	Schedule  *schedule.Schedule
 	// Run does one reconcile; [reconcile.Reconciler.Run] does.

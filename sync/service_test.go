@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +24,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -77,6 +80,12 @@ func (b *branch) Landings(_, newer string, _ func(string) bool) ([]gitrepo.Landi
 	defer b.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(b.landings), func(l gitrepo.Landing) bool { return l.Hash != newer }), nil
 }
+
+// File finds none: the branch has no rules.
+func (*branch) File(string, string) ([]byte, error) { return nil, fs.ErrNotExist }
+
+// Holds takes the branch for one that is never rewritten.
+func (*branch) Holds(string, string) (bool, error) { return true, nil }
 
 // wall is where statuses are posted.
 type wall struct {
@@ -138,6 +147,7 @@ func (w *world) config(t *testing.T, stream *schedule.Schedule) Config {
 	log := slog.New(slog.DiscardHandler)
 	return alone(Config{
 		Repository: &w.branch, Poster: &w.wall, Pending: w.wall.pending, Schedule: stream, Run: w.run, Plan: w.plan, Log: log,
+		Promotion: promotion.New(promotion.Config{History: &w.branch, Branch: "main", File: filepath.Join(t.TempDir(), "promotion.json"), Log: log}),
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -74,7 +75,9 @@ func (s *served) serve() (stop func()) {
 	s.must(err)
 	stream, err := schedule.New(schedule.Config{Poll: 10 * time.Millisecond, Soon: time.Millisecond, Drift: "@every 1s", DriftJitter: time.Millisecond})
 	s.must(err)
-	service := sync.New(alone(sync.Config{Repository: repo, Poster: s, Schedule: stream, Log: slog.New(slog.DiscardHandler),
+	quiet := slog.New(slog.DiscardHandler)
+	service := sync.New(alone(sync.Config{Repository: repo, Poster: s, Schedule: stream, Log: quiet,
+		Promotion: promotion.New(promotion.Config{History: repo, Branch: "main", File: filepath.Join(s.TempDir(), "promotion.json"), Log: quiet}),
 		Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
 			return reconcile.Planned{}, errors.New("no cluster is deleted here")
 		},

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/giteatest"
 	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -110,7 +111,8 @@ func (s *story) serve() {
 	s.must(err)
 	service := sync.New(alone(sync.Config{
 		Repository: repo, Poster: spool, Auditor: s.trail, Schedule: s.stream, Log: quiet,
-		Run: s.reconcile, Plan: func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
+		Promotion: promotion.New(promotion.Config{History: repo, Branch: "main", File: filepath.Join(s.folder, "promotion.json"), Log: quiet}),
+		Run:       s.reconcile, Plan: func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
 			return s.life.knowing(s, s.sim, c).Plan(ctx, c)
 		},
 	}))

@@ -64,11 +64,8 @@ func New(cfg Config) *Promotion {
 	return p
 }
 
-// Current are the rules of the head; a nil Promotion has none.
+// Current are the rules of the head.
 func (p *Promotion) Current() Rulebook {
-	if p == nil {
-		return Rulebook{}
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.book
