@@ -70,7 +70,7 @@ func TestACorrectionIsOnRecordAsDrift(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				planned := reconcile.Planned{Drift: c.report, Steps: steps}
 				begun := &clerk{}
-				if err := Begin(begun, nil)(reconcile.Result{Planned: planned}, "a"); err != nil || len(begun.begun) != 1 || begun.begun[0].Trigger != c.begun {
+				if err := Begin(begun, nameless)(reconcile.Result{Planned: planned}, "a"); err != nil || len(begun.begun) != 1 || begun.begun[0].Trigger != c.begun {
 					t.Errorf("begun as %+v, %v", begun.begun, err)
 				}
 				ended := &clerk{}

@@ -14,14 +14,12 @@ import (
 )
 
 // Begin notes in the trail what a reconcile may change from now on; it is the Begin of a [reconcile.Reconciler]. The
-// author names who wrote a commit, and may be nil.
+// author names who wrote a commit.
 func Begin(trail audit.Recorder, author func(commit string) (string, error)) func(reconcile.Result, string) error {
 	return func(of reconcile.Result, commit string) error {
 		r := audit.Record{Began: of.Planned.At}
 		about(of, &r, of.Planned.Cluster, commit, "")
-		if author != nil {
-			r.Author, _ = author(commit) // a missing name blocks nothing
-		}
+		r.Author, _ = author(commit) // a missing name blocks nothing
 		for _, s := range of.Planned.Steps {
 			r.Steps = append(r.Steps, audit.Step{Ref: s.Change.Ref.String(), Effect: s.Change.Effect.String(), State: "unknown", Zone: s.Zone})
 		}

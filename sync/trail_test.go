@@ -157,7 +157,7 @@ func TestNothingIsChangedThatCannotBeNoted(t *testing.T) {
 		result := reconcile.Reconciler{
 			Planner:    reconcile.Planner{Kops: sketchtest.New(t), Observe: func(context.Context, actual.Scope) (actual.State, error) { return actual.State{}, nil }},
 			NewApplier: func(desired.Cluster, string) reconcile.Applier { return &ran },
-			Begin:      Begin(c, nil),
+			Begin:      Begin(c, nameless),
 		}.Run(t.Context(), cluster, strings.Repeat("a", 40))
 		if len(c.begun) != 1 || len(c.begun[0].Steps) < 10 || c.begun[0].Plan == "" {
 			t.Errorf("noted beforehand: %+v", c.begun)
@@ -214,3 +214,6 @@ func TestAReconcileThatGoesOnIsOnRecordWithWhoIsBehindIt(t *testing.T) {
 		}
 	}
 }
+
+// nameless is the author of a commit that names none.
+func nameless(string) (string, error) { return "", nil }

@@ -128,7 +128,7 @@ func (s *story) serve() {
 func (s *story) reconcile(ctx context.Context, c desired.Cluster, commit string) reconcile.Result {
 	change := s.life.clients(s, c.Region, func(context.Context, string) error { return nil })
 	return reconcile.Reconciler{
-		Planner: s.life.knowing(s, s.sim, c), Begin: sync.Begin(s.trail, nil),
+		Planner: s.life.knowing(s, s.sim, c), Begin: sync.Begin(s.trail, func(string) (string, error) { return "", nil }),
 		NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
 			return apply.New(apply.Config{Clients: change, Cluster: c.Name, Commit: commit, Etcd: s.sim, Now: s.sim.clock.Now})
 		},
