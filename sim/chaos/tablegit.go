@@ -83,7 +83,7 @@ func (f *following) wire(state string) (cfg sync.Config, err error) {
 	log := slog.New(slog.NewTextHandler(teller(f.table.tell), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	f.promotion = promotion.New(promotion.Config{History: repo, Branch: "main", File: filepath.Join(state, "promotion.json"), Log: log})
 	board, counts := web.NewBoard(filepath.Join(state, "runs"), log), metrics.New("chaos")
-	f.pages = f.listen(web.Handler(web.Config{Health: web.NewHealth(state, never), Board: board, Metrics: counts.Handler()}))
+	f.pages = f.listen(web.Handler(web.Config{Health: web.NewHealth(state, never), Board: board, Plans: web.NewPlans(filepath.Join(state, "plans"), log), Metrics: counts.Handler()}))
 	f.hooks = f.listen(webhook.New(webhook.Config{
 		Kind: host.GitHub, Repository: gitRepository, Log: log,
 		Secret: func() (string, error) { return webhookSecret, nil }, Deliver: func(host.Heard) { f.schedule.Wake("") },

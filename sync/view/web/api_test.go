@@ -69,7 +69,7 @@ func TestWhoListensHearsOfChanges(t *testing.T) {
 // TestOnlyThisHostSeesPagesWithoutSignIn and everybody else what tells nothing of clusters.
 func TestOnlyThisHostSeesPagesWithoutSignIn(t *testing.T) {
 	h, _ := healthy(t)
-	handler := Handler(Config{Health: h, Board: board(t), Metrics: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})})
+	handler := Handler(Config{Health: h, Board: board(t), Plans: plans(t), Metrics: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})})
 	for path, want := range map[string]int{"/": 403, "/clusters/" + ha: 403, "/api/clusters": 403, "/api/events": 403, "/api/openapi.yaml": 403, "/healthz": 200, "/metrics": 200} {
 		r := httptest.NewRequestWithContext(context.WithoutCancel(t.Context()), http.MethodGet, "http://10.0.0.7:8081"+path, nil)
 		w := httptest.NewRecorder()
@@ -84,7 +84,7 @@ func TestOnlyThisHostSeesPagesWithoutSignIn(t *testing.T) {
 func TestAStrangersPageCannotAskForACheck(t *testing.T) {
 	h, _ := healthy(t)
 	var asked []string
-	handler := Handler(Config{Health: h, Board: board(t), Metrics: http.NotFoundHandler(), Check: func(cluster, _ string) { asked = append(asked, cluster) }})
+	handler := Handler(Config{Health: h, Board: board(t), Plans: plans(t), Metrics: http.NotFoundHandler(), Check: func(cluster, _ string) { asked = append(asked, cluster) }})
 	for from, want := range map[string]int{"same-origin": http.StatusSeeOther, "cross-site": http.StatusForbidden, "same-site": http.StatusForbidden} {
 		for _, cluster := range []string{ha, "other.example.com"} {
 			r := httptest.NewRequest(http.MethodPost, "http://localhost/clusters/"+cluster+"/check", nil)

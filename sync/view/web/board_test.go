@@ -128,7 +128,7 @@ func outcomeA() apply.Outcome {
 func shows(t *testing.T, b *Board, path string, texts ...string) string {
 	t.Helper()
 	h, _ := healthy(t)
-	w := get(t, Handler(Config{Health: h, Board: b, Metrics: http.NotFoundHandler()}), path)
+	w := get(t, Handler(Config{Health: h, Board: b, Plans: plans(t), Metrics: http.NotFoundHandler()}), path)
 	if w.Code != http.StatusOK {
 		t.Fatalf("%s: %d %s", path, w.Code, w.Body)
 	}
@@ -331,7 +331,7 @@ func TestWhatIsNotKnownIsNotFound(t *testing.T) {
 	b := board(t)
 	must(t, b.heardBy(&paper{}).Record(t.Context(), ended(audit.Changed, "")))
 	h, _ := healthy(t)
-	handler := Handler(Config{Health: h, Board: b, Metrics: http.NotFoundHandler()})
+	handler := Handler(Config{Health: h, Board: b, Plans: plans(t), Metrics: http.NotFoundHandler()})
 	id := b.shelf.runs(ha, 1)[0].Record.ID
 	for _, path := range []string{"/runs/other", "/runs/" + ha + "/" + strings.Repeat("b", 40), "/runs/" + ha + "/" + commit + "/none",
 		"/runs/" + ha + "/" + strings.Repeat("b", 40) + "/" + id, "/runs/..%2f..%2fetc/passwd", "/style.css"} {
@@ -485,7 +485,7 @@ func TestLinksWorkWhateverThePublicAddress(t *testing.T) {
 	} {
 		public, err := url.Parse(address)
 		must(t, err)
-		w := get(t, Handler(Config{Health: h, Board: b, Metrics: http.NotFoundHandler(), Public: public}), "/runs/"+ha)
+		w := get(t, Handler(Config{Health: h, Board: b, Plans: plans(t), Metrics: http.NotFoundHandler(), Public: public}), "/runs/"+ha)
 		for _, want := range []string{fmt.Sprintf(`href="%s"`, root), fmt.Sprintf(`href="%sruns/%s/%s"`, root, ha, commit)} {
 			if !strings.Contains(w.Body.String(), want) {
 				t.Errorf("%s: no %s in\n%s", address, want, w.Body)

@@ -20,7 +20,7 @@ import (
 type Config struct {
 	Health  *Health
 	Board   *Board
-	Plans   *Plans // nil if pull requests are not planned
+	Plans   *Plans
 	Metrics http.Handler
 	// SignIn says who may see the pages; nil shows them to this host only.
 	SignIn *SignIn
@@ -64,7 +64,7 @@ type view struct {
 }
 
 func (c Config) views() map[string]view {
-	all := map[string]view{
+	return map[string]view{
 		"/clusters":           {"/{$}", "clusters", func(*http.Request) (page, bool) { return c.Board.index(), true }},
 		"/clusters/{cluster}": {"", "cluster", func(r *http.Request) (page, bool) { return c.Board.ofCluster(r.PathValue("cluster"), c.Plans) }},
 		"/runs/{cluster}":     {"", "runs", func(r *http.Request) (page, bool) { return c.Board.runs(r.PathValue("cluster"), "") }},
@@ -74,14 +74,11 @@ func (c Config) views() map[string]view {
 		"/runs/{cluster}/{commit}/{id}": {"", "reconcile", func(r *http.Request) (page, bool) {
 			return c.Board.ofRun(r.PathValue("cluster"), r.PathValue("commit"), r.PathValue("id"))
 		}},
-	}
-	if c.Plans != nil {
-		all["/plans/{head}"] = view{"", "plans", func(r *http.Request) (page, bool) { return c.Plans.index(r.PathValue("head")) }}
-		all["/plans/{head}/{cluster}"] = view{"", "plan", func(r *http.Request) (page, bool) {
+		"/plans/{head}": {"", "plans", func(r *http.Request) (page, bool) { return c.Plans.index(r.PathValue("head")) }},
+		"/plans/{head}/{cluster}": {"", "plan", func(r *http.Request) (page, bool) {
 			return c.Plans.page(r.PathValue("head"), r.PathValue("cluster"))
-		}}
+		}},
 	}
-	return all
 }
 
 // check has a cluster reconciled now, for an operator.

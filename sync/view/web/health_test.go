@@ -112,7 +112,7 @@ func TestProbesSayNothingThatStrangersMayNotKnow(t *testing.T) {
 	h, c := healthy(t)
 	c.after(time.Hour)
 	h.Read("", errors.New("https://user:hush@git.example.com: refused"))
-	w := get(t, Handler(Config{Health: h, Board: board(t), Metrics: http.NotFoundHandler()}), "/readyz")
+	w := get(t, Handler(Config{Health: h, Board: board(t), Plans: plans(t), Metrics: http.NotFoundHandler()}), "/readyz")
 	if w.Code != http.StatusServiceUnavailable || strings.Contains(w.Body.String(), "hush") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}

@@ -62,6 +62,9 @@ func siteAt(t *testing.T, config func(url string) Config) string {
 	c := config(at)
 	c.Health, _ = healthy(t)
 	c.Metrics = http.NotFoundHandler()
+	if c.Plans == nil {
+		c.Plans = plans(t)
+	}
 	if c.Check == nil {
 		c.Check = func(string, string) {}
 	}

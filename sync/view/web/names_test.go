@@ -12,7 +12,7 @@ func TestNoPageOfAStrangerReadsOursByANameOfItsOwn(t *testing.T) {
 	h, _ := healthy(t)
 	metrics := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
 	handler := Handler(Config{
-		Health: h, Board: board(t), Metrics: metrics,
+		Health: h, Board: board(t), Plans: plans(t), Metrics: metrics,
 		Public: &url.URL{Scheme: "https", Host: "Quorate.example.com:8443"}, Names: []string{"quorate.lan", ".svc"},
 	})
 	for _, c := range []struct {

@@ -32,7 +32,7 @@ func TestATokenLetsIn(t *testing.T) {
 	h, _ := healthy(t)
 	var by string
 	handler := Handler(Config{
-		Health: h, Board: board(t), Metrics: http.NotFoundHandler(), Check: func(_, who string) { by = who },
+		Health: h, Board: board(t), Plans: plans(t), Metrics: http.NotFoundHandler(), Check: func(_, who string) { by = who },
 		SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }, Viewers: []string{"staff"}, Operators: []string{"ops"}},
 	})
 	ask := func(method, path string, claims map[string]any) int {
@@ -83,7 +83,7 @@ func TestTwoPagesMaySignInAtOnce(t *testing.T) {
 	defer server.Close()
 	provider.SetIssuer(server.URL)
 	h, _ := healthy(t)
-	handler := Handler(Config{Health: h, Board: board(t), Metrics: http.NotFoundHandler(), SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }}})
+	handler := Handler(Config{Health: h, Board: board(t), Plans: plans(t), Metrics: http.NotFoundHandler(), SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }}})
 	first, second := get(t, handler, "/clusters/"+ha), get(t, handler, "/")
 	for _, begun := range []*httptest.ResponseRecorder{first, second} {
 		to, err := begun.Result().Location()
@@ -113,7 +113,7 @@ func TestTheClientSecretFollowsNoRedirect(t *testing.T) {
 	defer server.Close()
 	provider.SetIssuer(server.URL)
 	h, _ := healthy(t)
-	handler := Handler(Config{Health: h, Board: board(t), Metrics: http.NotFoundHandler(), SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }}})
+	handler := Handler(Config{Health: h, Board: board(t), Plans: plans(t), Metrics: http.NotFoundHandler(), SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }}})
 	begun := get(t, handler, "/").Result()
 	to, err := begun.Location()
 	must(t, err)
