@@ -379,7 +379,7 @@ func (k *talk) serve() {
 	}
 	progress := promotion.New(cfg)
 	reconciler := reconcile.Reconciler{
-		Planner: reconcile.Planner{Kops: sketchtest.New(k.t), Observe: func(_ context.Context, scope actual.Scope) (actual.State, error) {
+		Planner: reconcile.Planner{Now: time.Now, Kops: sketchtest.New(k.t), Observe: func(_ context.Context, scope actual.Scope) (actual.State, error) {
 			return k.cluster(scope.Cluster).observe()
 		}},
 		NewApplier: func(c desired.Cluster, _ string) reconcile.Applier { return k.cluster(c.Name) },

@@ -155,7 +155,7 @@ func TestNothingIsChangedThatCannotBeNoted(t *testing.T) {
 		var ran changer
 		c := &clerk{full: full}
 		result := reconcile.Reconciler{
-			Planner:    reconcile.Planner{Kops: sketchtest.New(t), Observe: func(context.Context, actual.Scope) (actual.State, error) { return actual.State{}, nil }},
+			Planner:    reconcile.Planner{Now: time.Now, Kops: sketchtest.New(t), Observe: func(context.Context, actual.Scope) (actual.State, error) { return actual.State{}, nil }},
 			NewApplier: func(desired.Cluster, string) reconcile.Applier { return &ran },
 			Begin:      Begin(c, nameless),
 		}.Run(t.Context(), cluster, strings.Repeat("a", 40))

@@ -3,6 +3,7 @@ package kopstest_test
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
@@ -29,7 +30,7 @@ func TestAnIssuerIsPublicInTheRegionOfItsBucketUnlessTheManifestNamesAnother(t *
 	kops.Stores = kopsstore.NewBuckets("us-east-1", func(ctx context.Context, region string) (awsapi.Clients, error) {
 		return awsapi.Load(ctx, awsapi.Options{Region: region})
 	})
-	planner := reconcile.Planner{Kops: kops, Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
+	planner := reconcile.Planner{Now: time.Now, Kops: kops, Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 		return actual.Observe(ctx, w.Clients, scope)
 	}}
 	manifest := created(t, w, oneZone+" "+noDNS+" --discovery-store=s3://irish")

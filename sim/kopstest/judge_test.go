@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
@@ -24,6 +25,7 @@ import (
 func planned(t *testing.T, w *kopstest.World, name string) reconcile.Planned {
 	t.Helper()
 	planner := reconcile.Planner{
+		Now: time.Now,
 		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 			return actual.Observe(ctx, w.Clients, scope)
 		},

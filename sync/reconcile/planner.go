@@ -44,7 +44,7 @@ type Planner struct {
 	// Drift, if set, leaves out of plans what appeared after the manifests were applied and waits for a decision. Only the
 	// service has one; for a command that plans, all differences are changes.
 	Drift *drift.Keeper
-	// Now is the clock by which the plan is carried out; nil means time.Now.
+	// Now is the clock by which the plan is carried out.
 	Now func() time.Time
 }
 
@@ -76,9 +76,6 @@ type Planned struct {
 
 // Plan observes AWS and plans. It makes describing calls and dry runs only.
 func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
-	if p.Now == nil {
-		p.Now = time.Now
-	}
 	at := p.Now()
 	c, err := p.sketch(ctx, c)
 	if refusal, is := errors.AsType[bootfiles.RefusalError](err); is {

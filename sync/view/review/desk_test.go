@@ -279,7 +279,7 @@ func (d *desk) look(ctx context.Context, c desired.Cluster, store bool) (reconci
 	d.looks, d.stores[c.ConfigBase] = append(d.looks, c.Name), store
 	sees := d.sees
 	d.mu.Unlock()
-	return reconcile.Planner{Kops: d.kops, Observe: func(context.Context, actual.Scope) (actual.State, error) {
+	return reconcile.Planner{Now: time.Now, Kops: d.kops, Observe: func(context.Context, actual.Scope) (actual.State, error) {
 		if sees == nil {
 			return actual.State{Topology: topology.Topology{}}, nil
 		}
