@@ -34,7 +34,7 @@ type notes struct {
 // log is the trail of a service with a state folder of its own.
 func (n *notes) log(t *testing.T) *audit.Log {
 	t.Helper()
-	l, err := audit.Open(audit.Config{Dir: t.TempDir(), Write: func(_ context.Context, change func(audit.Tree) error) error {
+	l, err := audit.Open(audit.Config{Dir: t.TempDir(), Tampered: func(audit.Finding) {}, Write: func(_ context.Context, change func(audit.Tree) error) error {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if n.down.Load() {

@@ -90,7 +90,7 @@ func (s *story) serve() {
 	s.must(err)
 	spool, err := commitstatus.NewSpool(filepath.Join(s.folder, "said"), at)
 	s.must(err)
-	s.trail, err = audit.Open(audit.Config{Dir: filepath.Join(s.folder, "audit"), Version: "test", Holder: "test/1", Write: func(ctx context.Context, change func(audit.Tree) error) error {
+	s.trail, err = audit.Open(audit.Config{Dir: filepath.Join(s.folder, "audit"), Version: "test", Holder: "test/1", Tampered: func(audit.Finding) {}, Write: func(ctx context.Context, change func(audit.Tree) error) error {
 		return repo.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 	}})
 	s.must(err)

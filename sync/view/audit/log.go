@@ -42,7 +42,7 @@ type Config struct {
 	Write func(ctx context.Context, change func(Tree) error) error
 	// Version of quorate, and Holder of the leases, as they are to be read.
 	Version, Holder string
-	// Tampered, if set, hears that something of the trail is gone that this service wrote.
+	// Tampered hears that something of the trail is gone that this service wrote.
 	Tampered func(Finding)
 }
 
@@ -268,10 +268,8 @@ func (l *Log) send(ctx context.Context, waiting []Record) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrDeferred, err)
 	}
-	if l.cfg.Tampered != nil {
-		for _, f := range gone {
-			l.cfg.Tampered(f)
-		}
+	for _, f := range gone {
+		l.cfg.Tampered(f)
 	}
 	return l.settle(sent)
 }

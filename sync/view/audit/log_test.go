@@ -58,6 +58,9 @@ func (u upstream) log(dir, holder string, tampered func(audit.Finding)) *audit.L
 	if err != nil {
 		u.t.Fatal(err)
 	}
+	if tampered == nil {
+		tampered = func(audit.Finding) {}
+	}
 	l, err := audit.Open(audit.Config{
 		Dir: dir, Holder: holder, Version: "1.0", Tampered: tampered,
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
