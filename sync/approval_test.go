@@ -379,7 +379,7 @@ func (k *talk) serve() {
 	}
 	progress := promotion.New(cfg)
 	reconciler := reconcile.Reconciler{
-		Planner: reconcile.Planner{Kops: sketchtest.New(k.t), Observe: func(_ context.Context, scope actual.Scope) (actual.State, error) {
+		Planner: reconcile.Planner{Now: time.Now, Kops: sketchtest.New(k.t), Observe: func(_ context.Context, scope actual.Scope) (actual.State, error) {
 			return k.cluster(scope.Cluster).observe()
 		}},
 		NewApplier: func(c desired.Cluster, _ string) reconcile.Applier { return k.cluster(c.Name) },
@@ -387,10 +387,10 @@ func (k *talk) serve() {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	k.stop, k.done = stop, make(chan struct{})
-	s := New(Config{
+	s := New(alone(Config{
 		Repository: k, Poster: k, Auditor: k, Schedule: stream, Run: reconciler.Run, Promotion: progress, Log: slog.New(slog.DiscardHandler),
-		Plan: reconciler.Plan,
-	})
+		Plan: reconciler.Plan, Pending: func() []commitstatus.Status { return nil },
+	}))
 	go func() { defer close(k.done); s.Run(ctx) }()
 }
 

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -82,7 +83,7 @@ func (f *following) wire(state string) (cfg sync.Config, err error) {
 	log := slog.New(slog.NewTextHandler(teller(f.table.tell), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	f.promotion = promotion.New(promotion.Config{History: repo, Branch: "main", File: filepath.Join(state, "promotion.json"), Log: log})
 	board, counts := web.NewBoard(filepath.Join(state, "runs"), log), metrics.New("chaos")
-	f.pages = f.listen(web.Handler(web.Config{Health: web.NewHealth(state, never), Board: board, Metrics: counts.Handler()}))
+	f.pages = f.listen(web.Handler(web.Config{Health: web.NewHealth(state, never), Board: board, Plans: web.NewPlans(filepath.Join(state, "plans"), log), Metrics: counts.Handler()}))
 	f.hooks = f.listen(webhook.New(webhook.Config{
 		Kind: host.GitHub, Repository: gitRepository, Log: log,
 		Secret: func() (string, error) { return webhookSecret, nil }, Deliver: func(host.Heard) { f.schedule.Wake("") },
@@ -90,6 +91,10 @@ func (f *following) wire(state string) (cfg sync.Config, err error) {
 	polling := false
 	return sync.Config{
 		Repository: repo, Poster: commitstatus.NewNotes(repo), Promotion: f.promotion, Schedule: f.schedule, Slots: f.slot, Log: log,
+		Leads: func(context.Context) bool { return true }, Pending: func() []commitstatus.Status { return nil },
+		Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
+			return reconcile.Planned{}, errors.New("no scene removes the manifest of a deleted cluster")
+		},
 		Run: func(ctx context.Context, c desired.Cluster, commit string) reconcile.Result {
 			if ctx.Err() != nil { // the table is being cleared
 				return reconcile.Result{Err: ctx.Err()}

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/giteatest"
 	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -89,7 +90,7 @@ func (s *story) serve() {
 	s.must(err)
 	spool, err := commitstatus.NewSpool(filepath.Join(s.folder, "said"), at)
 	s.must(err)
-	s.trail, err = audit.Open(audit.Config{Dir: filepath.Join(s.folder, "audit"), Version: "test", Holder: "test/1", Write: func(ctx context.Context, change func(audit.Tree) error) error {
+	s.trail, err = audit.Open(audit.Config{Dir: filepath.Join(s.folder, "audit"), Version: "test", Holder: "test/1", Tampered: func(audit.Finding) {}, Write: func(ctx context.Context, change func(audit.Tree) error) error {
 		return repo.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 	}})
 	s.must(err)
@@ -108,12 +109,13 @@ func (s *story) serve() {
 		},
 	})
 	s.must(err)
-	service := sync.New(sync.Config{
+	service := sync.New(alone(sync.Config{
 		Repository: repo, Poster: spool, Auditor: s.trail, Schedule: s.stream, Log: quiet,
-		Run: s.reconcile, Plan: func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
+		Promotion: promotion.New(promotion.Config{History: repo, Branch: "main", File: filepath.Join(s.folder, "promotion.json"), Log: quiet}),
+		Run:       s.reconcile, Plan: func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
 			return s.life.knowing(s, s.sim, c).Plan(ctx, c)
 		},
-	})
+	}))
 	s.hear(quiet)
 	ctx, stop := context.WithCancel(s.Context())
 	var tasks gosync.WaitGroup
@@ -126,7 +128,7 @@ func (s *story) serve() {
 func (s *story) reconcile(ctx context.Context, c desired.Cluster, commit string) reconcile.Result {
 	change := s.life.clients(s, c.Region, func(context.Context, string) error { return nil })
 	return reconcile.Reconciler{
-		Planner: s.life.knowing(s, s.sim, c), Begin: sync.Begin(s.trail, nil),
+		Planner: s.life.knowing(s, s.sim, c), Begin: sync.Begin(s.trail, func(string) (string, error) { return "", nil }),
 		NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
 			return apply.New(apply.Config{Clients: change, Cluster: c.Name, Commit: commit, Etcd: s.sim, Now: s.sim.clock.Now})
 		},
