@@ -45,7 +45,7 @@ func (w *watched) homeOf(ctx context.Context, cluster string) (home.Home, error)
 	return home.Home{Account: h.Account, Region: h.Region, VPC: h.VPC}, err
 }
 
-// openTrust is how the service knows which commits it may apply.
+// openSignatures is how the service knows which commits it may apply.
 func (w *watched) openSignatures() (*signature.Verifier, error) {
 	follows, trusted := cmp.Or(w.Git.Branch, "main"), w.TrustedCommit
 	if w.Git.Tag != "" || w.Git.Commit != "" {

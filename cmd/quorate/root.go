@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
+
+	"github.com/quorate/quorate/sim/standalone"
 )
 
 // version is set by the linker (see the Makefile); a `go install` has it from the
@@ -37,7 +39,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 		{"Run the service, and read its audit trail:", []*cobra.Command{runCommand(), historyCommand(), auditCommand()}},
 		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), explainCommand()}},
 		{"Edit keys and secrets:", []*cobra.Command{secretCommand(), rotateCommand()}},
-		{"Get started:", []*cobra.Command{demoCommand(), simCommand(), iamPolicyCommand()}},
+		{"Get started:", []*cobra.Command{demoCommand(), standalone.Command(), iamPolicyCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
 		for _, c := range g.commands {

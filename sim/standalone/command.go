@@ -1,13 +1,10 @@
-package main
+package standalone
 
-import (
-	"github.com/spf13/cobra"
+import "github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/sim/standalone"
-)
-
-func simCommand() *cobra.Command {
-	var s standalone.Simulation
+// Command is quorate sim.
+func Command() *cobra.Command {
+	var s Simulation
 	c := &cobra.Command{
 		Use:     "sim",
 		Short:   "Serve a simulated AWS region over HTTP, alone",
@@ -49,7 +46,7 @@ it does not name comes up again:
 	return c
 }
 
-func faultFlags(c *cobra.Command, f *standalone.Faults) {
+func faultFlags(c *cobra.Command, f *Faults) {
 	set := c.Flags()
 	set.StringSliceVar(&f.Deny, "deny", nil, "actions to deny as IAM does, e.g. ec2:CreateVpc or iam:*")
 	set.IntVar(&f.Throttle, "throttle", 0, "throttle every n-th call")
