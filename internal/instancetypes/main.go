@@ -54,13 +54,13 @@ func run(ctx context.Context, out io.Writer, region, source string, now time.Tim
 	if len(all) == 0 {
 		return fmt.Errorf("none of %d regions sells any instance type", len(regions))
 	}
-	table := fmt.Sprintf("# The %d instance types that %d regions sell, as %s answered on %s.\n"+
+	table := fmt.Appendf(nil, "# The %d instance types that %d regions sell, as %s answered on %s.\n"+
 		"# Made by `make instance-types` from DescribeInstanceTypes and DescribeInstanceTypeOfferings; do not edit.\n%s\n",
 		len(all), len(regions), source, now.UTC().Format(time.DateOnly), strings.Join(instancetype.Columns, ","))
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		table += all[name].Line() + "\n"
+		table = fmt.Appendln(table, all[name].Line())
 	}
-	_, err = io.WriteString(out, table)
+	_, err = out.Write(table)
 	return err
 }
 
