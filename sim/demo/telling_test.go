@@ -3,6 +3,7 @@ package demo
 import (
 	"context"
 	"log/slog"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -11,7 +12,9 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
 	service "github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
@@ -69,9 +72,14 @@ func TestAfterTheStoryTheDemoReportsTheUsersCommits(t *testing.T) {
 	out.await(ctx, t, "git push")
 
 	check(repo.push("apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata:\n  name: a: b\n", "Break it"))
+	quiet := slog.New(slog.DiscardHandler)
 	running.Go(func() {
 		service.New(service.Config{
-			Repository: mirror, Path: serving.Path, Schedule: pace, Poster: posterFunc(serving.OnStatus), Log: slog.New(slog.DiscardHandler),
+			Repository: mirror, Path: serving.Path, Schedule: pace, Poster: posterFunc(serving.OnStatus), Log: quiet, Slots: service.NewSlots(1),
+			Promotion: promotion.New(promotion.Config{History: mirror, Branch: "main", File: filepath.Join(t.TempDir(), "promotion.json"), Log: quiet}),
+			Leads:     func(context.Context) bool { return true }, Pending: func() []commitstatus.Status { return nil },
+			OnTurn: func() {}, OnPoll: func(error) {}, OnHead: func(gitrepo.Commit, map[string]manifests.Unit) {},
+			OnResult: func(schedule.Reason, desired.Cluster, reconcile.Result) {},
 			Run: func(_ context.Context, c desired.Cluster, _ string) reconcile.Result {
 				return reconcile.Result{Planned: reconcile.Planned{Cluster: c}}
 			},
