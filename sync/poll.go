@@ -47,7 +47,11 @@ func (s *Service) poll(ctx context.Context) []string {
 	if !read {
 		return nil
 	}
-	return s.take(ctx, commit, book)
+	changed := s.take(ctx, commit, book)
+	if err := s.cfg.Promotion.Follow(ctx); err != nil {
+		s.cfg.Log.Error("cannot tell which rules are agreed to", "commit", commit.Hash, "error", err)
+	}
+	return changed
 }
 
 // reread reads the commit that counts once more, if another repository claimed one of its clusters or gave

@@ -3,6 +3,7 @@ package promotion
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -71,19 +72,25 @@ func (p *Promotion) paths() map[string]string {
 	return paths
 }
 
-// followHead moves the baseline to the head where that needs no approval: there was none, or no cluster is affected. The
-// caller holds p.mu.
-func (p *Promotion) followHead() {
+// noteHead makes the first rules the baseline, and tells it of new clusters. The caller holds p.mu.
+func (p *Promotion) noteHead() {
 	if len(p.book.Problems) > 0 {
 		return
 	}
 	b, known := &p.state.Baseline, p.paths()
 	maps.Copy(known, b.Paths)
 	b.Paths = known // a new cluster cannot bring the rules that exempt it
-	next := b.at(p.head.Hash, p.book, p.paths())
-	if _, readable := b.parse(); b.Commit == "" || !readable || len(b.affected(next)) == 0 {
-		p.state.Baseline = next
+	if _, readable := b.parse(); b.Commit == "" || !readable {
+		*b = b.at(p.head.Hash, p.book, p.paths())
 	}
+}
+
+// Follow takes over the rules that the commits up to the head brought, as far as the earlier rules allow them. The caller
+// does so after each [Promotion.SetHead]: rules must outlast their deletion even if no plan was judged by them. After an error
+// [Promotion.Decide] tries again.
+func (p *Promotion) Follow(ctx context.Context) error {
+	_, _, err := p.advanceBaseline(ctx)
+	return err
 }
 
 // A judge applies one version of the rules.
@@ -118,16 +125,15 @@ func (p *Promotion) advanceBaseline(ctx context.Context) (b baseline, behind boo
 	p.mu.Lock()
 	before, head, book, paths := p.state.Baseline, p.head, p.book, p.paths()
 	p.mu.Unlock()
-	if before.Commit == head.Hash {
-		return before, false, nil
+	if before.Commit == head.Hash || len(book.Problems) > 0 {
+		return before, before.Commit != head.Hash, nil
 	}
-	if b, err = p.replay(ctx, before, head, paths); err != nil {
+	b, err = p.replay(ctx, before, head, paths)
+	if err != nil && !errors.Is(err, errUndecided) {
 		return before, true, err
 	}
-	if atHead := b.at(head.Hash, book, paths); len(b.affected(atHead)) == 0 {
+	if atHead := b.at(head.Hash, book, paths); err == nil && len(b.affected(atHead)) == 0 {
 		b = atHead
-	} else {
-		behind = true
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -135,8 +141,11 @@ func (p *Promotion) advanceBaseline(ctx context.Context) (b baseline, behind boo
 		p.state.Baseline = b
 		p.save()
 	}
-	return b, behind, nil
+	return b, b.Commit != head.Hash, nil
 }
+
+// errUndecided keeps the baseline from passing a commit whose approvals the Git host has yet to tell.
+var errUndecided = errors.New("the approvals of a change of the rules are unknown")
 
 // replay goes through the commits that changed the rules since the baseline, oldest first, and moves it to each that it
 // allows. An approved commit does not carry an earlier one that was not approved.
@@ -153,11 +162,15 @@ func (p *Promotion) replay(ctx context.Context, b baseline, head gitrepo.Commit,
 		}
 	}
 	touches := func(path string) bool { return slices.Contains(files, path) }
-	landings, err := p.cfg.History.Landings(b.Commit, head.Hash, touches)
-	if err != nil {
+	// Asked only for those that touch the rules, Landings would search all of history when there is none.
+	landings, err := p.cfg.History.Landings(b.Commit, head.Hash, func(string) bool { return true })
+	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) { // so many commits count as a rewrite
 		return b, fmt.Errorf("how the rules were changed: %w", err)
 	}
 	for _, l := range slices.Backward(landings) {
+		if !slices.ContainsFunc(l.Paths, touches) {
+			continue
+		}
 		book, err := p.Read(l.Hash)
 		if err != nil {
 			return b, err
@@ -171,7 +184,9 @@ func (p *Promotion) replay(ctx context.Context, b baseline, head gitrepo.Commit,
 				next.Paths[cluster] = to
 			}
 		}
-		if p.allows(ctx, b, next, head, touches) {
+		if allowed, err := p.allows(ctx, b, next, head, touches); err != nil {
+			return b, err
+		} else if allowed {
 			b = next
 		}
 	}
@@ -179,10 +194,11 @@ func (p *Promotion) replay(ctx context.Context, b baseline, head gitrepo.Commit,
 }
 
 // allows asks the baseline whether it may become next. For each affected cluster that takes what its riskiest change would.
-func (p *Promotion) allows(ctx context.Context, b, next baseline, head gitrepo.Commit, touches func(string) bool) bool {
+// The error is [errUndecided].
+func (p *Promotion) allows(ctx context.Context, b, next baseline, head gitrepo.Commit, touches func(string) bool) (bool, error) {
 	affected := b.affected(next)
 	if len(affected) == 0 {
-		return true
+		return true, nil
 	}
 	earlier, _ := b.parse()
 	origin := p.origins.of(ctx, change{base: b.Commit, head: next.Commit, touches: touches})
@@ -194,9 +210,13 @@ func (p *Promotion) allows(ctx context.Context, b, next baseline, head gitrepo.C
 		}
 		p.origins.addTeams(ctx, &origin, earlier.Named(q.Path, q.Owners, diff.Risks()...))
 		q.Approvals = origin.approvals
-		if origin.err != nil || earlier.DecideOnChange(q).Answer != rules.Proceed {
-			return false
+		switch {
+		case earlier.DecideOnChange(q).Answer == rules.Proceed: // what the host did not tell could only add approvals
+		case origin.err != nil:
+			return false, errUndecided
+		default:
+			return false, nil
 		}
 	}
-	return true
+	return true, nil
 }

@@ -82,7 +82,7 @@ func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Clu
 	if !slices.ContainsFunc(p.clusters, func(c Cluster) bool { return c.Digest == "" }) {
 		maps.DeleteFunc(p.state.Progress, func(name string, _ progress) bool { return p.cluster(name).Digest == "" })
 	}
-	p.followHead()
+	p.noteHead()
 	p.save()
 	return p.unblock("")
 }
