@@ -35,11 +35,14 @@ func (s seat) store() string { return topology.Beside(s.ConfigBase) }
 func (l *leading) source() string {
 	var all []string
 	for _, w := range l.rooms {
-		all = append(all, w.repo.String()+" "+w.Git.Follows()+" "+w.Path)
+		all = append(all, w.source())
 	}
 	slices.Sort(all)
 	return strings.Join(all, "\n")
 }
+
+// source is where the manifests of this part come from. Partners may differ in it: their clusters may be pinned otherwise.
+func (w *watched) source() string { return w.repo.String() + " " + w.Git.Follows() + " " + w.Path }
 
 // folder is where partners keep what they share. No cluster has such a name.
 func (l *leading) folder() string {

@@ -308,7 +308,7 @@ func (w *watched) hold(ctx context.Context, c desired.Cluster, commit string) (*
 		return kept, nil
 	}
 	by := thisProcess("quorate run")
-	held, err := w.service.reach.take(ctx, c, lease.Claim{Holder: by, Commit: commit, Source: l.source(), Under: under, Admit: func(ctx context.Context, before lease.Record) error {
+	held, err := w.service.reach.take(ctx, c, lease.Claim{Holder: by, Commit: commit, Source: w.source(), Under: under, Admit: func(ctx context.Context, before lease.Record) error {
 		if err := l.signpost(ctx, c); err != nil || before.Commit == "" || before.Commit == commit || before.Holder == by {
 			return err
 		}
@@ -320,15 +320,15 @@ func (w *watched) hold(ctx context.Context, c desired.Cluster, commit string) (*
 	return held, err
 }
 
-// mayFollow refuses a commit that could undo the one of the last holder. That of a service which is no partner must be in
-// the commit's history: this mirror need not know a newer one. Partners may go back, as their branch or tag does.
+// mayFollow refuses a commit that could undo the one of the last holder. That of another source must be in the
+// commit's history: this mirror need not know a newer one. One source may go back, as its branch or tag does.
 func (w *watched) mayFollow(ctx context.Context, c desired.Cluster, commit string, before lease.Record) error {
 	newer, err := w.repo.Overtaken(ctx, commit, before.Commit)
 	if newer {
 		why := condition.Of(condition.CommitOvertaken, "holder", before.Holder, "newer", fmt.Sprintf("%.10s", before.Commit), "commit", fmt.Sprintf("%.10s", commit))
 		return fmt.Errorf("%w: %w", lease.ErrHeld, condition.Fail(why))
 	}
-	if err != nil || before.Source == "" || before.Source == w.service.leader.source() {
+	if err != nil || before.Source == "" || before.Source == w.source() {
 		return err
 	}
 	if holds, err := w.repo.Holds(commit, before.Commit); err != nil || holds {
