@@ -158,6 +158,10 @@ func (l *Lease) follow(ctx context.Context, there Record, tag string) error {
 			l.acted, l.settled = l.claim.Now(), l.claim.Now().Add(l.settling())
 		}
 	}
+	if !there.Free && l.inherits(there) { // its leader may have ended in peace, a moment after its last call
+		l.settled = l.claim.Under.settled
+		l.acted = l.settled.Add(-l.settling())
+	}
 	return l.write(ctx, l.claim.Time/renewals, func(*Record) {})
 }
 

@@ -256,6 +256,28 @@ func TestALeaseOfAServiceEndsWithItsLeadership(t *testing.T) {
 	})
 }
 
+func TestAnHeirWaitsUntilItSeesWhatALeaderDidThatEndedInPeace(t *testing.T) {
+	inTime(t, func(t *testing.T) {
+		lead, at := &shelf{}, &shelf{}
+		one, two := by(1, 0), by(2, 0)
+		one.Under = take(t, lead, by(1, 0))
+		held := take(t, at, one)
+		if err := held.Guard(t.Context(), "CreateVpc"); err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		held.die() // it could not be given back
+		release(t, one.Under)
+		two.Under = take(t, lead, by(2, 0))
+		heir := take(t, at, two)
+		if err := heir.Settle(t.Context()); err != nil || time.Since(began) != heir.settling() {
+			t.Errorf("it goes on after %s: %v", time.Since(began), err)
+		}
+		release(t, heir)
+		release(t, two.Under)
+	})
+}
+
 func TestTheNextHolderWaitsUntilItSeesWhatWasDone(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		at := &shelf{}
