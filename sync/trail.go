@@ -64,17 +64,18 @@ func about(r reconcile.Result, record *audit.Record, c desired.Cluster, commit s
 		}
 	}
 	record.Cluster, record.Commit, record.Trigger = c.Name, commit, string(reason)
-	record.Manifest, record.Plan, record.Home = c.Digest, r.Planned.Plan.Digest(), homeOf(r.Planned)
+	record.Manifest, record.Plan, record.Home = c.Digest, r.Planned.Plan.Digest(), homeOf(r, c)
 	if d := r.Decision; d != nil {
 		record.PullRequest, record.Approver, record.Override = d.PullRequest, d.Approvers, d.Override
 	}
 }
 
 // homeOf is where the cluster was seen, for the trail; nil if it was not observed, or an operator must say what is true.
-func homeOf(p reconcile.Planned) *audit.Home {
+func homeOf(r reconcile.Result, c desired.Cluster) *audit.Home {
+	p := r.Planned
 	h := p.Home.Home
 	switch {
-	case h.Deleting:
+	case h.Deleting && !r.BlockedByRules() && c.Policy.Paused == "" && len(p.Plan.Forbidden()) == 0:
 		return &audit.Home{}
 	case h.Account == "" || len(p.Home.Refused) > 0:
 		return nil

@@ -23,7 +23,9 @@ import (
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/home"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/topology"
 )
@@ -102,6 +104,17 @@ func TestAReconcileIsRecordedIfItChangedOrRefusedAnything(t *testing.T) {
 				t.Errorf("recorded: %t, as %q with steps %v", tells, record.Result, states)
 			}
 		})
+	}
+}
+
+func TestOnlyADeletionThatProceedsTakesTheHomeOffTheTrail(t *testing.T) {
+	deleting := reconcile.Planned{Home: home.Result{Home: home.Home{Account: "111111111111", VPC: "vpc-1", Deleting: true}}}
+	for answer, want := range map[rules.Answer]string{rules.Refuse: "vpc-1", rules.Wait: "vpc-1", rules.Proceed: ""} {
+		var record audit.Record
+		about(reconcile.Result{Planned: deleting, Decision: &promotion.Decision{Verdict: rules.Verdict{Answer: answer}}}, &record, desired.Cluster{}, "abc", "")
+		if record.Home == nil || record.Home.VPC != want {
+			t.Errorf("%s: the trail says %+v", answer, record.Home)
+		}
 	}
 }
 
