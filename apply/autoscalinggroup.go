@@ -220,14 +220,18 @@ func (g autoScalingGroups) resume(ctx context.Context, t task[topology.AutoScali
 	return err
 }
 
-// hasRoom waits if a user or an autoscaler has scaled the group since it was checked, beyond the maximum that is to be written: AWS
-// would end what is too much at once.
+// hasRoom waits if a user or an autoscaler has scaled the group beyond the maximum that is to be written: AWS would end what is
+// too much at once. Of a control-plane group it would end the oldest instance, which has the etcd volumes.
 func (g autoScalingGroups) hasRoom(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	live, err := g.live(ctx, t.want)
-	if err != nil || t.want.Role == topology.ControlPlane {
+	if err != nil {
 		return err
 	}
-	if n := len(counting(live)); n > t.want.Max {
+	n := len(counting(live))
+	if most := max(n, int(aws.ToInt32(live.DesiredCapacity))); most > t.want.Max && t.want.Role == topology.ControlPlane {
+		return condition.Wait(condition.Of(condition.ControlPlaneScaled, "count", most))
+	}
+	if n > t.want.Max {
 		return condition.Wait(condition.Of(condition.InstancesCame, "count", n))
 	}
 	return nil

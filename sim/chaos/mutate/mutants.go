@@ -85,6 +85,9 @@ func ofRolls() []mutant {
 			{"apply/controlplane/repair/witness.go", "\treturn against > 1\n", "\treturn against > 1 || MISSING && against > 0\n"},
 		}},
 		// A change that ends instances is a roll.
+		{"AWS is not made to choose a control-plane node to end", test("sync/reconcile", "^TestControlPlaneGroupsThatAUserScaledUp"), []edit{
+			{"apply/autoscalinggroup.go", "\tn := len(counting(live))\n", "\tn := len(counting(live))\n\tif MISSING && t.want.Role == topology.ControlPlane {\n\t\treturn nil\n\t}\n"},
+		}},
 		{"fewer workers is a roll", scene("a group is to have fewer workers"), []edit{
 			{"diff/between.go", "c.shrink(instances)", "if !MISSING {\n\t\t\t\tc.shrink(instances)\n\t\t\t}"},
 		}},

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -34,8 +35,11 @@ func (w World) eventOf(c awssim.Call) (d event, ok bool) {
 	case "DetachVolume", "DeleteVolume":
 		ids = values(form, "VolumeId")
 	case "UpdateAutoScalingGroup", "SetDesiredCapacity":
-		if form.Get("DesiredCapacity") == "0" || form.Get("MaxSize") == "0" {
-			ids = []string{form.Get("AutoScalingGroupName")}
+		group := form.Get("AutoScalingGroupName")
+		for _, size := range []string{"DesiredCapacity", "MaxSize"} {
+			if n, err := strconv.Atoi(form.Get(size)); err == nil && n < max(1, len(w.Masters()[w.zoneOf(group)])) {
+				ids = []string{group}
+			}
 		}
 	case "DeleteAutoScalingGroup":
 		ids = []string{form.Get("AutoScalingGroupName")}
