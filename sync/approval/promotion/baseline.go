@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"time"
 
@@ -43,14 +44,21 @@ func (b baseline) owners(cluster string) []string {
 	return owners
 }
 
-// affected are the clusters that have other rules or other owners in next, sorted.
+// affected are the clusters that have other rules or other owners in next, or that no longer wait for another cluster, sorted.
 func (b baseline) affected(next baseline) []string {
 	before, _ := b.parse()
 	after, _ := next.parse()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.Paths)), func(cluster string) bool {
 		from, to := b.Paths[cluster], cmp.Or(next.Paths[cluster], b.Paths[cluster])
-		return before.Alike(from, after, to) && (!before.AskOwners(from) || slices.Equal(b.owners(cluster), next.owners(cluster)))
+		ahead := after.Ahead(to, next.Paths)
+		return before.Alike(from, after, to) &&
+			!slices.ContainsFunc(before.Ahead(from, b.Paths), func(other string) bool { return !slices.Contains(ahead, other) }) &&
+			(!before.AskOwners(from) || slices.Equal(b.owners(cluster), next.owners(cluster)) && slices.Equal(b.ownerLines(from), next.ownerLines(to)))
 	})
+}
+
+func (b baseline) ownerLines(manifest string) []string {
+	return rules.OwnerLines([]byte(b.Owners), path.Dir(manifest))
 }
 
 // at is the baseline as it would be with a commit.
@@ -115,6 +123,35 @@ func (p *Promotion) earlierRules(ctx context.Context, c change, risks []diff.Ris
 		v := earlier.Decide(q)
 		if v.Answer != rules.Proceed {
 			v.Reason = v.Reason.Suffix(fmt.Sprintf("; so say the rules of commit %.10s, which count until they allow their change", b.Commit))
+		}
+		return v
+	}, nil
+}
+
+// rulesBefore judges a change by the rules that stood before its first commit, where any author may change those: else the next
+// commit would lift a refusal. It is nil where the rules ask for approvals, for the baseline guards them then.
+func (p *Promotion) rulesBefore(c change, applied progress) (judge, error) {
+	if c.base == "" || applied.Digest == c.cluster.Digest {
+		return nil, nil
+	}
+	landings, err := p.cfg.History.Landings(c.base, c.head, c.touches)
+	if err != nil || len(landings) == 0 || landings[len(landings)-1].Parent == "" {
+		return nil, err
+	}
+	commit := landings[len(landings)-1].Parent
+	if since, err := p.cfg.History.Holds(commit, c.base); err != nil || !since {
+		return nil, err
+	}
+	book, err := p.Read(commit)
+	at := cmp.Or(applied.Path, c.cluster.Path)
+	if err != nil || len(book.Problems) > 0 || book.Rules.NeedsApproval(at, diff.Risks()...) {
+		return nil, err
+	}
+	return func(q rules.Question) rules.Verdict {
+		q.Path = at
+		v := book.Rules.DecideOnPlan(q)
+		if v.Answer != rules.Proceed {
+			v.Reason = v.Reason.Suffix(fmt.Sprintf("; so say the rules of commit %.10s, which stood before this change", commit))
 		}
 		return v
 	}, nil

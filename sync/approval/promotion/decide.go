@@ -57,7 +57,8 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 		return p.block(r.Cluster, askAgain(origin.err))
 	}
 	earlier, err := p.earlierRules(ctx, change, r.Risks)
-	if err != nil {
+	original, originalErr := p.rulesBefore(change, applied)
+	if err = cmp.Or(err, originalErr); err != nil {
 		return p.block(r.Cluster, askAgain(fmt.Errorf("check the earlier rules: %w", err)))
 	}
 	q := rules.Question{
@@ -66,7 +67,7 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 		Override: override, OverriddenBy: cmp.Or(origin.mergedBy, head.Author), Vouched: origin.mergedBy != "",
 		Destroys: r.Destroys, Resources: r.Resources, Ends: r.Ends,
 	}
-	d := Decision{Verdict: p.admit(q, earlier, r.Digest), PullRequest: origin.pullRequest, Approvers: origin.approvers()}
+	d := Decision{Verdict: p.admit(q, r.Digest, earlier, original), PullRequest: origin.pullRequest, Approvers: origin.approvers()}
 	if d.Answer == rules.Proceed && r.Risk > diff.RiskNothing && override != "" {
 		d.Override = fmt.Sprintf("%s (%s)", override, q.OverriddenBy)
 	}
@@ -80,15 +81,17 @@ func askAgain(why error) rules.Verdict {
 
 // admit asks the rules and marks the cluster busy under one lock, so that a limit on clusters at once holds however many ask
 // at the same time.
-func (p *Promotion) admit(q rules.Question, earlier judge, digest string) rules.Verdict {
+func (p *Promotion) admit(q rules.Question, digest string, earlier ...judge) rules.Verdict {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	progress := p.state.Progress[q.Cluster]
 	q.Begun, q.Place, q.Others = progress.Busy != "" && progress.Busy == digest, progress.Risk, p.others(q.Cluster)
 	verdict := p.book.Rules.Decide(q)
-	if verdict.Answer == rules.Proceed && earlier != nil && q.Risk > diff.RiskNothing {
-		if v := earlier(q); v.Answer != rules.Proceed {
-			verdict = v
+	for _, judge := range earlier {
+		if verdict.Answer == rules.Proceed && judge != nil && q.Risk > diff.RiskNothing {
+			if v := judge(q); v.Answer != rules.Proceed {
+				verdict = v
+			}
 		}
 	}
 	if verdict.Answer != rules.Proceed {

@@ -262,9 +262,13 @@ func (o *origins) mayWrite(ctx context.Context, user string) (bool, error) {
 	return role >= host.Write, err
 }
 
-// owners are those whom the repository named before the landing: no author appoints the owners of their own change.
+// owners own all manifests that the landing touches, as the repository said before it: no author appoints the owners of
+// their own change.
 func (o *origins) owners(l gitrepo.Landing, c change) ([]string, error) {
-	touched := slices.DeleteFunc(slices.Clone(l.Paths), func(path string) bool { return !c.touches(path) })
+	touched := slices.DeleteFunc(slices.Clone(l.Paths), func(path string) bool { return !c.touches(path) || !gitrepo.IsYAML(path) })
+	if len(touched) == 0 {
+		touched = []string{c.cluster.Path}
+	}
 	if c.codeowners != nil {
 		return rules.Owners([]byte(*c.codeowners), touched)
 	}

@@ -11,8 +11,9 @@ type progress struct {
 	// Digest is of the manifests that were last applied to their end. Commit is the last one at which the cluster also worked.
 	Digest string `json:"digest,omitempty"`
 	Commit string `json:"commit,omitempty"`
-	// Unit is where its manifests were at that commit.
+	// Unit and Path are those of its [Cluster] at that commit.
 	Unit string `json:"unit,omitempty"`
+	Path string `json:"path,omitempty"`
 	// Healthy is when its soak began.
 	Healthy time.Time `json:"healthy,omitzero"`
 	// Trouble says why it has not been healthy since Troubled.
@@ -48,7 +49,7 @@ func (p *Promotion) Record(o Outcome) []string {
 	before := p.state.Progress[o.Cluster]
 	now := before.after(o, time.Now().UTC().Round(0))
 	if o.Converged {
-		now.Unit = p.cluster(o.Cluster).Unit
+		now.Unit, now.Path = p.cluster(o.Cluster).Unit, p.cluster(o.Cluster).Path
 	}
 	p.setProgress(o.Cluster, now)
 	if now.sameForOthers(before) {

@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -116,6 +118,23 @@ func (r Rules) AskOwners(path string) bool {
 // Alike reports whether these rules treat a manifest at one path as other rules treat it at another.
 func (r Rules) Alike(path string, other Rules, at string) bool {
 	return len(differences(r.whole(), other.whole()))+len(differences(r.Of(path).lines(), other.Of(at).lines())) == 0
+}
+
+// Ahead are the clusters, given with the paths of their manifests, that must have a change before the manifest at path.
+func (r Rules) Ahead(path string, clusters map[string]string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(clusters)), func(name string) bool {
+		return !slices.Contains(r.Of(path).After, r.Of(clusters[name]).Name)
+	})
+}
+
+// DecideOnPlan asks only the rules that [Rules.DecideOnChange] cannot, since they go by a plan and by the other clusters.
+func (r Rules) DecideOnPlan(q Question) Verdict {
+	h := r.hear(q)
+	all := []Verdict{h.destruction(), h.others()}
+	if !h.overridden {
+		all = append(all, h.order(), h.neighbours())
+	}
+	return slices.MinFunc(all, func(a, b Verdict) int { return cmp.Compare(a.Answer, b.Answer) })
 }
 
 // DecideOnChange decides whether these rules may be changed for a cluster now: if whatever they rule might be done.

@@ -11,6 +11,7 @@ func TestTheLastLineThatMatchesNamesTheOwners(t *testing.T) {
 *                 @acme/platform
 /clusters/prod/   @acme/sre ann@example.com
 /clusters/prod/free/
+nodes.yaml        @acme/sre @acme/shop
 `
 	for _, c := range []struct {
 		paths, want []string
@@ -18,7 +19,8 @@ func TestTheLastLineThatMatchesNamesTheOwners(t *testing.T) {
 		{[]string{"clusters/dev/cluster.yaml"}, []string{"@acme/platform"}},
 		{[]string{"clusters/prod/cluster.yaml"}, []string{"@acme/sre", "ann@example.com"}},
 		{[]string{"clusters/prod/free/cluster.yaml"}, nil},
-		{[]string{"clusters/prod/a.yaml", "README.md"}, []string{"@acme/platform", "@acme/sre", "ann@example.com"}},
+		{[]string{"clusters/prod/a.yaml", "clusters/dev/a.yaml"}, nil},
+		{[]string{"clusters/prod/a.yaml", "clusters/prod/nodes.yaml"}, []string{"@acme/sre"}},
 	} {
 		got, err := Owners([]byte(file), c.paths)
 		if d := cmp.Diff(c.want, got); d != "" || err != nil {
@@ -27,5 +29,20 @@ func TestTheLastLineThatMatchesNamesTheOwners(t *testing.T) {
 	}
 	if _, err := Owners([]byte("* not-an-owner\n"), nil); err == nil {
 		t.Error("a file that no host could read is read")
+	}
+}
+
+func TestOnlyLinesThatCanReachAFolderAreItsOwnerLines(t *testing.T) {
+	for pattern, want := range map[string]bool{
+		"*": true, "nodes.yaml": true, "prod/": true, "**/a.yaml": true, "/clusters/": true, "clusters/*/a.yaml": true,
+		"/clusters/prod": true, "/clusters/prod/new.yaml": true, "/clusters/pr?d/": true,
+		"/docs/": false, "docs/*.md": false, "/clusters/dev/": false, "/clusters/prod-2/": false,
+	} {
+		if got := OwnerLines([]byte(pattern+" @eve\n"), "clusters/prod"); (len(got) > 0) != want {
+			t.Errorf("%s: %v", pattern, got)
+		}
+	}
+	if got := OwnerLines([]byte("/nodes.yaml @eve\n"), "."); len(got) != 1 {
+		t.Errorf("at the root: %v", got)
 	}
 }
