@@ -240,7 +240,7 @@ func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 	t.Parallel()
 	for _, deletion := range []bool{true, false} {
 		n := recording(t, small)
-		vpc, instance := n.last.Planned.Home.Home.VPC, n.instanceOf(masterIn("a"))
+		instance := n.instanceOf(masterIn("a"))
 		volume := n.volumesOf(instance)[0]
 		n.suspend(masterIn("a"), "Launch")
 		n.terminate(instance)
@@ -251,7 +251,7 @@ func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 		n.must(err)
 		n.proposes(small)
 		if n.want.Policy.Deletion = deletion; !deletion {
-			n.want.Policy.Lost = []string{vpc}
+			n.want.Policy.Lost = []string{volume}
 		}
 		if n.reconciles(1); !n.last.BlockedByRules() {
 			t.Errorf("deletion %t: %s", deletion, n.last.Reason())

@@ -53,8 +53,13 @@ func (k *Keeper) Check(ctx context.Context, c desired.Cluster, state actual.Stat
 	if err != nil {
 		return Result{}, fmt.Errorf("find out where %s lives: %w", c.Name, err)
 	}
-	if slices.Contains(c.Policy.Lost, known.VPC) {
-		known.Home = Home{Rolling: known.Rolling} // the author has given up the VPC, and all that was in it
+	if slices.Contains(c.Policy.Lost, known.VPC) && known.VPC != observed.VPC {
+		if observed.VPC == "" && samePlace(c.Name, known.Home, observed) == nil {
+			if err := k.proveGone(ctx, known.VPC); err != nil {
+				return Result{}, err
+			}
+		}
+		known.Home = Home{Rolling: known.Rolling, Anew: true} // the author has given up the VPC, and all that was in it
 	}
 	if err := samePlace(c.Name, known.Home, observed); err != nil {
 		return Result{}, err
@@ -66,7 +71,7 @@ func (k *Keeper) Check(ctx context.Context, c desired.Cluster, state actual.Stat
 	case c.Policy.Deletion:
 		r.Home, err = Home{}, k.proveGone(ctx, known.unlisted(observed)...)
 	case known.Deleting: // and the author took that back
-		r.Home, err = observed, k.proveGone(ctx, known.unlisted(observed)...)
+		r.Home, err = Home{Anew: true}.merge(observed), k.proveGone(ctx, known.unlisted(observed)...)
 	default:
 		if err = k.checkVPC(ctx, c, known.VPC, observed.VPC, r.Refused); err == nil {
 			err = k.checkVolumes(ctx, c, state, known, r.Refused)
@@ -102,6 +107,9 @@ func (k *Keeper) checkVPC(ctx context.Context, c desired.Cluster, known, observe
 		ref = v.Ref()
 	}
 	switch {
+	case known == observed && slices.Contains(c.Policy.Lost, known):
+		refused[ref] = condition.Of(condition.VPCNotLost, "vpc", known)
+		return nil
 	case known == "" || known == observed:
 		return nil
 	case observed != "":
@@ -122,7 +130,7 @@ func (k *Keeper) checkVolumes(ctx context.Context, c desired.Cluster, state actu
 		id, existed := known.Volumes[v.Name]
 		if existed {
 			err = k.proveGone(ctx, id)
-		} else if known.stored == "" {
+		} else if len(known.Volumes) == 0 && !known.Anew {
 			id = v.Name // its id was never recorded
 			existed, err = k.wasMember(ctx, c, state, v)
 		}

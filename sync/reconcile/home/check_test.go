@@ -158,8 +158,10 @@ func TestAClusterIsKnownAgain(t *testing.T) {
 		"it is to be founded again elsewhere": {func(w *world) {
 			w.account, w.shows, w.has, w.cluster.Policy.Lost = "222222222222", nil, nil, []string{"vpc-1"}
 		}, ""},
-		"the store of another cluster of this name": {func(w *world) { w.gets(vpc(), "vpc-2") }, "the cluster lives in vpc-1, and this is vpc-2"},
-		"what is known was damaged":                 {func(w *world) { w.write(w.file(".quorate/"+w.cluster.Name+"/home.json"), "{") }, "is damaged; remove it"},
+		"the VPC is said to be lost, and is not":             {func(w *world) { w.cluster.Policy.Lost = []string{"vpc-1"} }, "remove vpc-1 from the annotation"},
+		"the VPC is said to be lost, and is only not listed": {func(w *world) { w.shows, w.cluster.Policy.Lost = nil, []string{"vpc-1"} }, "AWS has vpc-1"},
+		"the store of another cluster of this name":          {func(w *world) { w.gets(vpc(), "vpc-2") }, "the cluster lives in vpc-1, and this is vpc-2"},
+		"what is known was damaged":                          {func(w *world) { w.write(w.file(".quorate/"+w.cluster.Name+"/home.json"), "{") }, "is damaged; remove it"},
 	} {
 		t.Run(story, func(t *testing.T) {
 			w := newWorld(t)
@@ -209,13 +211,46 @@ func TestOfAClusterThatHasNoRecordTheStoreAndItsVolumesTell(t *testing.T) {
 		t.Run(story, func(t *testing.T) {
 			w := newWorld(t).found()
 			if c.founded {
-				for _, etcd := range []string{"main", "events"} {
-					w.write(w.file(name+"/backups/etcd/"+etcd+"/control/etcd-cluster-created"), "")
-				}
+				w.hasRunEtcd()
 			}
 			c.happens(w)
 			w.want(c.want)
 			w.want(c.want)
+		})
+	}
+}
+
+// hasRunEtcd leaves in the state store what etcd-manager does when it has created its clusters.
+func (w *world) hasRunEtcd() {
+	for _, etcd := range []string{"main", "events"} {
+		w.write(w.file(name+"/backups/etcd/"+etcd+"/control/etcd-cluster-created"), "")
+	}
+}
+
+func TestVolumesThatCameAndWentBetweenTwoReconcilesAreMissed(t *testing.T) {
+	w := newWorld(t)
+	w.want("")
+	w.gets(vpc(), "vpc-1")
+	w.hasRunEtcd()
+	w.want("a.etcd-main.ha.example.com, which had")
+}
+
+func TestWhatAnEarlierClusterLeftInTheStoreDoesNotStopTheNext(t *testing.T) {
+	for story, ends := range map[string]func(w *world){
+		"it was given up": func(w *world) { w.cluster.Policy.Lost = []string{"vpc-1"} },
+		"it was deleted":  func(w *world) { w.cluster.Policy.Deletion = true; w.want(""); w.cluster.Policy.Deletion = false },
+	} {
+		t.Run(story, func(t *testing.T) {
+			w := newWorld(t).found()
+			w.hasRunEtcd()
+			w.want("")
+			clear(w.shows)
+			clear(w.has)
+			ends(w)
+			w.want("")
+			w.gets(vpc(), "vpc-2") // the volumes take another reconcile
+			w.want("")
+			w.want("")
 		})
 	}
 }

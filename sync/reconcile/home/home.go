@@ -35,6 +35,9 @@ type Home struct {
 	// Deleting says that the cluster is being deleted. What is gone then is no loss: it is created again if the author
 	// takes the deletion back.
 	Deleting bool `json:"ending,omitempty"`
+	// Anew says that the author has given up or deleted an earlier cluster of this name, and that no volume was observed since.
+	// What the state store says of etcd is about the earlier one then.
+	Anew bool `json:"anew,omitempty"`
 	// Rolling is the pace of each group in the last manifests that were allowed to proceed.
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
 }
@@ -67,6 +70,7 @@ func (h Home) merge(observed Home) Home {
 	maps.Copy(volumes, h.Volumes)
 	maps.Copy(volumes, observed.Volumes)
 	observed.VPC, observed.Volumes, observed.Rolling = cmp.Or(observed.VPC, h.VPC), volumes, h.Rolling
+	observed.Anew = h.Anew && len(volumes) == 0
 	return observed
 }
 

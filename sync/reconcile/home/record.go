@@ -55,7 +55,7 @@ func (k *Keeper) load(ctx context.Context, c desired.Cluster, observed Home) (r 
 	if err := json.Unmarshal(data, &r.Home); err != nil {
 		return r, fmt.Errorf("%s/home.json is damaged; remove it, and it is written anew: %w", recordFolder(c), err)
 	}
-	r.stored = string(data)
+	r.stored, r.Anew = string(data), r.Anew || r.Account == "" // a deletion leaves an empty record
 	return r, nil
 }
 
