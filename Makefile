@@ -308,6 +308,11 @@ chaos: $(RENDERER) chaos-member ## Play SEEDS (200) days on which everything goe
 chaos-mutants: $(RENDERER) chaos-member ## Take one rule after the other away, and see the chaos suite notice each
 	go run ./sim/chaos/mutate
 
+# The only test with a bound in real time, and so no part of make test: run it on a computer that has time.
+.PHONY: takeover
+takeover: $(RENDERER) ## Kill and stop leaders that have the product's own lease; print the longest gap, and fail if it is over 30 s
+	CI=true go test -C cmd/quorate -count=1 -timeout 20m -run '^TestScript$$/^(a-leader-is-killed-ten-times|one-service-leads-and-others-stand-by)$$' -lease 0 -longest-gap 30s
+
 FUZZTIME ?= 60s
 
 .PHONY: fuzz

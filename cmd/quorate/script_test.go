@@ -50,6 +50,7 @@ func conversations(dir string, setup func(*testscript.Env) error) testscript.Par
 			"end":                    endCommand,
 			"signal":                 signalCommand,
 			"hunt":                   huntCommand,
+			"outlast":                outlastCommand,
 			"eventually":             eventuallyCommand,
 			"learn":                  learnCommand,
 			"browse":                 browseCommand,
@@ -89,8 +90,9 @@ func setup(env *testscript.Env) error {
 		"AWS_EC2_METADATA_DISABLED": "true", // 169.254.169.254 is not on this computer
 		"AWS_ACCESS_KEY_ID":         "script", "AWS_SECRET_ACCESS_KEY": "script",
 		"AWS_ENDPOINT_URL":  "http://127.0.0.1:1", // nobody, until there is a region
-		leaseTimeVariable:   "4s",                 // so that nobody waits long for those that are killed
+		leaseTimeVariable:   scriptLease.String(),
 		"GOGC":              os.Getenv("GOGC"),
+		"QUORATE_MUTANT":    os.Getenv("QUORATE_MUTANT"), // the rule that sim/chaos/mutate has taken away
 		"GIT_CONFIG_GLOBAL": os.DevNull, "GIT_CONFIG_SYSTEM": os.DevNull,
 		"GIT_AUTHOR_NAME": "Ada", "GIT_AUTHOR_EMAIL": "ada@example.com",
 		"GIT_COMMITTER_NAME": "Ada", "GIT_COMMITTER_EMAIL": "ada@example.com",

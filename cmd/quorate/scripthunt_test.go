@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -21,13 +22,33 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/sync/reconcile/lease"
 )
+
+var (
+	// The default is short, so that nobody waits long for those that are killed.
+	scriptLease = flag.Duration("lease", 4*time.Second, "time of a lease in the scripts; 0 for the product's own")
+	// There is no default: on a busy computer a gap says nothing of the product.
+	longestGap = flag.Duration("longest-gap", 0, "fail if nobody leads for longer after a leader was killed")
+)
+
+func leaseOfScripts() time.Duration { return cmp.Or(*scriptLease, lease.Time) }
+
+// outlastCommand is: outlast LEASES
+//
+// It lets a fault last for so many times of a lease. To wait for something, use eventually.
+func outlastCommand(ts *testscript.TestScript, neg bool, args []string) {
+	usage(ts, !neg && len(args) == 1, "outlast LEASES")
+	leases, err := strconv.Atoi(args[0])
+	ts.Check(err)
+	<-time.After(time.Duration(leases) * leaseOfScripts())
+}
 
 // huntCommand is: hunt TIMES MANIFEST NAME…
 //
 // So many times it kills whichever of the services leads, at a random moment, waits for another to lead, and starts it
-// again. In between it pushes the manifest with other instance types, so that there always is something to do. It tells the
-// longest time in which nobody led. The services are started by: sh serve NAME.
+// again. In between it pushes the manifest with other instance types, so that there always is something to do. It prints the
+// longest time in which nobody led, which -longest-gap bounds. The services are started by: sh serve NAME.
 func huntCommand(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) >= 4, "hunt TIMES MANIFEST NAME…")
 	times, err := strconv.Atoi(args[0])
@@ -47,7 +68,11 @@ func huntCommand(ts *testscript.TestScript, neg bool, args []string) {
 		longest = max(longest, since.Sub(killed))
 		startCommand(ts, false, []string{victim, "sh", "serve", victim})
 	}
-	ts.Logf("killed %d times (seed %d), nobody led for at most %s", times, seed, longest.Round(100*time.Millisecond))
+	// The script's own log is shown only with -v, among thousands of lines.
+	fmt.Printf("the leader was killed %d times (seed %d, lease %s); the longest gap: %s\n", times, seed, leaseOfScripts(), longest.Round(100*time.Millisecond))
+	if *longestGap > 0 && longest > *longestGap {
+		ts.Fatalf("nobody led for %s, which is longer than %s", longest, *longestGap)
+	}
 }
 
 type hunt struct {
@@ -95,6 +120,24 @@ func (h hunt) letWork(name string, lines int) {
 			h.ts.Fatalf("%s does nothing any more", name)
 		}
 	}
+}
+
+// printGroups prints the bounds, the version of the template and the instances of every group.
+func printGroups(ctx context.Context, clients awsapi.Clients, cluster string) error {
+	all, err := clients.AutoScaling.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{})
+	if err != nil {
+		return err
+	}
+	for _, g := range all.AutoScalingGroups {
+		if name := *g.AutoScalingGroupName; strings.HasSuffix(name, "."+cluster) {
+			fmt.Printf("%s: %d to %d of version %s:", name, *g.MinSize, *g.MaxSize, *g.LaunchTemplate.Version)
+			for _, i := range g.Instances {
+				fmt.Print(" ", *i.InstanceId)
+			}
+			fmt.Println()
+		}
+	}
+	return nil
 }
 
 // turns prints whose keys changed the groups of a cluster, one after another, and fails if that were more turns than the

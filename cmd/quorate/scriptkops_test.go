@@ -118,6 +118,7 @@ func installed(t *testing.T, others map[string]string, made string) string {
 //	region bucket NAME    makes a bucket
 //	region remove URL     removes an object from a bucket
 //	region turns LIMIT    tells who changed the groups, one after another; see turns
+//	region groups CLUSTER tells how its groups are
 //	region role NAME      makes a role of that name that everybody may assume, with the policy on standard input
 //	region grow GROUP     lets an Auto Scaling group have more instances
 //	region lose CLUSTER   ends the instance of a control-plane node whose turn has not come: its group has the first template
@@ -133,6 +134,8 @@ func regionMain() {
 		_, err = clients.S3.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
 	case "turns":
 		err = turns(ctx, clients, name)
+	case "groups":
+		err = printGroups(ctx, clients, name)
 	case "role":
 		err = role(ctx, clients, name)
 	case "grow":
