@@ -25,15 +25,16 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	only := flag.String("only", "", "try only mutants whose name contains this")
+	only := regexp.MustCompile("")
+	flag.TextVar(only, "only", only, "try only mutants whose name matches this regular expression")
 	flag.Parse()
-	if err := run(ctx, os.Stdout, *only); err != nil {
+	if err := run(ctx, os.Stdout, only); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, out io.Writer, only string) error {
+func run(ctx context.Context, out io.Writer, only *regexp.Regexp) error {
 	dir, err := os.MkdirTemp("", "quorate-mutants-")
 	if err != nil {
 		return err
@@ -46,7 +47,7 @@ func run(ctx context.Context, out io.Writer, only string) error {
 	s := suite{dir: dir, out: out, sound: map[string]bool{}}
 	var survivors []string
 	for _, m := range all {
-		if !strings.Contains(m.name, only) {
+		if !only.MatchString(m.name) {
 			continue
 		}
 		noticed, err := s.try(ctx, m)

@@ -30,6 +30,9 @@ func day(name string) []string {
 // test runs one of another package, for a rule that no day of chaos touches.
 func test(pkg, name string) []string { return []string{pkg, "-test.run", name} }
 
+// script plays a conversation with the real program.
+func script(name string) []string { return test("cmd/quorate", "^TestScript$/^"+name+"$") }
+
 // ring asks the gate in front of real members.
 var ring = []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "gate", "-seeds", "40", "-at-once", "8", "-stop"}
 
@@ -41,6 +44,12 @@ func ofRolls() []mutant {
 		// A verdict is good for one call, now.
 		{"a termination is sent once", scene("a zone fails while AWS throttles"), []edit{
 			{"internal/awsapi/verdict.go", "return taking[operation] }", "return taking[operation] && !MISSING }"},
+		}},
+		{"a verdict holds only for seconds", test("apply/controlplane", "^TestAnOldVerdictTakesNoInstanceOutOfItsLoadBalancer$"), []edit{
+			{"apply/controlplane/status.go", "return time.Since(s.known) >", "return !MISSING && time.Since(s.known) >"},
+		}},
+		{"no call is sent after its verdict's seconds", test("internal/awsapi", "^TestAnOldVerdictTakesNothingAway$"), []edit{
+			{"internal/awsapi/verdict.go", "\tif !Takes(operation) {\n", "\tif MISSING || !Takes(operation) {\n"},
 		}},
 		{"a second look just before the termination", scene("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
 			{"apply/controlplane/moves.go", "\t\tp.facts.Sure = true\n", "\t\tp.facts.Sure = true\n\t\tif MISSING {\n\t\t\treturn nil\n\t\t}\n"},
@@ -80,6 +89,12 @@ func ofRolls() []mutant {
 		{"a volume that was there is not made again", scene("somebody deletes the volume"), []edit{
 			{"sync/reconcile/home/check.go", "\tcase known.Deleting:", "\tcase known.Deleting, MISSING:"},
 		}},
+		{"another account stops everything", test("sync/reconcile", "^TestAClusterIsNotBuiltAnewInAnotherAccount$"), []edit{
+			{"sync/reconcile/home/check.go", "known.Account != observed.Account:", "known.Account != observed.Account && !MISSING:"},
+		}},
+		{"no worker is ended on one word", test("sync/reconcile", "^TestANewWorkerIsEndedOnTheWordOfTwoAndAgainstNone$/^Kubernetes_alone$"), []edit{
+			{"apply/controlplane/repair/workers.go", "w.Suspect(m) && Condemned(m.Witnesses)", "w.Suspect(m) && (MISSING || Condemned(m.Witnesses))"},
+		}},
 		{"nobody is ended on one word", scene("only the service cannot reach"), []edit{
 			{"apply/controlplane/repair/witness.go", "return w.Says == Healthy })", "return w.Says == Healthy && !MISSING })"},
 			{"apply/controlplane/repair/witness.go", "\treturn against > 1\n", "\treturn against > 1 || MISSING && against > 0\n"},
@@ -103,6 +118,9 @@ func ofTheService() []mutant {
 		}},
 		{"a lease that is renewed is not taken", day("two"), []edit{
 			{"sync/reconcile/lease/lease.go", "case there.Free, l.inherits(there), now.Sub(since)", "case MISSING, there.Free, l.inherits(there), now.Sub(since)"},
+		}},
+		{"an older commit never undoes a newer one", script("a-forgotten-service-undoes-nothing"), []edit{
+			{"cmd/quorate/leading.go", "\tnewer, err := w.repo.Overtaken(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := w.repo.Overtaken("},
 		}},
 		// Rules are judged by the rules that stood before.
 		{"earlier rules still count", scene("the rules are"), []edit{
