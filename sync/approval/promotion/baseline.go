@@ -40,7 +40,7 @@ func (b baseline) parse() (rules.Rules, bool) {
 
 // owners of a cluster's manifest.
 func (b baseline) owners(cluster string) []string {
-	owners, _ := rules.Owners([]byte(b.Owners), []string{b.Paths[cluster]}) // a file that cannot be read names none
+	owners, _ := rules.Owners([]byte(b.Owners), path.Dir(b.Paths[cluster]), []string{b.Paths[cluster]}) // a file that cannot be read names none
 	return owners
 }
 
@@ -131,24 +131,26 @@ func (p *Promotion) earlierRules(ctx context.Context, c change, risks []diff.Ris
 // rulesBefore judges a change by the rules that stood before its first commit, where any author may change those: else the next
 // commit would lift a refusal. It is nil where the rules ask for approvals, for the baseline guards them then.
 func (p *Promotion) rulesBefore(c change, applied progress) (judge, error) {
-	if c.base == "" || applied.Digest == c.cluster.Digest {
+	if applied.Applied == "" || applied.Digest == c.cluster.Digest {
 		return nil, nil
 	}
-	landings, err := p.cfg.History.Landings(c.base, c.head, c.touches)
+	landings, err := p.cfg.History.Landings(applied.Applied, c.head, c.touches)
+	if errors.Is(err, gitrepo.ErrTooLarge) { // that would never end
+		return nil, nil
+	}
 	if err != nil || len(landings) == 0 || landings[len(landings)-1].Parent == "" {
 		return nil, err
 	}
 	commit := landings[len(landings)-1].Parent
-	if since, err := p.cfg.History.Holds(commit, c.base); err != nil || !since {
+	if since, err := p.cfg.History.Holds(commit, applied.Applied); err != nil || !since {
 		return nil, err
 	}
 	book, err := p.Read(commit)
-	at := cmp.Or(applied.Path, c.cluster.Path)
-	if err != nil || len(book.Problems) > 0 || book.Rules.NeedsApproval(at, diff.Risks()...) {
+	if err != nil || len(book.Problems) > 0 || book.Rules.NeedsApproval(applied.Path, diff.Risks()...) {
 		return nil, err
 	}
 	return func(q rules.Question) rules.Verdict {
-		q.Path = at
+		q.Path = applied.Path
 		v := book.Rules.DecideOnPlan(q)
 		if v.Answer != rules.Proceed {
 			v.Reason = v.Reason.Suffix(fmt.Sprintf("; so say the rules of commit %.10s, which stood before this change", commit))
@@ -238,8 +240,9 @@ func (p *Promotion) allows(ctx context.Context, b, next baseline, head gitrepo.C
 		return true, nil
 	}
 	earlier, _ := b.parse()
-	origin := p.origins.of(ctx, change{base: b.Commit, head: next.Commit, touches: touches})
-	mergedBy := p.origins.of(ctx, change{base: b.Commit, head: head.Hash, touches: touches}).mergedBy
+	// The owners are the baseline's: a typo in a later CODEOWNERS must not keep its correction from being judged.
+	origin := p.origins.of(ctx, change{base: b.Commit, head: next.Commit, touches: touches, codeowners: new("")})
+	mergedBy := p.origins.of(ctx, change{base: b.Commit, head: head.Hash, touches: touches, codeowners: new("")}).mergedBy
 	for _, cluster := range affected {
 		q := rules.Question{
 			Now: time.Now(), Cluster: cluster, Path: b.Paths[cluster], Author: origin.author, Owners: b.owners(cluster),

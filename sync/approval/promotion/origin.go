@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -148,7 +149,7 @@ func (o *origins) join(out *origin, l gitrepo.Landing, p merge, c change, first 
 	}
 	switch {
 	case o.cfg.Reviews == nil:
-	case !p.found && time.Since(l.When) < indexLimit:
+	case !p.found && time.Since(l.When).Abs() < indexLimit:
 		out.err = fmt.Errorf("the Git host does not know yet how commit %.10s came", l.Hash)
 	case !p.found:
 		out.uncounted = condition.Of(condition.DirectPush, "commit", fmt.Sprintf("%.10s", l.Hash))
@@ -270,7 +271,7 @@ func (o *origins) owners(l gitrepo.Landing, c change) ([]string, error) {
 		touched = []string{c.cluster.Path}
 	}
 	if c.codeowners != nil {
-		return rules.Owners([]byte(*c.codeowners), touched)
+		return rules.Owners([]byte(*c.codeowners), path.Dir(c.cluster.Path), touched)
 	}
 	if l.Parent == "" {
 		return nil, nil
@@ -279,7 +280,7 @@ func (o *origins) owners(l gitrepo.Landing, c change) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return rules.Owners(data, touched)
+	return rules.Owners(data, path.Dir(c.cluster.Path), touched)
 }
 
 // readOwners reads the file of owners that counts at a commit; empty if it has none.

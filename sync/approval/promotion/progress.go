@@ -11,9 +11,11 @@ type progress struct {
 	// Digest is of the manifests that were last applied to their end. Commit is the last one at which the cluster also worked.
 	Digest string `json:"digest,omitempty"`
 	Commit string `json:"commit,omitempty"`
-	// Unit and Path are those of its [Cluster] at that commit.
+	// Unit is where its manifests were at that commit.
 	Unit string `json:"unit,omitempty"`
-	Path string `json:"path,omitempty"`
+	// Applied is the last commit at which nothing was left to change, and Path was its Cluster's file then.
+	Applied string `json:"applied,omitempty"`
+	Path    string `json:"path,omitempty"`
 	// Healthy is when its soak began.
 	Healthy time.Time `json:"healthy,omitzero"`
 	// Trouble says why it has not been healthy since Troubled.
@@ -49,7 +51,10 @@ func (p *Promotion) Record(o Outcome) []string {
 	before := p.state.Progress[o.Cluster]
 	now := before.after(o, time.Now().UTC().Round(0))
 	if o.Converged {
-		now.Unit, now.Path = p.cluster(o.Cluster).Unit, p.cluster(o.Cluster).Path
+		now.Unit = p.cluster(o.Cluster).Unit
+	}
+	if o.Applied {
+		now.Applied, now.Path = o.Commit, p.cluster(o.Cluster).Path
 	}
 	p.setProgress(o.Cluster, now)
 	if now.sameForOthers(before) {

@@ -12,22 +12,24 @@ func TestTheLastLineThatMatchesNamesTheOwners(t *testing.T) {
 /clusters/prod/   @acme/sre ann@example.com
 /clusters/prod/free/
 nodes.yaml        @acme/sre @acme/shop
+*.go              @eve
 `
 	for _, c := range []struct {
 		paths, want []string
 	}{
 		{[]string{"clusters/dev/cluster.yaml"}, []string{"@acme/platform"}},
 		{[]string{"clusters/prod/cluster.yaml"}, []string{"@acme/sre", "ann@example.com"}},
+		{[]string{"clusters/prod/a.go/cluster.yaml"}, []string{"@acme/sre", "ann@example.com"}},
 		{[]string{"clusters/prod/free/cluster.yaml"}, nil},
 		{[]string{"clusters/prod/a.yaml", "clusters/dev/a.yaml"}, nil},
 		{[]string{"clusters/prod/a.yaml", "clusters/prod/nodes.yaml"}, []string{"@acme/sre"}},
 	} {
-		got, err := Owners([]byte(file), c.paths)
+		got, err := Owners([]byte(file), "clusters/prod", c.paths)
 		if d := cmp.Diff(c.want, got); d != "" || err != nil {
 			t.Errorf("%v: %v\n%s", c.paths, err, d)
 		}
 	}
-	if _, err := Owners([]byte("* not-an-owner\n"), nil); err == nil {
+	if _, err := Owners([]byte("* not-an-owner\n"), ".", nil); err == nil {
 		t.Error("a file that no host could read is read")
 	}
 }
@@ -36,11 +38,14 @@ func TestOnlyLinesThatCanReachAFolderAreItsOwnerLines(t *testing.T) {
 	for pattern, want := range map[string]bool{
 		"*": true, "nodes.yaml": true, "prod/": true, "**/a.yaml": true, "/clusters/": true, "clusters/*/a.yaml": true,
 		"/clusters/prod": true, "/clusters/prod/new.yaml": true, "/clusters/pr?d/": true,
-		"/docs/": false, "docs/*.md": false, "/clusters/dev/": false, "/clusters/prod-2/": false,
+		"*.YML": true, "*.y*": true, "*.go": false, "/docs/": false, "docs/*.md": false, "/clusters/dev/": false, "/clusters/prod-2/": false,
 	} {
 		if got := OwnerLines([]byte(pattern+" @eve\n"), "clusters/prod"); (len(got) > 0) != want {
 			t.Errorf("%s: %v", pattern, got)
 		}
+	}
+	if got := OwnerLines([]byte("/clusters/*.com @eve\n"), "clusters/prod.example.com"); len(got) != 1 {
+		t.Errorf("by the end of the folder's name: %v", got)
 	}
 	if got := OwnerLines([]byte("/nodes.yaml @eve\n"), "."); len(got) != 1 {
 		t.Errorf("at the root: %v", got)
