@@ -88,6 +88,7 @@ func convertAutoScalingGroups(o *observation) {
 			SuspendedProcesses:   sortedTexts(g.SuspendedProcesses, func(p asgtypes.SuspendedProcess) *string { return p.ProcessName }),
 			MaxInstanceLifetime:  int(aws.ToInt32(g.MaxInstanceLifetime)),
 			CapacityRebalance:    aws.ToBool(g.CapacityRebalance),
+			BalancerHealth:       topology.RoleOf(tags) == topology.ControlPlane && strings.Contains(aws.ToString(g.HealthCheckType), "ELB"),
 			WarmPool:             warmPool(g.WarmPoolConfiguration),
 			Tags:                 tags,
 			Ownership:            topology.Owned,

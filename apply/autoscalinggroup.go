@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -34,7 +35,7 @@ func (e env) autoScalingGroups() row {
 			}, always},
 			{"max", g.hasRoom, later},
 			{"warmPool", g.removeWarmPool, later},
-			{"min max protectFromScaleIn maxInstanceLifetime capacityRebalance subnets mixed", g.setShape, later},
+			{"min max protectFromScaleIn maxInstanceLifetime capacityRebalance balancerHealth subnets mixed", g.setShape, later},
 			{"targetGroups", g.setTargets, later},
 			{"classicLoadBalancers", g.setClassics, later},
 			{"metrics", g.setMetrics, always},
@@ -153,6 +154,9 @@ func (g autoScalingGroups) setShape(ctx context.Context, t task[topology.AutoSca
 	if t.change.Has("capacityRebalance") {
 		in.CapacityRebalance = &want.CapacityRebalance
 	}
+	if t.change.Has("balancerHealth") {
+		in.HealthCheckType = aws.String("EC2")
+	}
 	if t.change.Has("subnets") {
 		in.VPCZoneIdentifier = aws.String(strings.Join(t.idsOf(want.Subnets), ","))
 	}
@@ -211,13 +215,27 @@ func (g autoScalingGroups) suspend(ctx context.Context, group string, processes 
 	return settling(err, groupBusy)
 }
 
-func (g autoScalingGroups) resume(ctx context.Context, t task[topology.AutoScalingGroup]) error {
+// ending are the processes by which Auto Scaling ends an instance that is unhealthy, or one too many.
+var ending = []string{"ReplaceUnhealthy", "Terminate"}
+
+// resume leaves it to the operator to let AWS end a control-plane instance: AWS would not ask the gate.
+func (g autoScalingGroups) resume(ctx context.Context, t task[topology.AutoScalingGroup]) (wait error) {
 	processes := missing(t.have.SuspendedProcesses, t.want.SuspendedProcesses)
+	if harmless := missing(processes, ending); t.want.Role == topology.ControlPlane && len(harmless) < len(processes) {
+		live, err := g.live(ctx, t.want)
+		if err != nil {
+			return err
+		}
+		unhealthy := func(i asgtypes.Instance) bool { return !strings.EqualFold(aws.ToString(i.HealthStatus), "Healthy") }
+		if all := counting(live); len(all) > int(aws.ToInt32(live.DesiredCapacity)) || slices.ContainsFunc(all, unhealthy) {
+			processes, wait = harmless, condition.Wait(condition.Of(condition.ResumingEnds, "name", t.id))
+		}
+	}
 	if len(processes) == 0 {
-		return nil
+		return wait
 	}
 	_, err := g.api.ResumeProcesses(ctx, &autoscaling.ResumeProcessesInput{AutoScalingGroupName: &t.id, ScalingProcesses: processes})
-	return err
+	return cmp.Or(err, wait)
 }
 
 // hasRoom waits if a user or an autoscaler has scaled the group beyond the maximum that is to be written: AWS would end what is
@@ -228,7 +246,7 @@ func (g autoScalingGroups) hasRoom(ctx context.Context, t task[topology.AutoScal
 		return err
 	}
 	n := len(counting(live))
-	if most := max(n, int(aws.ToInt32(live.DesiredCapacity))); most > t.want.Max && t.want.Role == topology.ControlPlane {
+	if most := max(n, int(aws.ToInt32(live.DesiredCapacity))); n > 0 && most > t.want.Max && t.want.Role == topology.ControlPlane {
 		return condition.Wait(condition.Of(condition.ControlPlaneScaled, "count", most))
 	}
 	if n > t.want.Max {

@@ -73,7 +73,7 @@ func (r *run) join(ctx context.Context) error {
 		if r.in.Paused.Code != "" || c.Effect != diff.Roll || !slices.ContainsFunc(c.Fields, joins) {
 			continue
 		}
-		c.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool { return !joins(f) })
+		c.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool { return !joins(f) && f.Path != "balancerHealth" })
 		r.control.Changed()
 		if err := r.learn(r.applier.rows[c.Ref.Kind].update(ctx, c, r.known())); err != nil {
 			return fmt.Errorf("put %s behind its load balancers: %w", c.Ref, err)

@@ -39,6 +39,7 @@ var (
 	NodeNotReady         = code("NodeNotReady", Service, "node {node} is not ready: {why}", "Its kubelet says so, or says nothing.", "")
 	PaceAllowsNone       = code("PaceAllowsNone", Author, "drainAndTerminate is false and maxSurge is 0, so no instance may be replaced; {do}", "The rolling update of the instance group lets nothing happen.", "set drainAndTerminate to true, or raise maxSurge")
 	PaceWaits            = code("PaceWaits", Service, "{working} instances of {desired} work, and {missing} may be missing; the next one goes when more are ready", "The rolling update of the instance group sets the pace.", "")
+	ResumingEnds         = code("ResumingEnds", Operator, "with its processes resumed, AWS would end a control-plane instance without the gate; {do}", "Auto Scaling finds an instance unhealthy, or one too many, and was told not to end it.", "when quorate check says that a member may fail, run for this one group: aws autoscaling resume-processes --auto-scaling-group-name {name}")
 	RollProgress         = code("RollProgress", Service, "{what}: {done} of {total} instances are as wanted{gate}", "Instances are replaced one after another.", "")
 	VolumeMissing        = code("VolumeMissing", AWS, "{volume} is not there", "A member of etcd has no volume.", "")
 	VolumeNotAttached    = code("VolumeNotAttached", AWS, "{volume} is not attached to instance {instance} yet", "The instance takes its volumes when it boots.", "")

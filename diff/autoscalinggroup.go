@@ -18,7 +18,7 @@ var autoScalingGroupFields = []field{
 	by(subnetChange),
 	on(InPlace, "targetGroups"),
 	by(classicChange),
-	on(InPlace, "metrics", "protectFromScaleIn", "suspendedProcesses", "maxInstanceLifetime", "capacityRebalance"),
+	on(InPlace, "metrics", "protectFromScaleIn", "suspendedProcesses", "maxInstanceLifetime", "capacityRebalance", "balancerHealth"),
 	by(warmPoolChange),
 	exactTags,
 }

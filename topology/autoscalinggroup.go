@@ -42,6 +42,9 @@ type AutoScalingGroup struct {
 	// MaxInstanceLifetime is in seconds; zero for none.
 	MaxInstanceLifetime int  `json:"maxInstanceLifetime"`
 	CapacityRebalance   bool `json:"capacityRebalance"`
+	// BalancerHealth says of a control-plane group that AWS ends instances on the word of a load balancer: all at once, when the
+	// API is down. It is only found and never wanted.
+	BalancerHealth bool `json:"balancerHealth,omitempty"`
 	// WarmPool is zero for a group without one.
 	WarmPool WarmPool `json:"warmPool,omitzero"`
 	// Tags are all passed on to the instances.

@@ -103,6 +103,9 @@ func ofRolls() []mutant {
 		{"AWS is not made to choose a control-plane node to end", test("sync/reconcile", "^TestControlPlaneGroupsThatAUserScaledUp"), []edit{
 			{"apply/autoscalinggroup.go", "\tn := len(counting(live))\n", "\tn := len(counting(live))\n\tif MISSING && t.want.Role == topology.ControlPlane {\n\t\treturn nil\n\t}\n"},
 		}},
+		{"no process is resumed that would end a control-plane node", test("sync/reconcile", "^TestProcessesAreNotResumed"), []edit{
+			{"apply/autoscalinggroup.go", "&& len(harmless) < len(processes) {", "&& len(harmless) < len(processes) && !MISSING {"},
+		}},
 		{"fewer workers is a roll", scene("a group is to have fewer workers"), []edit{
 			{"diff/between.go", "c.shrink(instances)", "if !MISSING {\n\t\t\t\tc.shrink(instances)\n\t\t\t}"},
 		}},
@@ -128,6 +131,9 @@ func ofTheService() []mutant {
 		// Rules are judged by the rules that stood before.
 		{"earlier rules still count", scene("the rules are"), []edit{
 			{"sync/approval/promotion/baseline.go", "if err != nil || !behind {", "if err != nil || !behind || MISSING {"},
+		}},
+		{"rules count before they have judged a plan", test("sync", "^TestConversationsWithTheRules$/^unused$"), []edit{
+			{"sync/approval/promotion/baseline.go", "\t_, _, err := p.advanceBaseline(ctx)\n", "\tif MISSING {\n\t\treturn nil\n\t}\n\t_, _, err := p.advanceBaseline(ctx)\n"},
 		}},
 		// What cannot finish does not begin.
 		{"a member keeps its name", scene("a member is to have another name"), []edit{
