@@ -238,6 +238,9 @@ func (r remote) get(ctx context.Context, board any) error {
 	if err == nil && r.tokenFile != "" {
 		token, err = host.ReadSecret(r.tokenFile)
 	}
+	if err == nil && (token != "" || request.URL.User != nil) {
+		_, err = host.Secure(request.URL)
+	}
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -74,6 +75,22 @@ func TestStatusAsksARunningService(t *testing.T) {
 		err := root.ExecuteContext(t.Context())
 		if got := fmt.Sprint(out.String(), err); (err != nil) != c.fails || !regexp.MustCompile(c.want).MatchString(got) {
 			t.Errorf("%s: want %s in\n%s", name, c.want, got)
+		}
+	}
+}
+
+func TestStatusSendsNoSecretInTheClear(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel() // so that nothing is sent
+	for _, c := range []struct{ url, token, want string }{
+		{"http://quorate.example.com", "hush", "only sent over https"},
+		{"http://ada:hush@quorate.example.com", "", "only sent over https"},
+		{"http://quorate.example.com", "", "canceled"},
+		{"https://quorate.example.com", "hush", "canceled"},
+	} {
+		t.Setenv("QUORATE_TOKEN", c.token)
+		if got := fmt.Sprint(remote{url: c.url}.get(ctx, nil)); !strings.Contains(got, c.want) || strings.Contains(got, "hush") {
+			t.Errorf("%s with token %q: %s, want %q", c.url, c.token, got, c.want)
 		}
 	}
 }

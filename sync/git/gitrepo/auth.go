@@ -41,8 +41,8 @@ func (a Auth) fits(ep *transport.Endpoint) error {
 	case "https", "ssh", "file":
 		return nil
 	case "http":
-		if secret := a.Token != "" || a.Ask != nil; secret && !loopback(ep.Host) {
-			return errors.New("a token is only sent over https")
+		if secret := a.Token != "" || a.Ask != nil || ep.User+ep.Password != ""; secret && !loopback(ep.Host) { // a token can be given as the user
+			return errors.New("a token or password is only sent over https")
 		}
 		return nil
 	}

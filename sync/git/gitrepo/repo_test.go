@@ -278,11 +278,13 @@ func TestUnusableConfigurationIsRefusedBeforeAnyRequest(t *testing.T) {
 		cfg  Config
 		says string
 	}{
-		"no URL":               {Config{}, "not a path or a Git URL"},
-		"unknown scheme":       {Config{URL: "ftp://example.com/x.git"}, "ftp:// is not supported"},
-		"token in the clear":   {Config{URL: "http://example.com/x.git", Auth: Auth{Token: "t"}}, "only sent over https"},
-		"impossible branch":    {Config{URL: "/x", Branch: "a..b"}, "not a name Git allows"},
-		"password is not told": {Config{URL: "ftp://ada:hunter2@example.com/x"}, "ftp://"},
+		"no URL":                {Config{}, "not a path or a Git URL"},
+		"unknown scheme":        {Config{URL: "ftp://example.com/x.git"}, "ftp:// is not supported"},
+		"token in the clear":    {Config{URL: "http://example.com/x.git", Auth: Auth{Token: "t"}}, "only sent over https"},
+		"password in the clear": {Config{URL: "http://ada:hunter2@example.com/x.git"}, "only sent over https"},
+		"token as the user":     {Config{URL: "http://hunter2@example.com/x.git"}, "only sent over https"},
+		"impossible branch":     {Config{URL: "/x", Branch: "a..b"}, "not a name Git allows"},
+		"password is not told":  {Config{URL: "ftp://ada:hunter2@example.com/x"}, "ftp://"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.cfg.Dir = t.TempDir()

@@ -91,17 +91,17 @@ func webAddress(given string, repository *url.URL) (*url.URL, error) {
 		if repository.Scheme == "ssh" {
 			return &url.URL{Scheme: "https", Host: repository.Hostname()}, nil
 		}
-		return secure(&url.URL{Scheme: repository.Scheme, Host: repository.Host})
+		return Secure(&url.URL{Scheme: repository.Scheme, Host: repository.Host})
 	}
 	u, err := url.Parse(given)
 	if err != nil || u.Hostname() == "" || (u.Scheme != "https" && u.Scheme != "http") || u.RawQuery != "" || u.User != nil {
 		return nil, fmt.Errorf("host URL: must be like https://git.example.com, without a user or a query")
 	}
-	return secure(&url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimSuffix(u.Path, "/")})
+	return Secure(&url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimSuffix(u.Path, "/")})
 }
 
-// secure turns away a host that a token would reach in the clear.
-func secure(u *url.URL) (*url.URL, error) {
+// Secure turns away a host that a token would reach in the clear.
+func Secure(u *url.URL) (*url.URL, error) {
 	if u.Scheme == "https" || loopback(u.Hostname()) {
 		return u, nil
 	}
