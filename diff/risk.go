@@ -95,7 +95,7 @@ func Risks() []Risk {
 // RiskOf is the risk of one change of the plan.
 func (p Plan) RiskOf(c Change) Risk { return max(c.risk(p.running()), p.scalesIn(c)) }
 
-// scalesIn is the risk of a schedule or scaling policy for a group that exists: AWS may end its instances by them.
+// scalesIn is the risk of a schedule, a scaling policy or a shorter lifetime for a group that exists: AWS may end its instances by them.
 func (p Plan) scalesIn(c Change) Risk {
 	var group topology.Ref
 	switch want := c.Want.(type) {
@@ -103,6 +103,11 @@ func (p Plan) scalesIn(c Change) Risk {
 		group = want.Group
 	case topology.ScalingPolicy:
 		group = want.Group
+	case topology.AutoScalingGroup:
+		have, _ := c.Have.(topology.AutoScalingGroup)
+		if from, to := have.MaxInstanceLifetime, want.MaxInstanceLifetime; to > 0 && (from == 0 || to < from) {
+			group = c.Ref
+		}
 	}
 	if group.IsZero() || c.Effect == Forbid || p.Change(group).Effect == Create {
 		return RiskNothing

@@ -25,19 +25,30 @@ func TestTheRiskOfAPlanIsThatOfItsRiskiestChange(t *testing.T) {
 	}
 	disk, lost := topology.Volume{EtcdCluster: "main", Zone: "a"}, topology.AutoScalingGroup{Name: "master-a", Role: topology.ControlPlane, Zones: []string{"a"}}
 	rule, vpc := topology.SecurityGroupRule{}, topology.VPC{Name: "ha"}
+	life := func(from, to int) []Change {
+		have, want := nodes, nodes
+		have.MaxInstanceLifetime, want.MaxInstanceLifetime = from*86400, to*86400
+		return []Change{of(InPlace, want, have, "maxInstanceLifetime")}
+	}
 	for name, c := range map[string]struct {
 		changes []Change
 		want    Risk
 	}{
-		"no change":                     {nil, RiskNothing},
-		"what is forbidden":             {[]Change{of(Forbid, nodes, nodes)}, RiskNothing},
-		"tags alone":                    {[]Change{of(InPlace, vpc, vpc, "tags[owner]")}, RiskMetadata},
-		"tags and a field":              {[]Change{of(InPlace, nodes, nodes, "tags[owner]", "max")}, RiskInPlace},
-		"a rule that goes":              {[]Change{of(Delete, nil, rule)}, RiskInPlace},
-		"a new cluster":                 {[]Change{of(Create, vpc, nil), of(Create, master, nil)}, RiskInPlace},
-		"workers that roll":             {[]Change{of(InPlace, vpc, vpc, "tags[x]"), of(Roll, nodes, nodes)}, RiskRolling},
-		"control-plane nodes that roll": {[]Change{of(Roll, nodes, nodes), of(Roll, master, master)}, RiskQuorum},
-		"a control-plane node more":     {[]Change{of(InPlace, master, master, "tags[x]"), of(Create, another, nil)}, RiskQuorum},
+		"no change":                                    {nil, RiskNothing},
+		"what is forbidden":                            {[]Change{of(Forbid, nodes, nodes)}, RiskNothing},
+		"tags alone":                                   {[]Change{of(InPlace, vpc, vpc, "tags[owner]")}, RiskMetadata},
+		"tags and a field":                             {[]Change{of(InPlace, nodes, nodes, "tags[owner]", "max")}, RiskInPlace},
+		"a lifetime is set":                            {life(0, 7), RiskRolling},
+		"a lifetime is lowered":                        {life(7, 2), RiskRolling},
+		"a lifetime is raised":                         {life(2, 7), RiskInPlace},
+		"a lifetime is removed":                        {life(7, 0), RiskInPlace},
+		"a lifetime stays":                             {life(7, 7), RiskInPlace},
+		"a new group with a lifetime":                  {[]Change{of(Create, life(0, 7)[0].Want, nil)}, RiskInPlace},
+		"a rule that goes":                             {[]Change{of(Delete, nil, rule)}, RiskInPlace},
+		"a new cluster":                                {[]Change{of(Create, vpc, nil), of(Create, master, nil)}, RiskInPlace},
+		"workers that roll":                            {[]Change{of(InPlace, vpc, vpc, "tags[x]"), of(Roll, nodes, nodes)}, RiskRolling},
+		"control-plane nodes that roll":                {[]Change{of(Roll, nodes, nodes), of(Roll, master, master)}, RiskQuorum},
+		"a control-plane node more":                    {[]Change{of(InPlace, master, master, "tags[x]"), of(Create, another, nil)}, RiskQuorum},
 		"a control-plane node more, beside its volume": {[]Change{of(InPlace, topology.Volume{EtcdCluster: "main"}, topology.Volume{EtcdCluster: "main"}, "tags[x]"), of(Create, another, nil)}, RiskQuorum},
 		"a control-plane node's group that was lost":   {[]Change{of(Create, lost, nil)}, RiskInPlace},
 		"an etcd volume that was lost":                 {[]Change{of(Create, disk, nil)}, RiskQuorum},
