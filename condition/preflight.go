@@ -32,6 +32,7 @@ var (
 	SecurityGroupMissing   = code("SecurityGroupMissing", Author, "there is no security group {id} in {region}, and no instance could be launched with it; {do}", "Quorate does not create what the manifest gives by id.", "correct the id, or leave it out")
 	SubnetFull             = code("SubnetFull", Author, "the subnet has {free}, and {needs}; {do}", "Instances, load balancers and NAT gateways each take addresses.", "free some addresses, or use a larger subnet")
 	SubnetsFull            = code("SubnetsFull", Author, "its subnets together have {free}, and {count} instances are to come; {do}", "Each instance takes an address.", "free some addresses, or give the group another subnet")
+	RangeNotFreeYet        = code("RangeNotFreeYet", Author, "it needs addresses of {other}, which is removed only at the end of the plan; {do}", "Quorate creates first and removes last, and AWS gives no address out twice.", "choose a free range, or remove {other} in one commit and add this in the next")
 	SubnetsOverlap         = code("SubnetsOverlap", Author, "its range {range} overlaps {taken} of subnet {other}, which is in the VPC already; {do}", "The subnets of a VPC share no address.", "give it a free range")
 	TypeNotOffered         = code("TypeNotOffered", Author, "AWS does not offer {types} in zone {zone}{elsewhere}; {do}", "Not every zone has every instance type.", "choose another machineType, or other subnets")
 	ZoneMissing            = code("ZoneMissing", Author, "there is no zone {zone} in {region}; {do}", "EC2 does not list this zone.", "use {zones}")

@@ -14,8 +14,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// checkRanges searches for subnets of others where new ones are to be made, in VPCs that are there.
+// checkRanges searches for what has the addresses of new ranges: what the plan removes too late, and subnets of others.
 func checkRanges(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
+	for _, old := range in.Changes {
+		for _, next := range in.Changes {
+			if old.removes() && overlap(old.Have, next.Want) {
+				f.problem(next.Ref, condition.Of(condition.RangeNotFreeYet, "other", old.Ref))
+			}
+		}
+	}
 	coming := map[string][]topology.Subnet{} // by the id of the VPC
 	leaving := map[string]bool{}
 	for _, s := range changesOf[topology.Subnet](in) {
@@ -34,6 +41,19 @@ func checkRanges(ctx context.Context, c awsapi.Clients, in Input, f *Findings) e
 		judgeRanges(subnets, slices.DeleteFunc(there, func(s ec2types.Subnet) bool { return leaving[aws.ToString(s.SubnetId)] }), f)
 	}
 	return nil
+}
+
+// overlap reports whether two subnets, or two further ranges of the VPC, share addresses.
+func overlap(a, b topology.Resource) bool {
+	switch a := a.(type) {
+	case topology.Subnet:
+		b, _ := b.(topology.Subnet)
+		return a.CIDR.Overlaps(b.CIDR) || a.IPv6CIDR != "" && a.IPv6CIDR == b.IPv6CIDR
+	case topology.VPCCIDR:
+		b, _ := b.(topology.VPCCIDR)
+		return a.CIDR.Overlaps(b.CIDR)
+	}
+	return false
 }
 
 func judgeRanges(coming []topology.Subnet, there []ec2types.Subnet, f *Findings) {

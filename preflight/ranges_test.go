@@ -43,7 +43,7 @@ func TestARangeThatIsTakenInASharedVPCIsFoundBeforeAnythingIsCreated(t *testing.
 		"the next range":              {shared, "10.0.2.0/24", nil, false},
 		"in another VPC":              {empty, "10.0.1.0/24", nil, false},
 		"the plan updates the subnet": {shared, "10.0.1.0/24", func(in *Input) { in.Changes[0].Have = in.Changes[0].Want }, false},
-		"the plan deletes the subnet": {shared, "10.0.1.0/24", func(in *Input) { in.Changes = append(in.Changes, Change{Ref: old.Ref(), Have: old}) }, false},
+		"the plan deletes the subnet, which is told otherwise": {shared, "10.0.1.0/24", func(in *Input) { in.Changes = append(in.Changes, Change{Ref: old.Ref(), Have: old}) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			vpc := topology.VPC{Name: c.vpc, Ownership: topology.Shared}
@@ -63,5 +63,34 @@ func TestARangeThatIsTakenInASharedVPCIsFoundBeforeAnythingIsCreated(t *testing.
 				}
 			}
 		})
+	}
+}
+
+func TestARangeCannotBeHandedOnWithinOnePlan(t *testing.T) {
+	subnet := func(name, cidr, ipv6 string) topology.Resource {
+		prefix, _ := netip.ParsePrefix(cidr)
+		return topology.Subnet{Name: name, CIDR: prefix, IPv6CIDR: ipv6, Ownership: topology.Owned}
+	}
+	added := func(cidr string) topology.Resource {
+		return topology.VPCCIDR{CIDR: netip.MustParsePrefix(cidr), Ownership: topology.Owned}
+	}
+	for name, c := range map[string]struct {
+		goes, comes topology.Resource
+		refused     bool
+	}{
+		"a subnet is renamed":             {subnet("a", "10.0.1.0/24", ""), subnet("b", "10.0.1.0/24", ""), true},
+		"it keeps a part of its range":    {subnet("a", "10.0.1.0/24", ""), subnet("b", "10.0.1.0/25", ""), true},
+		"it keeps its IPv6 range":         {subnet("a", "", "/64#1"), subnet("b", "", "/64#1"), true},
+		"it gets another range":           {subnet("a", "10.0.1.0/24", ""), subnet("b", "10.0.2.0/24", ""), false},
+		"it gets another IPv6 range":      {subnet("a", "", "/64#1"), subnet("b", "", "/64#2"), false},
+		"a range of the VPC is widened":   {added("10.1.0.0/17"), added("10.1.0.0/16"), true},
+		"a range of the VPC is exchanged": {added("10.1.0.0/16"), added("10.2.0.0/16"), false},
+	} {
+		in, found := Input{Changes: []Change{{Ref: c.goes.Ref(), Have: c.goes}, {Ref: c.comes.Ref(), Want: c.comes}}}, Findings{}
+		err := checkRanges(t.Context(), awsapi.Clients{}, in, &found)
+		got := strings.Join(reasons(found), "\n")
+		if err != nil || (got != "") != c.refused || c.refused && !strings.Contains(got, "remove "+c.goes.Ref().String()+" in one commit") {
+			t.Errorf("%s: %q, %v", name, got, err)
+		}
 	}
 }
