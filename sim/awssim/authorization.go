@@ -24,7 +24,7 @@ func (r *Region) Enforce(documents []byte) error {
 // rightsOf is what the holder of a key may do.
 func (w *world) rightsOf(keyID string) (policy, error) {
 	session, isRole := strings.CutPrefix(w.region.principals[keyID], strings.Replace(w.iamARN("assumed-role/"), ":iam:", ":sts:", 1))
-	if !isRole {
+	if !isRole || w.region.rights == nil {
 		return w.region.rights, nil
 	}
 	name, _, _ := strings.Cut(session, "/")
@@ -71,7 +71,7 @@ var s3Actions = map[string]string{
 // permit asks IAM about a call, and about what AWS does in the caller's name along the way.
 func (w *world) permit(input any) error {
 	call := w.region.calling
-	if w.region.rights == nil || call.Operation == "GetCallerIdentity" {
+	if w.region.rights == nil && w.region.denied == nil || call.Operation == "GetCallerIdentity" {
 		return nil
 	}
 	rights, err := w.rightsOf(call.KeyID)
@@ -121,11 +121,21 @@ func (w *world) questions(service, operation string, in request) (list []questio
 // refusal is nil if all is allowed, and else names the first thing that is not, as AWS does.
 func (w *world) refusal(rights policy, questions []question) error {
 	for _, q := range questions {
-		if allowed, why := rights.verdict(q); !allowed {
+		if allowed, why := w.verdict(rights, q); !allowed {
 			return deniedCall(w.region.calling.Service, w.region.principal(w.region.calling.KeyID), q.action, q.resource, why)
 		}
 	}
 	return nil
+}
+
+// verdict is that of the caller's policies, where they are enforced, unless the action is denied to everybody.
+func (w *world) verdict(rights policy, q question) (allowed bool, why string) {
+	service, operation, _ := strings.Cut(q.action, ":")
+	if w.region.denied != nil && w.region.denied(Call{Service: service, Operation: operation}) {
+		return false, "with an explicit deny in a service control policy"
+	}
+	allowed, why = rights.verdict(q)
+	return allowed || w.region.rights == nil, why
 }
 
 // deniedCall is a service's refusal of a call that IAM does not allow. Only EC2 keeps some of it in a code, which

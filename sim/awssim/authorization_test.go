@@ -12,6 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
+
+	"github.com/quorate/quorate/sim/awssim"
 )
 
 // allowing is a policy of statements that say no more than this.
@@ -83,6 +85,13 @@ func TestWhoMakesAGroupMustBeAllowedToStartItsInstances(t *testing.T) {
 		AutoScalingGroupName: aws.String("masters"), MinSize: aws.Int32(0), MaxSize: aws.Int32(1), VPCZoneIdentifier: subnet,
 		LaunchTemplate: &scalingtypes.LaunchTemplateSpecification{LaunchTemplateName: aws.String("masters"), Version: aws.String("1")},
 	}
+	for operation, missing := range map[string]string{"CreateServiceLinkedRole": "to perform: iam:CreateServiceLinkedRole", "PassRole": "to use launch template"} {
+		w.SetDenied(func(c awssim.Call) bool { return c.Operation == operation })
+		if _, err := groups.CreateAutoScalingGroup(ctx, in); err == nil || !strings.Contains(err.Error(), missing) {
+			t.Errorf("%s is denied to everybody: %v", operation, err)
+		}
+	}
+	w.SetDenied(nil)
 	for _, c := range []struct{ allowed, missing string }{
 		{"autoscaling:*", "to perform: iam:CreateServiceLinkedRole"},
 		{"autoscaling:*,iam:CreateServiceLinkedRole", "You are not authorized to use launch template: lt-"},

@@ -26,10 +26,20 @@ var serviceRoles = map[string][2]string{
 	"elasticloadbalancing:CreateLoadBalancer": {"elasticloadbalancing.amazonaws.com", "AWSServiceRoleForElasticLoadBalancing"},
 }
 
+// serviceRole is the one of that name, or nil. Here it lasts as long as there is a thing of its sort.
+func (w *world) serviceRole(name string) *role {
+	things := map[string]int{"autoscaling.amazonaws.com": len(w.ScalingGroups), "elasticloadbalancing.amazonaws.com": len(w.LoadBalancers) + len(w.Classic)}
+	for _, made := range serviceRoles {
+		if path := "/aws-service-role/" + made[0] + "/"; made[1] == name && things[made[0]] > 0 {
+			return &role{Name: name, Path: path, ARN: w.iamARN("role" + path + name)}
+		}
+	}
+	return nil
+}
+
 // along are the questions about what no parameter names.
 func (w *world) along(service, operation string, in request) (list []question) {
-	first := service == "autoscaling" && len(w.ScalingGroups) == 0 || service == "elasticloadbalancing" && len(w.LoadBalancers)+len(w.Classic) == 0
-	if made, makes := serviceRoles[service+":"+operation]; makes && first {
+	if made, makes := serviceRoles[service+":"+operation]; makes && w.serviceRole(made[1]) == nil {
 		role := subject{arn: w.iamARN("role/aws-service-role/" + made[0] + "/" + made[1])}
 		list = append(list, w.ask("iam:CreateServiceLinkedRole", role, "iam:awsservicename", made[0]))
 	}

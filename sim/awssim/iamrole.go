@@ -163,6 +163,9 @@ type roleNameInput struct {
 }
 
 func (w *world) getRole(in roleNameInput) (roleOutput, error) {
+	if r := w.serviceRole(in.RoleName); r != nil {
+		return roleOutput{w.roleXML(r)}, nil
+	}
 	r, err := w.role(in.RoleName)
 	if err != nil {
 		return roleOutput{}, err

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// SetDenied says what IAM denies to everybody, for who asks IAM beforehand. That the calls themselves are denied is the
-// business of [Region.SetIntercept].
+// SetDenied says what IAM denies to everybody, also where AWS asks for it in the caller's name along the way; nil for
+// nothing.
 func (r *Region) SetDenied(denied func(Call) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -34,9 +34,17 @@ type simulatePolicyOutput struct {
 }
 
 type evaluationXML struct {
-	Action   string          `xml:"EvalActionName"`
+	Action   string                  `xml:"EvalActionName"`
+	Resource string                  `xml:"EvalResourceName"`
+	Decision string                  `xml:"EvalDecision"`
+	Unsaid   members[string]         `xml:"MissingContextValues"`
+	Named    members[namedResultXML] `xml:"ResourceSpecificResults"`
+}
+
+// namedResultXML has the keys that are missing, in the place of the evaluation, if the question names a resource.
+type namedResultXML struct {
 	Resource string          `xml:"EvalResourceName"`
-	Decision string          `xml:"EvalDecision"`
+	Decision string          `xml:"EvalResourceDecision"`
 	Unsaid   members[string] `xml:"MissingContextValues"`
 }
 
@@ -76,12 +84,16 @@ func (w *world) evaluation(rights policy, q question) evaluationXML {
 	if w.region.rights == nil {
 		return e
 	}
-	e.Unsaid.Members = rights.unsaid(q)
 	if allowed, why := rights.verdict(q); !allowed {
 		e.Decision = "implicitDeny"
 		if strings.Contains(why, "explicit deny") {
 			e.Decision = "explicitDeny"
 		}
+	}
+	if unsaid := (members[string]{rights.unsaid(q)}); q.resource == "*" {
+		e.Unsaid = unsaid
+	} else {
+		e.Named.Members = []namedResultXML{{q.resource, e.Decision, unsaid}}
 	}
 	return e
 }

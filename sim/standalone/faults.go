@@ -99,7 +99,11 @@ func (s *switchboard) set(f Faults) error {
 	defer s.mu.Unlock()
 	s.now = f
 	s.region.SetIntercept(f.intercept)
-	s.region.SetDenied(f.denies)
+	var denied func(awssim.Call) bool
+	if len(f.Deny) > 0 {
+		denied = f.denies
+	}
+	s.region.SetDenied(denied)
 	s.region.SetStaleReads(f.Stale.Duration)
 	quotas := map[string]float64{}
 	for code, value := range f.Quotas {
