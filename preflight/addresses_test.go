@@ -92,11 +92,8 @@ func TestAnImageOfAnotherArchitectureIsFound(t *testing.T) {
 	}
 }
 
-// unasked are the kinds of which IAM cannot tell by a name, or that come with another one.
-var unasked = []topology.Kind{
-	topology.KindClassicELB, topology.KindListener, topology.KindDNSRecord, topology.KindZoneAssociation, topology.KindVPCCIDR,
-	topology.KindScalingPolicy, topology.KindScheduledAction, topology.KindLifecycleHook, topology.KindStoreSecret, topology.KindStoreFile,
-}
+// unasked are the kinds that a bucket's own policy may allow, of which IAM cannot tell.
+var unasked = []topology.Kind{topology.KindStoreSecret, topology.KindStoreFile}
 
 func TestIAMIsAskedAboutEveryKindOrNamedHere(t *testing.T) {
 	for _, kind := range topology.Kinds() {

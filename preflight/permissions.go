@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -22,6 +23,8 @@ import (
 type permit struct {
 	// on names the resource as policies do: SERVICE:NAME. Where the name ends in a slash, the id comes behind it.
 	on func(topology.Resource) string
+	// through is the kind of what IAM is asked about, where that is something that the resource refers to.
+	through topology.Kind
 	// The actions are separated by white space; those of update go by how the paths of fields begin.
 	create, remove string
 	update         map[string]string
@@ -34,12 +37,27 @@ func on[T topology.Resource](name func(T) string) func(topology.Resource) string
 // anyID ends the names of things to which AWS gives an id when it makes them.
 const anyID = "0000000000000000"
 
-func groupName(group string) string {
-	return "autoscaling:autoScalingGroup:" + anyID + ":autoScalingGroupName/" + group
+func groupName(group topology.Resource) string {
+	return "autoscaling:autoScalingGroup:" + anyID + ":autoScalingGroupName/" + group.Ref().Name
 }
+
+func onGroup(put, remove string) permit {
+	return permit{on: groupName, through: topology.KindAutoScalingGroup, create: put, remove: remove, update: map[string]string{"": put}}
+}
+
+func inZone(topology.Resource) string { return "route53:hostedzone/" }
 
 func inEC2(what string) func(topology.Resource) string {
 	return func(topology.Resource) string { return "ec2:" + what + "/" }
+}
+
+const changeRecords = "route53:ChangeResourceRecordSets"
+
+// serviceRoles are those that AWS makes in the caller's name with the first resource of a kind in an account.
+var serviceRoles = map[topology.Kind]string{
+	topology.KindAutoScalingGroup: "autoscaling.amazonaws.com/" + scalingRole,
+	topology.KindLoadBalancer:     "elasticloadbalancing.amazonaws.com/AWSServiceRoleForElasticLoadBalancing",
+	topology.KindClassicELB:       "elasticloadbalancing.amazonaws.com/AWSServiceRoleForElasticLoadBalancing",
 }
 
 // permits has a row for every kind whose service goes by what a role may do. What a queue or a bucket allows by a policy of
@@ -47,7 +65,7 @@ func inEC2(what string) func(topology.Resource) string {
 var permits = map[topology.Kind]permit{
 	topology.KindDHCPOptions: {on: inEC2("dhcp-options"), create: "ec2:CreateDhcpOptions", remove: "ec2:DeleteDhcpOptions"},
 	topology.KindVPC: {
-		on: inEC2("vpc"), create: "ec2:CreateVpc ec2:AssociateDhcpOptions", remove: "ec2:DeleteVpc",
+		on: inEC2("vpc"), create: "ec2:CreateVpc ec2:AssociateDhcpOptions ec2:ModifyVpcAttribute", remove: "ec2:DeleteVpc",
 		update: map[string]string{"dhcpOptions": "ec2:AssociateDhcpOptions", "dns": "ec2:ModifyVpcAttribute"},
 	},
 	topology.KindInternetGateway: {
@@ -57,7 +75,8 @@ var permits = map[topology.Kind]permit{
 	topology.KindEgressOnlyGateway: {
 		on: inEC2("egress-only-internet-gateway"), create: "ec2:CreateEgressOnlyInternetGateway", remove: "ec2:DeleteEgressOnlyInternetGateway",
 	},
-	topology.KindSubnet:     {on: inEC2("subnet"), create: "ec2:CreateSubnet", remove: "ec2:DeleteSubnet"},
+	topology.KindVPCCIDR:    {on: inEC2("vpc"), through: topology.KindVPC, create: "ec2:AssociateVpcCidrBlock", remove: "ec2:DisassociateVpcCidrBlock"},
+	topology.KindSubnet:     {on: inEC2("subnet"), create: "ec2:CreateSubnet ec2:ModifySubnetAttribute", remove: "ec2:DeleteSubnet"},
 	topology.KindElasticIP:  {on: inEC2("elastic-ip"), create: "ec2:AllocateAddress", remove: "ec2:ReleaseAddress"},
 	topology.KindNATGateway: {on: inEC2("natgateway"), create: "ec2:CreateNatGateway", remove: "ec2:DeleteNatGateway"},
 	topology.KindRouteTable: {
@@ -65,7 +84,7 @@ var permits = map[topology.Kind]permit{
 		update: map[string]string{"routes": "ec2:CreateRoute ec2:ReplaceRoute", "subnets": "ec2:AssociateRouteTable"},
 	},
 	topology.KindSecurityGroup:     {on: inEC2("security-group"), create: "ec2:CreateSecurityGroup", remove: "ec2:DeleteSecurityGroup"},
-	topology.KindSecurityGroupRule: {on: inEC2("security-group-rule"), create: "ec2:AuthorizeSecurityGroupIngress", remove: "ec2:RevokeSecurityGroupIngress"},
+	topology.KindSecurityGroupRule: {on: inEC2("security-group"), through: topology.KindSecurityGroup, create: "ec2:AuthorizeSecurityGroupIngress", remove: "ec2:RevokeSecurityGroupIngress"},
 	topology.KindKeyPair:           {on: inEC2("key-pair"), create: "ec2:ImportKeyPair", remove: "ec2:DeleteKeyPair"},
 	topology.KindVolume: {on: inEC2("volume"), create: "ec2:CreateVolume", update: map[string]string{
 		"type": "ec2:ModifyVolume", "sizeGiB": "ec2:ModifyVolume", "iops": "ec2:ModifyVolume", "throughput": "ec2:ModifyVolume",
@@ -75,36 +94,51 @@ var permits = map[topology.Kind]permit{
 		update: map[string]string{"": "ec2:CreateLaunchTemplateVersion ec2:ModifyLaunchTemplate"},
 	},
 	topology.KindIAMRole: {
-		on: on(func(r topology.IAMRole) string { return "iam:role/" + r.Name }), create: "iam:CreateRole iam:TagRole iam:PutRolePolicy", remove: "iam:DeleteRole",
+		on: on(func(r topology.IAMRole) string { return "iam:role/" + r.Name }), create: "iam:CreateRole iam:TagRole iam:PutRolePolicy", remove: "iam:DeleteRolePolicy iam:DeleteRole",
 		update: map[string]string{"inlinePolicies": "iam:PutRolePolicy", "managedPolicies": "iam:AttachRolePolicy", "trustPolicy": "iam:UpdateAssumeRolePolicy"},
 	},
 	topology.KindInstanceProfile: {
 		on:     on(func(r topology.InstanceProfile) string { return "iam:instance-profile/" + r.Name }),
-		create: "iam:CreateInstanceProfile iam:AddRoleToInstanceProfile", remove: "iam:DeleteInstanceProfile",
+		create: "iam:CreateInstanceProfile iam:TagInstanceProfile iam:AddRoleToInstanceProfile", remove: "iam:RemoveRoleFromInstanceProfile iam:DeleteInstanceProfile",
 	},
 	topology.KindOIDCProvider: {
 		on: on(func(r topology.OIDCProvider) string {
 			return "iam:oidc-provider/" + strings.TrimPrefix(r.Issuer, "https://")
 		}),
-		create: "iam:CreateOpenIDConnectProvider", remove: "iam:DeleteOpenIDConnectProvider",
+		create: "iam:CreateOpenIDConnectProvider iam:TagOpenIDConnectProvider", remove: "iam:DeleteOpenIDConnectProvider",
 	},
-	topology.KindQueue: {on: on(func(r topology.Queue) string { return "sqs:" + r.Name }), create: "sqs:CreateQueue", remove: "sqs:DeleteQueue"},
+	topology.KindQueue: {on: on(func(r topology.Queue) string { return "sqs:" + r.Name }), create: "sqs:CreateQueue sqs:TagQueue", remove: "sqs:DeleteQueue"},
 	topology.KindEventRule: {
-		on: on(func(r topology.EventRule) string { return "events:rule/" + r.Name }), create: "events:PutRule events:PutTargets", remove: "events:DeleteRule",
+		on: on(func(r topology.EventRule) string { return "events:rule/" + r.Name }), create: "events:PutRule events:TagResource events:PutTargets", remove: "events:RemoveTargets events:DeleteRule",
 	},
 	topology.KindTargetGroup: {
 		on:     on(func(r topology.TargetGroup) string { return "elasticloadbalancing:targetgroup/" + r.Name + "/" + anyID }),
-		create: "elasticloadbalancing:CreateTargetGroup", remove: "elasticloadbalancing:DeleteTargetGroup",
+		create: "elasticloadbalancing:CreateTargetGroup elasticloadbalancing:AddTags elasticloadbalancing:ModifyTargetGroupAttributes", remove: "elasticloadbalancing:DeleteTargetGroup",
 	},
 	topology.KindLoadBalancer: {
 		on: on(func(r topology.LoadBalancer) string {
 			return "elasticloadbalancing:loadbalancer/net/" + r.AWSName + "/" + anyID
 		}),
-		create: "elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:CreateListener", remove: "elasticloadbalancing:DeleteLoadBalancer",
+		create: "elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:ModifyLoadBalancerAttributes", remove: "elasticloadbalancing:DeleteLoadBalancer",
 	},
-	topology.KindAlarm: {on: on(func(r topology.Alarm) string { return "cloudwatch:alarm:" + r.Name }), create: "cloudwatch:PutMetricAlarm", remove: "cloudwatch:DeleteAlarms"},
+	topology.KindListener: { // a new one is asked for on its load balancer: see along
+		on: on(func(r topology.LoadBalancer) string {
+			return "elasticloadbalancing:listener/net/" + r.AWSName + "/" + anyID + "/" + anyID
+		}),
+		through: topology.KindLoadBalancer, remove: "elasticloadbalancing:DeleteListener", update: map[string]string{"": "elasticloadbalancing:ModifyListener"},
+	},
+	topology.KindClassicELB: {
+		on: on(func(r topology.ClassicELB) string { return "elasticloadbalancing:loadbalancer/" + r.AWSName }), remove: "elasticloadbalancing:DeleteLoadBalancer",
+		create: "elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:ConfigureHealthCheck elasticloadbalancing:ModifyLoadBalancerAttributes",
+	},
+	topology.KindDNSRecord:       {on: inZone, create: changeRecords, remove: changeRecords, update: map[string]string{"": changeRecords}},
+	topology.KindZoneAssociation: {on: inZone, create: "route53:AssociateVPCWithHostedZone", remove: "route53:DisassociateVPCFromHostedZone"},
+	topology.KindLifecycleHook:   onGroup("autoscaling:PutLifecycleHook", "autoscaling:DeleteLifecycleHook"),
+	topology.KindScalingPolicy:   onGroup("autoscaling:PutScalingPolicy", "autoscaling:DeletePolicy"),
+	topology.KindScheduledAction: onGroup("autoscaling:PutScheduledUpdateGroupAction", "autoscaling:DeleteScheduledAction"),
+	topology.KindAlarm:           {on: on(func(r topology.Alarm) string { return "cloudwatch:alarm:" + r.Name }), create: "cloudwatch:PutMetricAlarm cloudwatch:TagResource", remove: "cloudwatch:DeleteAlarms"},
 	topology.KindAutoScalingGroup: {
-		on: on(func(r topology.AutoScalingGroup) string { return groupName(r.Name) }), create: "autoscaling:CreateAutoScalingGroup", remove: "autoscaling:DeleteAutoScalingGroup",
+		on: groupName, create: "autoscaling:CreateAutoScalingGroup autoscaling:EnableMetricsCollection", remove: "autoscaling:DeleteAutoScalingGroup",
 		update: map[string]string{
 			"": "autoscaling:UpdateAutoScalingGroup", "instances": "autoscaling:TerminateInstanceInAutoScalingGroup", "surplus": "autoscaling:TerminateInstanceInAutoScalingGroup",
 			"template": "autoscaling:CreateOrUpdateTags autoscaling:DeleteTags", "suspendedProcesses": "autoscaling:SuspendProcesses autoscaling:ResumeProcesses",
@@ -117,76 +151,115 @@ func (p permit) actions(c Change) []string {
 	if rule, is := c.either().(topology.SecurityGroupRule); is && rule.Direction == topology.Egress {
 		p.create, p.remove = "ec2:AuthorizeSecurityGroupEgress", "ec2:RevokeSecurityGroupEgress"
 	}
+	var list []string
+	if c.has("tags[") && strings.HasPrefix(p.create, "ec2:") && p.through == "" {
+		list = append(list, "ec2:CreateTags")
+	}
 	switch {
 	case c.creates() && topology.Owner(c.Want) == topology.Owned:
-		return strings.Fields(p.create)
+		return append(list, strings.Fields(p.create)...)
 	case c.removes():
 		return strings.Fields(p.remove)
 	case c.creates():
 		return nil
 	}
-	var list []string
-	for path, actions := range p.update {
-		if c.has(path) {
+	for field, actions := range p.update {
+		if c.has(field) {
 			list = append(list, strings.Fields(actions)...)
 		}
-	}
-	if c.has("tags[") && strings.HasPrefix(p.create, "ec2:") {
-		list = append(list, "ec2:CreateTags")
 	}
 	return list
 }
 
 // task is what the first change of a kind needs, which stands for the others.
 type task struct {
-	change  Change
-	on      string         // see permit
-	actions map[string]int // how many changes need each
+	ref     topology.Ref      // of the change
+	about   topology.Resource // whose id and tags count
+	on      string            // see permit
+	actions map[string]int    // how many changes need each
+	doubted bool              // IAM has not allowed them all
 }
 
-// tasks are by kind. Instances are no kind of the topology; they have the tags of their group.
+// tasks are by kind. What is no kind of the topology has a word of its own; instances have the tags of their group.
 type tasks map[topology.Kind]*task
 
-func (t tasks) add(kind topology.Kind, c Change, on string, actions ...string) {
+func (t tasks) add(kind topology.Kind, c Change, about topology.Resource, on string, actions ...string) {
 	for _, action := range actions {
 		if t[kind] == nil {
-			t[kind] = &task{c, on, map[string]int{}}
+			t[kind] = &task{ref: c.Ref, about: about, on: on, actions: map[string]int{}}
 		}
 		t[kind].actions[action]++
 	}
 }
 
-func (t tasks) need(c Change, actions ...string) {
-	if len(actions) > 0 {
-		t.add(c.Ref.Kind, c, permits[c.Ref.Kind].on(c.either()), actions...)
+func (t tasks) need(in Input, c Change, actions ...string) {
+	p, r := permits[c.Ref.Kind], c.either()
+	if rule, is := r.(topology.SecurityGroupRule); is {
+		r = topology.SecurityGroupRule{Group: rule.Group} // its peer may be of others
 	}
+	if about := in.reached(r, cmp.Or(p.through, c.Ref.Kind)); about != nil && len(actions) > 0 {
+		t.add(c.Ref.Kind, c, about, p.on(about), actions...)
+	}
+}
+
+// reached is the first resource of a kind to which references lead from r, which counts too; nil if there is none.
+func (in Input) reached(r topology.Resource, kind topology.Kind) (found topology.Resource) {
+	if r == nil || r.Ref().Kind == kind {
+		return r
+	}
+	for _, ref := range topology.Needs(r) {
+		want, _ := in.Want.Get(ref)
+		have, _ := in.Have.Topology.Get(ref)
+		found = cmp.Or(found, in.reached(cmp.Or(want, have), kind))
+	}
+	return found
 }
 
 func tasksOf(in Input) tasks {
 	t := tasks{}
 	for _, c := range in.Changes {
-		t.need(c, permits[c.Ref.Kind].actions(c)...)
+		t.need(in, c, permits[c.Ref.Kind].actions(c)...)
+		t.along(in, c)
 		if group, is := c.Want.(topology.AutoScalingGroup); is && c.has("instances") {
-			t.roll(c, group, in.Want)
+			t.roll(in, c, group)
 		}
 	}
 	return t
 }
 
+// along adds what a change needs on other resources than that of its row.
+func (t tasks) along(in Input, c Change) {
+	kind := c.Ref.Kind
+	if kind == topology.KindInstanceProfile && c.has("role") || kind == topology.KindAutoScalingGroup && c.has("template") {
+		if role := in.reached(c.Want, topology.KindIAMRole); role != nil && topology.Owner(role) == topology.Owned { // others may have a path
+			t.add("passed role", c, role, permits[topology.KindIAMRole].on(role), "iam:PassRole")
+		}
+	}
+	if role := serviceRoles[kind]; role != "" && c.creates() {
+		t.add(topology.Kind(role), c, c.Want, "iam:role/aws-service-role/"+role, "iam:CreateServiceLinkedRole")
+	}
+	if balancer := in.reached(c.Want, topology.KindLoadBalancer); kind == topology.KindListener && c.creates() && balancer != nil {
+		t.add("new listener", c, balancer, permits[topology.KindLoadBalancer].on(balancer), "elasticloadbalancing:CreateListener")
+	}
+}
+
 // roll adds what the replacement of instances needs on its way.
-func (t tasks) roll(c Change, group topology.AutoScalingGroup, want topology.Topology) {
+func (t tasks) roll(in Input, c Change, group topology.AutoScalingGroup) {
 	if group.Role != topology.ControlPlane {
-		t.need(c, "autoscaling:DetachInstances")
-		t.add("instance", c, "ec2:instance/i-"+anyID, "ec2:CreateTags", "ec2:TerminateInstances")
+		t.need(in, c, "autoscaling:DetachInstances")
+		t.add("instance", c, group, "ec2:instance/i-"+anyID, "ec2:CreateTags", "ec2:TerminateInstances")
 		return
 	}
-	t.add("instance", c, "ec2:instance/i-"+anyID, "ec2:CreateTags", "ec2:DeleteTags")
-	if volumes := topology.EtcdVolumes(want); len(volumes) > 0 {
-		t.need(Change{Ref: volumes[0].Ref(), Want: volumes[0]}, "ec2:CreateSnapshot")
+	t.add("instance", c, group, "ec2:instance/i-"+anyID, "ec2:CreateTags", "ec2:DeleteTags")
+	if volumes := topology.EtcdVolumes(in.Want); len(volumes) > 0 {
+		t.need(in, Change{Ref: volumes[0].Ref(), Want: volumes[0]}, "ec2:CreateSnapshot")
+	}
+	if classic := in.reached(group, topology.KindClassicELB); classic != nil && topology.Owner(classic) == topology.Owned {
+		t.need(in, Change{Ref: classic.Ref(), Want: classic}, "elasticloadbalancing:DeregisterInstancesFromLoadBalancer", "elasticloadbalancing:RegisterInstancesWithLoadBalancer")
 	}
 	for _, ref := range group.TargetGroups {
-		if target, found := want.Get(ref); found && topology.Owner(target) == topology.Owned {
-			t.need(Change{Ref: ref, Want: target}, "elasticloadbalancing:DeregisterTargets", "elasticloadbalancing:RegisterTargets")
+		if target, found := in.Want.Get(ref); found && topology.Owner(target) == topology.Owned {
+			t.need(in, Change{Ref: ref, Want: target}, "elasticloadbalancing:DeregisterTargets", "elasticloadbalancing:RegisterTargets")
 			return
 		}
 	}
@@ -202,6 +275,13 @@ func checkPermissions(ctx context.Context, c awsapi.Clients, in Input, f *Findin
 	if err != nil || who == "" {
 		return err
 	}
+	maps.DeleteFunc(tasks, func(_ topology.Kind, t *task) bool {
+		if t.actions["iam:CreateServiceLinkedRole"] == 0 {
+			return false
+		}
+		_, err := c.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: aws.String(path.Base(t.on))})
+		return !awsapi.NotFound(err) // only a role that is known to be absent has to be made
+	})
 	kinds := slices.Sorted(maps.Keys(tasks))
 	denied, err := awsapi.Each(ctx, kinds, func(ctx context.Context, kind topology.Kind) ([]string, error) {
 		return tasks[kind].ask(ctx, c.IAM, in, who)
@@ -209,14 +289,14 @@ func checkPermissions(ctx context.Context, c awsapi.Clients, in Input, f *Findin
 	if err != nil {
 		return err
 	}
-	if in.ReadOnly && !slices.ContainsFunc(denied, func(actions []string) bool { return len(actions) == 0 }) {
+	if in.ReadOnly && len(slices.Concat(denied...)) > 0 && !slices.ContainsFunc(kinds, func(kind topology.Kind) bool { return !tasks[kind].doubted }) {
 		f.warn("this role may change nothing, and what the role that applies the plan may do was not checked; quorate iam-policy --apply prints what it needs")
 		return nil
 	}
 	for i, kind := range kinds {
 		for _, action := range denied[i] {
 			n := tasks[kind].actions[action]
-			f.problem(tasks[kind].change.Ref, condition.Of(condition.PermissionMissing, "action", action, "changes", printable.Count(n, "change needs", "changes need"), "how", awsapi.Remedy(action)))
+			f.problem(tasks[kind].ref, condition.Of(condition.PermissionMissing, "action", action, "changes", printable.Count(n, "change needs", "changes need"), "how", awsapi.Remedy(action)))
 		}
 	}
 	return nil
@@ -247,39 +327,54 @@ func principal(ctx context.Context, c awsapi.Clients) (string, error) {
 // ask tells the actions that IAM would deny. One that depends on something that cannot be known beforehand, as the address
 // of the caller, is not among them.
 func (t *task) ask(ctx context.Context, api *iam.Client, in Input, who string) ([]string, error) {
-	r := t.change.either()
 	part := strings.SplitN(who, ":", 6) // arn:PARTITION:iam::ACCOUNT:NAME
 	service, name, _ := strings.Cut(t.on, ":")
-	if strings.HasSuffix(name, "/") {
-		name += cmp.Or(in.Have.Bindings[r.Ref()], anyID)
-	}
-	region := in.Region
-	if service == "iam" {
+	id, region, account := in.Have.Bindings[t.about.Ref()], in.Region, part[4]
+	switch service {
+	case "iam":
 		region = ""
+	case "route53":
+		id, region, account = in.Have.Bindings[topology.HostedZoneRef(in.Cluster)], "", ""
+	}
+	if strings.HasSuffix(name, "/") {
+		name += cmp.Or(id, anyID)
 	}
 	out, err := api.SimulatePrincipalPolicy(ctx, &iam.SimulatePrincipalPolicyInput{
 		PolicySourceArn: &who, ActionNames: slices.Sorted(maps.Keys(t.actions)),
-		ResourceArns:   []string{strings.Join([]string{part[0], part[1], service, region, part[4], name}, ":")},
-		ContextEntries: circumstances(who, service, in.Region, topology.Labels(r)),
+		ResourceArns:   []string{strings.Join([]string{part[0], part[1], service, region, account, name}, ":")},
+		ContextEntries: t.circumstances(who, service, in.Region),
 	})
 	if err != nil {
 		return nil, err
 	}
 	var denied []string
 	for _, result := range out.EvaluationResults {
-		if result.EvalDecision != iamtypes.PolicyEvaluationDecisionTypeAllowed && len(result.MissingContextValues) == 0 {
+		unknown := len(result.MissingContextValues) > 0 || // where a resource is named, IAM tells it with that
+			slices.ContainsFunc(result.ResourceSpecificResults, func(r iamtypes.ResourceSpecificResult) bool { return len(r.MissingContextValues) > 0 })
+		allowed := result.EvalDecision == iamtypes.PolicyEvaluationDecisionTypeAllowed
+		if t.doubted = t.doubted || !allowed; !allowed && !unknown {
 			denied = append(denied, aws.ToString(result.EvalActionName))
 		}
 	}
 	return denied, nil
 }
 
-// circumstances are what conditions of policies ask for: who it is, the region, and the tags that a thing has or gets.
-func circumstances(who, service, region string, tags topology.Tags) []iamtypes.ContextEntry {
+// circumstances are what conditions of policies ask for: who it is, the region, the tags that a thing has or gets, the name
+// of a record, and the service that a role is for.
+func (t *task) circumstances(who, service, region string) []iamtypes.ContextEntry {
+	tags := topology.Labels(t.about)
 	entry := func(key string, kind iamtypes.ContextKeyTypeEnum, values ...string) iamtypes.ContextEntry {
 		return iamtypes.ContextEntry{ContextKeyName: &key, ContextKeyType: kind, ContextKeyValues: values}
 	}
 	list := []iamtypes.ContextEntry{entry("aws:PrincipalArn", iamtypes.ContextKeyTypeEnumString, who), entry("aws:RequestedRegion", iamtypes.ContextKeyTypeEnumString, region)}
+	switch record, is := t.about.(topology.DNSRecord); {
+	case is:
+		list = append(list, entry(changeRecords+"NormalizedRecordNames", iamtypes.ContextKeyTypeEnumStringList, strings.ToLower(record.Name)))
+	case t.actions["iam:PassRole"] > 0:
+		list = append(list, entry("iam:PassedToService", iamtypes.ContextKeyTypeEnumString, "ec2.amazonaws.com"))
+	case t.actions["iam:CreateServiceLinkedRole"] > 0:
+		return append(list, entry("iam:AWSServiceName", iamtypes.ContextKeyTypeEnumString, path.Base(path.Dir(t.on))))
+	}
 	if len(tags) > 0 {
 		list = append(list, entry("aws:TagKeys", iamtypes.ContextKeyTypeEnumStringList, slices.Sorted(maps.Keys(tags))...))
 	}

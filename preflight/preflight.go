@@ -35,7 +35,7 @@ func (c Change) has(path string) bool {
 
 // Input is a plan, with what it was made from.
 type Input struct {
-	Region string
+	Cluster, Region string
 	// ReadOnly says that another role may carry the plan out, so that it is no problem if this one may do nothing.
 	ReadOnly bool
 	Changes  []Change

@@ -15,7 +15,7 @@ type Preflight func(ctx context.Context, in preflight.Input) (preflight.Findings
 // preflight refuses what AWS would not let happen, so that nothing of the plan is begun. A plan without
 // changes is not asked about.
 func (p Planner) preflight(ctx context.Context, planned *Planned) error {
-	in := preflight.Input{Region: planned.Cluster.Region, Changes: coming(planned.Plan), Want: planned.Cluster.Topology, Have: planned.State}
+	in := preflight.Input{Cluster: planned.Cluster.Name, Region: planned.Cluster.Region, Changes: coming(planned.Plan), Want: planned.Cluster.Topology, Have: planned.State}
 	if p.Preflight == nil || len(in.Changes) == 0 {
 		return nil
 	}
