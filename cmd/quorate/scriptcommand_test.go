@@ -237,7 +237,7 @@ func pushCommand(ts *testscript.TestScript, neg bool, args []string) {
 // pageCommand is: page FILE [PROGRAM…]
 //
 // It runs every command of a page of docs/, as a reader types them one after another: the code blocks marked sh. Each must
-// succeed, or exit 2 as plans with changes do. make only has to know what it is asked to build, for the programs are there.
+// succeed, but quorate plan may exit 2. make only has to know what it is asked to build, for the programs are there.
 // PROGRAM runs the shell that does all this. A region lives faster than for people.
 func pageCommand(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) >= 1, "page FILE [PROGRAM…]")
@@ -246,14 +246,14 @@ func pageCommand(ts *testscript.TestScript, neg bool, args []string) {
 	page, err := os.ReadFile(filepath.Join(root, "docs", args[0]))
 	ts.Check(err)
 	script := `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
-set -E; trap 'code=$?; [ $code = 2 ] || { echo "exit $code: $BASH_COMMAND" >&2; exit 1; }' ERR
+set -E; trap 'echo "exit $?: $BASH_COMMAND" >&2; exit 1' ERR
 make() { command make -n -C ` + root + ` "$@" >/dev/null && mkdir -p bin && ln -s "$(command -v quorate)" "$(command -v quorate-kops)" bin && ln -s ` + root + `/examples .; }
 unset GIT_{AUTHOR,COMMITTER}_{NAME,EMAIL} # a reader may have no Git identity
 quorate() {
 	[ "$*" != "demo --exit" ] || set -- "$@" --help # make story runs this very command
 	[ "$1" != sim ] || set -- "$@" --speed 200
 	[ $BASHPID = $$ ] || exec quorate "$@" # in the background it is the job itself, which the trap ends
-	command quorate "$@"
+	command quorate "$@" || { local code=$?; [ "$1 $code" = "plan 2" ] || { echo "failed: quorate $*" >&2; return $code; }; }
 }
 `
 	blocks := regexp.MustCompile("(?ms)^```sh\n(.*?)^```$").FindAllStringSubmatch(string(page), -1)

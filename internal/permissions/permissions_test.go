@@ -76,6 +76,7 @@ func TestAPolicyIsNarrowedByWhatIsKnown(t *testing.T) {
 		{"and stay closed to plans", apart, "ReadState", "arn:aws:s3:::keys/a/ssh/public/*", "private"},
 		{"applying opens them", apart, "ReadKeys", "arn:aws:s3:::keys/a/private/*", "state/a/pki"},
 		{"and makes them", apart, "WriteState", "arn:aws:s3:::keys/a/*", ""},
+		{"without manifests, only public images", Scope{Account: "42"}, "FindImages", "arn:aws:ssm:*::parameter/aws/service/* ", "42"},
 		{"an image by parameter", apart, "FindImages", "parameter/ours/a", "parameter/*"},
 		{"backups elsewhere stay closed", Scope{Clusters: []Cluster{far}}, "ReadElsewhere", "arn:aws:s3:::backups/main/control/etcd-cluster-*", "main/*"},
 		{"only their count is written", Scope{Clusters: []Cluster{far}}, "WriteState", "arn:aws:s3:::backups/main/control/etcd-cluster-spec", "cluster-*"},

@@ -184,11 +184,9 @@ func (c Cluster) logs() []string {
 	return slices.DeleteFunc(found, func(bucket string) bool { return bucket == "" })
 }
 
-// images are the parameters of Systems Manager that have the ids of images.
+// images are the parameters of Systems Manager that have the ids of images: the public ones, and those that the manifests
+// name. Any other may be a secret.
 func (c Cluster) images() []string {
-	if c.Topology.Len() == 0 {
-		return []string{"parameter/*"}
-	}
 	found := []string{"parameter/aws/service/*"}
 	for _, image := range c.Images {
 		if name, is := strings.CutPrefix(image, "ssm:"); is {

@@ -32,6 +32,7 @@ var iamOperations = map[string]operation{
 	"DetachRolePolicy":         mutates((*world).detachRolePolicy),
 	"ListAttachedRolePolicies": reads((*world).listAttachedRolePolicies),
 	"CreatePolicy":             mutates((*world).createPolicy),
+	"CreatePolicyVersion":      mutates((*world).createPolicyVersion),
 	"SimulatePrincipalPolicy":  reads((*world).simulatePolicy),
 
 	"CreateInstanceProfile":         mutates((*world).createInstanceProfile),

@@ -1,6 +1,7 @@
 package awssim
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -121,19 +122,46 @@ type createPolicyOutput struct {
 
 func (w *world) createPolicy(in createPolicyInput) (createPolicyOutput, error) {
 	arn := w.iamARN("policy/" + in.PolicyName)
-	_, unread := readPolicy([]byte(in.PolicyDocument))
-	switch err := checkIAMName("policyName", in.PolicyName, 128); {
+	switch err := cmp.Or(checkIAMName("policyName", in.PolicyName, 128), checkManagedPolicy(in.PolicyDocument)); {
 	case err != nil:
 		return createPolicyOutput{}, err
-	case unread != nil:
-		return createPolicyOutput{}, malformedPolicy(unread.Error())
-	case len(withoutSpace(in.PolicyDocument)) > maxManagedPolicy:
-		return createPolicyOutput{}, limitExceeded("Cannot exceed quota for PolicySize: %d", maxManagedPolicy)
 	case w.Policies[arn] != "":
 		return createPolicyOutput{}, entityExists("A policy called %s already exists. Duplicate names are not allowed.", in.PolicyName)
 	}
 	w.Policies[arn] = in.PolicyDocument
 	return createPolicyOutput{in.PolicyName, arn}, nil
+}
+
+func checkManagedPolicy(document string) error {
+	if _, err := readPolicy([]byte(document)); err != nil {
+		return malformedPolicy(err.Error())
+	}
+	if len(withoutSpace(document)) > maxManagedPolicy {
+		return limitExceeded("Cannot exceed quota for PolicySize: %d", maxManagedPolicy)
+	}
+	return nil
+}
+
+type createPolicyVersionInput struct {
+	PolicyARN      string `wire:"PolicyArn"`
+	PolicyDocument string
+	SetAsDefault   bool
+}
+
+type createPolicyVersionOutput struct {
+	Default bool `xml:"PolicyVersion>IsDefaultVersion"`
+}
+
+// createPolicyVersion keeps only the version that counts.
+func (w *world) createPolicyVersion(in createPolicyVersionInput) (createPolicyVersionOutput, error) {
+	if w.Policies[in.PolicyARN] == "" {
+		return createPolicyVersionOutput{}, noSuchEntity("Policy %s does not exist or is not attachable.", in.PolicyARN)
+	}
+	err := checkManagedPolicy(in.PolicyDocument)
+	if err == nil && in.SetAsDefault {
+		w.Policies[in.PolicyARN] = in.PolicyDocument
+	}
+	return createPolicyVersionOutput{in.SetAsDefault}, err
 }
 
 // policyARN is a managed policy of AWS or of an account. Whatever is named and not there is taken to have been made
