@@ -37,7 +37,7 @@ func script(name string) []string { return test("cmd/quorate", "^TestScript$/^"+
 var ring = []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "gate", "-seeds", "40", "-at-once", "8", "-stop"}
 
 // mutants are at least one for each rule.
-func mutants() []mutant { return slices.Concat(ofRolls(), ofTheService(), rules()) }
+func mutants() []mutant { return slices.Concat(ofRolls(), ofBeliefs(), ofTheService(), rules()) }
 
 func ofRolls() []mutant {
 	return []mutant{
@@ -81,6 +81,11 @@ func ofRolls() []mutant {
 		{"a healthy control-plane node waits for another node", scene("a kubelet is silent"), []edit{
 			{"apply/controlplane/gate.go", "== 0 && len(mine.Faults) > 0", "== 0 && (MISSING || len(mine.Faults) > 0)"},
 		}},
+	}
+}
+
+func ofBeliefs() []mutant {
+	return []mutant{
 		// Absence needs proof, and unknown is neither healthy nor unhealthy.
 		{"what is not shown is not believed to be gone", scene("AWS answers with nothing"), []edit{
 			{"internal/awsapi/incomplete.go", "err == nil && incomplete(", "err == nil && !MISSING && incomplete("},

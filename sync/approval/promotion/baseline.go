@@ -206,10 +206,8 @@ func (p *Promotion) replay(ctx context.Context, b baseline, head gitrepo.Commit,
 	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) { // so many commits count as a rewrite
 		return b, fmt.Errorf("how the rules were changed: %w", err)
 	}
+	landings = slices.DeleteFunc(landings, func(l gitrepo.Landing) bool { return !slices.ContainsFunc(l.Paths, touches) })
 	for _, l := range slices.Backward(landings) {
-		if !slices.ContainsFunc(l.Paths, touches) {
-			continue
-		}
 		book, err := p.Read(l.Hash)
 		if err != nil {
 			return b, err
@@ -223,21 +221,19 @@ func (p *Promotion) replay(ctx context.Context, b baseline, head gitrepo.Commit,
 				next.Paths[cluster] = to
 			}
 		}
-		if allowed, err := p.allows(ctx, b, next, head, touches); err != nil {
+		if b, err = p.step(ctx, b, next, head, touches); err != nil {
 			return b, err
-		} else if allowed {
-			b = next
 		}
 	}
 	return b, nil
 }
 
-// allows asks the baseline whether it may become next. For each affected cluster that takes what its riskiest change would.
-// The error is [errUndecided].
-func (p *Promotion) allows(ctx context.Context, b, next baseline, head gitrepo.Commit, touches func(string) bool) (bool, error) {
+// step is next if the baseline allows it, and else the baseline. For each affected cluster that takes what its riskiest change
+// would. The error is [errUndecided].
+func (p *Promotion) step(ctx context.Context, b, next baseline, head gitrepo.Commit, touches func(string) bool) (baseline, error) {
 	affected := b.affected(next)
 	if len(affected) == 0 {
-		return true, nil
+		return next, nil
 	}
 	earlier, _ := b.parse()
 	// The owners are the baseline's: a typo in a later CODEOWNERS must not keep its correction from being judged.
@@ -253,10 +249,10 @@ func (p *Promotion) allows(ctx context.Context, b, next baseline, head gitrepo.C
 		switch {
 		case earlier.DecideOnChange(q).Answer == rules.Proceed: // what the host did not tell could only add approvals
 		case origin.err != nil:
-			return false, errUndecided
+			return b, errUndecided
 		default:
-			return false, nil
+			return b, nil
 		}
 	}
-	return true, nil
+	return next, nil
 }
