@@ -87,12 +87,9 @@ func (h *hazards) boot(ctx context.Context, host awssim.Guest) (awssim.Process, 
 
 // speed refuses every volume for a while, from when it was first asked for.
 func (h *hazards) speed(attach func(volume, device string) (string, error), d time.Duration) func(volume, device string) (string, error) {
-	first := map[string]time.Time{}
+	var first sync.Map // the managers of main and events attach at the same time
 	return func(volume, device string) (string, error) {
-		if _, asked := first[volume]; !asked {
-			first[volume] = h.clock.Now()
-		}
-		if h.clock.Now().Before(first[volume].Add(d)) {
+		if asked, _ := first.LoadOrStore(volume, h.clock.Now()); h.clock.Now().Before(asked.(time.Time).Add(d)) {
 			return "", errSlow
 		}
 		return attach(volume, device)
