@@ -98,7 +98,7 @@ func (w *world) reconcile(t *testing.T, in Input, want ...topology.Resource) (di
 		return !slices.ContainsFunc(want, func(r topology.Resource) bool { return r.Ref() == c.Ref })
 	})
 	in.Want, in.Have, in.Bindings, in.Instances, in.Marks = wanted, state.Topology, state.Bindings, state.Instances, state.Facts.Marks
-	applier := New(Config{Clients: clients, Cluster: testCluster, Commit: "c0ffee", Etcd: nobodysEtcd{}, Now: w.region.Now})
+	applier := New(Config{Clients: clients, Cluster: testCluster, CheckPause: NeverPaused, Commit: "c0ffee", Etcd: nobodysEtcd{}, Now: w.region.Now})
 	return in.Plan, applier.Run(t.Context(), in)
 }
 
@@ -178,7 +178,7 @@ func TestAGroupStepsBackWithItsFiles(t *testing.T) {
 	subnet, group := w.surroundings(t)
 	w.arrive(t, kopsNodes(subnet, group, "1.34.8")...)
 	w.arrive(t, kopsNodes(subnet, group, "1.35.5")...)
-	r := New(Config{Clients: w.env.clients, Cluster: testCluster, Etcd: nobodysEtcd{}}).begin(Input{Bindings: w.ids})
+	r := New(Config{Clients: w.env.clients, Cluster: testCluster, CheckPause: NeverPaused, Etcd: nobodysEtcd{}}).begin(Input{Bindings: w.ids})
 	if err := r.StepBack(t.Context(), "nodes."+testCluster, "1"); err != nil {
 		t.Fatal(err)
 	}

@@ -255,7 +255,7 @@ func TestAVolumeGoesOnlyInThePlanThatEndsItsCluster(t *testing.T) {
 	w.create(t, aVolume())
 	w.settle(t)
 	smuggled := diff.Plan{Changes: []diff.Change{{Ref: aVolume().Ref(), Effect: diff.Retire, Want: aVolume(), Have: aVolume()}}}
-	r := New(Config{Clients: w.env.clients, Cluster: testCluster}).begin(Input{Plan: smuggled, Bindings: w.ids})
+	r := New(Config{Clients: w.env.clients, Cluster: testCluster, CheckPause: NeverPaused}).begin(Input{Plan: smuggled, Bindings: w.ids})
 	outcomes := r.steps(t.Context(), order.Steps(smuggled, nil))
 	if len(outcomes) != 1 || outcomes[0].State != Failed {
 		t.Errorf("outcomes: %+v", outcomes)

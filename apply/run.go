@@ -53,7 +53,14 @@ type Config struct {
 	Keys Keys
 	// Now is the time; nil means AWS's clock.
 	Now func() time.Time
+	// CheckPause reads the state store, and is called immediately before each new disruption, from several goroutines.
+	// It returns nil, or a [*condition.WaitError]: with the code [condition.Paused] if the cluster is paused, and with
+	// another code if the store cannot be read. If CheckPause is nil, no disruption starts.
+	CheckPause func(ctx context.Context) error
 }
+
+// NeverPaused is the [Config.CheckPause] of a cluster that has no state store, as in tests.
+func NeverPaused(context.Context) error { return nil }
 
 // New makes an Applier. It makes no call.
 func New(c Config) *Applier {

@@ -134,7 +134,7 @@ func TestSecretsAreMadeOnceAndNeverOverwritten(t *testing.T) {
 		plan.Changes = append(plan.Changes, diff.Change{Ref: secret.Ref(), Effect: diff.Create, Want: secret})
 	}
 	keys := &maker{}
-	report := New(Config{Clients: w.env.clients, Cluster: testCluster, Etcd: nobodysEtcd{}, Keys: keys.Make}).Run(t.Context(), Input{Plan: plan, Bindings: w.ids})
+	report := New(Config{Clients: w.env.clients, Cluster: testCluster, CheckPause: NeverPaused, Etcd: nobodysEtcd{}, Keys: keys.Make}).Run(t.Context(), Input{Plan: plan, Bindings: w.ids})
 	if report.State() != Done || len(keys.asked) != 1 {
 		t.Errorf("asked %v: %+v", keys.asked, report)
 	}

@@ -149,7 +149,7 @@ func (r *reach) applier(ctx context.Context, cluster desired.Cluster, commit str
 		return nil, err
 	}
 	c.members.Guard = c.guard
-	config := apply.Config{Clients: c.writer, Cluster: cluster.Name, Commit: commit, Etcd: c.members}
+	config := apply.Config{Clients: c.writer, Cluster: cluster.Name, CheckPause: apply.NeverPaused, Commit: commit, Etcd: c.members}
 	if c.nodes != nil {
 		config.Nodes = c.nodes.Guarded(c.guard, c.until)
 	}

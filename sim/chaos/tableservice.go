@@ -79,7 +79,7 @@ func (t *table) reconcile(ctx context.Context) error {
 func (t *table) run(ctx context.Context, c desired.Cluster, commit string, decide func(context.Context, promotion.Request) promotion.Decision) reconcile.Result {
 	t.commit = commit
 	stores := kopsstore.NewBuckets(region, func(context.Context, string) (awsapi.Clients, error) { return t.clients, nil })
-	applier := apply.New(apply.Config{Clients: t.clients, Cluster: c.Name, Commit: commit, Etcd: t, Nodes: t, Now: t.clock.Now})
+	applier := apply.New(apply.Config{Clients: t.clients, Cluster: c.Name, CheckPause: apply.NeverPaused, Commit: commit, Etcd: t, Nodes: t, Now: t.clock.Now})
 	t.region.SetIntercept(func(call awssim.Call) awssim.Fate { return t.fate(ctx, call) })
 	defer t.region.SetIntercept(nil)
 	t.last = reconcile.Reconciler{

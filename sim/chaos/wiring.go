@@ -127,6 +127,8 @@ func (w wiring) reconcile(ctx context.Context, c desired.Cluster, commit string)
 		},
 		NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
 			return apply.New(apply.Config{
+				CheckPause: apply.NeverPaused,
+
 				Clients: w.change, Cluster: c.Name, Commit: commit, Now: w.now, Nodes: w.nodes, Keys: furnisher.Keys(c),
 				Etcd: etcd,
 			})

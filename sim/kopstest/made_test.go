@@ -69,7 +69,7 @@ func reconciles(t *testing.T, w *kopstest.World, manifest string) (step func() b
 			Kops: kops, Now: now,
 		},
 		NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
-			return apply.New(apply.Config{Clients: w.Clients, Cluster: c.Name, Commit: commit, Etcd: nobody{}, Keys: kops.Keys(c), Now: now})
+			return apply.New(apply.Config{Clients: w.Clients, Cluster: c.Name, CheckPause: apply.NeverPaused, Commit: commit, Etcd: nobody{}, Keys: kops.Keys(c), Now: now})
 		},
 	}
 	return func() bool {

@@ -153,7 +153,7 @@ func (l *life) reconcile(t testing.TB, sim *sim, c desired.Cluster, commit strin
 	return reconcile.Reconciler{
 		Planner: planner,
 		NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
-			return apply.New(apply.Config{Clients: change, Cluster: c.Name, Commit: commit, Etcd: sim, Now: now})
+			return apply.New(apply.Config{Clients: change, Cluster: c.Name, CheckPause: apply.NeverPaused, Commit: commit, Etcd: sim, Now: now})
 		},
 	}.Run(t.Context(), unhurriedly(c), commit)
 }

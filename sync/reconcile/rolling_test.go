@@ -136,7 +136,7 @@ func TestKubernetesWorkersAreDrainedBeforeTheyGo(t *testing.T) {
 	least := make(chan int, 1)
 	go func() { least <- k8s.FewestRunning(ctx, "default", "web", replicas) }()
 	reconcile := reconcile.Reconciler{Planner: l.planner(t, want), NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
-		return apply.New(apply.Config{Clients: change.Clients, Cluster: c.Name, Commit: commit, Etcd: sim, Nodes: kube.New(k8s.Client, nil)})
+		return apply.New(apply.Config{Clients: change.Clients, Cluster: c.Name, CheckPause: apply.NeverPaused, Commit: commit, Etcd: sim, Nodes: kube.New(k8s.Client, nil)})
 	}}
 	said := map[string]bool{}
 	k8s.Await(t, "the workers are replaced", func(ctx context.Context) (bool, error) {

@@ -91,7 +91,7 @@ func (n *scenario) minute() {
 func (n *scenario) reconcile() {
 	n.Helper()
 	change := n.life.clients(n, n.want.Region, func(context.Context, string) error { return nil })
-	config := apply.Config{Clients: change, Cluster: n.want.Name, Commit: n.commit, Etcd: n.sim, Now: n.clock.Now, Nodes: n.sim}
+	config := apply.Config{Clients: change, Cluster: n.want.Name, CheckPause: apply.NeverPaused, Commit: n.commit, Etcd: n.sim, Now: n.clock.Now, Nodes: n.sim}
 	if n.outside {
 		config.Nodes = nil
 	}

@@ -130,7 +130,7 @@ func (s *story) reconcile(ctx context.Context, c desired.Cluster, commit string)
 	return reconcile.Reconciler{
 		Planner: s.life.knowing(s, s.sim, c), Begin: sync.Begin(s.trail, func(string) (string, error) { return "", nil }),
 		NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
-			return apply.New(apply.Config{Clients: change, Cluster: c.Name, Commit: commit, Etcd: s.sim, Now: s.sim.clock.Now})
+			return apply.New(apply.Config{Clients: change, Cluster: c.Name, CheckPause: apply.NeverPaused, Commit: commit, Etcd: s.sim, Now: s.sim.clock.Now})
 		},
 	}.Run(ctx, unhurriedly(c), commit)
 }
