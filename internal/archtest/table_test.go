@@ -60,6 +60,9 @@ var table = map[string]row{
 	"sync/schedule": {nil, "when is decided without knowing what"},
 	"sync/memory":   {[]string{"internal/durable", "internal/kopsstore"}, "it carries files from one service to the next, and knows of none what is in it"},
 
+	"sync/state":    {[]string{"internal/durable", "internal/kopsstore", "internal/printable"}, "it stores documents for everyone, so it imports none of their owners"},
+	"sim/statetest": {[]string{"internal/kopsstore", "sync/state"}, "it replaces S3 in tests"},
+
 	"sync/reconcile": {
 		[]string{
 			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/kube", "apply/order", "condition", "desired", "desired/rendering", "diff", "internal/prices", "internal/printable",

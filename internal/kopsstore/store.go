@@ -283,8 +283,8 @@ func absent(err error) error {
 	return err
 }
 
-// maxObject is far above any manifest.
-const maxObject = 4 << 20
+// MaxObject is the size in bytes of the largest object that is read; far above any manifest.
+const MaxObject = 4 << 20
 
 func (b bucket) Read(ctx context.Context, key string) ([]byte, error) {
 	data, _, err := b.Get(ctx, key)
@@ -298,7 +298,7 @@ func (b bucket) Get(ctx context.Context, key string) (data []byte, tag string, e
 		return nil, "", b.failed("read", key, absent(err))
 	}
 	defer out.Body.Close()
-	data, err = io.ReadAll(http.MaxBytesReader(nil, out.Body, maxObject))
+	data, err = io.ReadAll(http.MaxBytesReader(nil, out.Body, MaxObject))
 	return data, aws.ToString(out.ETag), err
 }
 

@@ -1,0 +1,126 @@
+package state
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/printable"
+)
+
+const (
+	pauseFile = "pause.json"
+	// maxEvents bounds the events of a cluster that no service audits; the newest are kept.
+	maxEvents = 200
+	// maxReason is in characters, as for the sentences of the audit log.
+	maxReason = 300
+)
+
+// A Pause stops new changes to a cluster until an operator resumes it. It is independent of the annotation
+// quorate.dev/paused: either one pauses the cluster.
+type Pause struct {
+	Reason string `json:"reason"`
+	// By is an AWS caller ARN, a signed-in user of the UI, or a user of the Git host.
+	By    string    `json:"by"`
+	Since time.Time `json:"since"`
+}
+
+// String is the reason and who gave it, in one printable line.
+func (p Pause) String() string { return printable.Line(fmt.Sprintf("%s (by %s)", p.Reason, p.By)) }
+
+// A Request asks to pause or resume a cluster.
+type Request struct {
+	// Reason is empty for a resume.
+	Reason string `json:"reason,omitempty"`
+	By     string `json:"by"`
+	// Source is "cli", "ui" or "comment".
+	Source string `json:"source"`
+	// PullRequest is the URL of the pull request that has the comment.
+	PullRequest string `json:"pullRequest,omitempty"`
+}
+
+// An Event is a pause or a resume that took effect.
+type Event struct {
+	ID string `json:"id"`
+	// Action is "pause" or "resume".
+	Action string    `json:"action"`
+	Time   time.Time `json:"time"`
+	Request
+}
+
+// PauseState is the document pause.json. The pause and its event are one write, so neither exists without the other.
+type PauseState struct {
+	// Pause is nil if the cluster is not paused.
+	Pause *Pause `json:"pause,omitempty"`
+	// Unaudited are the events that are not in the audit log yet, oldest first.
+	Unaudited []Event `json:"unaudited,omitempty"`
+}
+
+// Pause reads the cluster's pause from S3; nil if it is not paused. After an error no disruption may start.
+func (s *Store) Pause(ctx context.Context) (*Pause, error) {
+	doc, err := s.PauseState(ctx)
+	return doc.Pause, err
+}
+
+// PauseState reads the cluster's pause and its unaudited events in one request.
+func (s *Store) PauseState(ctx context.Context) (PauseState, error) {
+	doc, _, err := Get[PauseState](ctx, s, pauseFile)
+	return doc, err
+}
+
+// SetPause pauses the cluster, and returns the pause that it replaced, if any. Repeating a request changes nothing.
+func (s *Store) SetPause(ctx context.Context, r Request) (previous *Pause, err error) {
+	event := newEvent("pause", r)
+	err = Update(ctx, s, pauseFile, func(doc *PauseState) error {
+		if doc.contains(event) {
+			return nil
+		}
+		previous = doc.Pause
+		next := Pause{Reason: event.Reason, By: event.By, Since: event.Time}
+		if previous == nil || *previous != (Pause{Reason: next.Reason, By: next.By, Since: previous.Since}) {
+			doc.Pause = &next
+			doc.add(event)
+		}
+		return nil
+	})
+	return previous, err
+}
+
+// Resume ends the cluster's pause and returns it; nil if there was none.
+func (s *Store) Resume(ctx context.Context, r Request) (ended *Pause, err error) {
+	event := newEvent("resume", r)
+	err = Update(ctx, s, pauseFile, func(doc *PauseState) error {
+		if doc.contains(event) {
+			return nil
+		}
+		if ended, doc.Pause = doc.Pause, nil; ended != nil {
+			doc.add(event)
+		}
+		return nil
+	})
+	return ended, err
+}
+
+// MarkAudited removes events that the audit log has taken over.
+func (s *Store) MarkAudited(ctx context.Context, events []Event) error {
+	return Update(ctx, s, pauseFile, func(doc *PauseState) error {
+		doc.Unaudited = slices.DeleteFunc(doc.Unaudited, PauseState{Unaudited: events}.contains)
+		return nil
+	})
+}
+
+func newEvent(action string, r Request) Event {
+	r.Reason = printable.Shorten(r.Reason, maxReason)
+	return Event{ID: rand.Text(), Action: action, Time: time.Now().UTC().Truncate(time.Millisecond), Request: r}
+}
+
+func (doc PauseState) contains(event Event) bool {
+	return slices.ContainsFunc(doc.Unaudited, func(e Event) bool { return e.ID == event.ID })
+}
+
+func (doc *PauseState) add(event Event) {
+	doc.Unaudited = append(doc.Unaudited, event)
+	doc.Unaudited = doc.Unaudited[max(0, len(doc.Unaudited)-maxEvents):]
+}

@@ -1,0 +1,285 @@
+package state
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// requestTimeout bounds the upload or download of one document.
+	requestTimeout = 5 * time.Second
+	// retryInterval is the time until a failed upload is tried again.
+	retryInterval = time.Second
+)
+
+// ErrDeposed says that a later leader has opened the document.
+var ErrDeposed = errors.New("another leader has taken over the state")
+
+// SessionConfig says where a [Session] keeps its documents.
+type SessionConfig struct {
+	// CacheDir holds a copy of each document. It may be deleted or damaged at any time.
+	CacheDir string
+	// Store is nil for a service that may not write to S3 (plan-only), or that has no state store yet.
+	Store *Store
+	// Unavailable, if set, is why a service that should have a Store has none. [Session.Flush] returns it.
+	Unavailable error
+	// Term identifies this leadership term, and Deadline returns when its lease ends. Both are required with a Store.
+	Term     string
+	Deadline func() time.Time
+	Log      *slog.Logger
+}
+
+// A Session holds the documents of a service for one leadership term. Opening a document stamps it with the term, which
+// changes its ETag, so that no write of an earlier leader can succeed afterwards. Changes are uploaded in the background,
+// and several changes of a document become one upload. It is safe for concurrent use.
+type Session struct {
+	cfg SessionConfig
+	// ctx outlives the term: the last changes are uploaded while the service stops.
+	ctx        context.Context
+	wake       chan struct{}
+	stop, done chan struct{}
+
+	uploading sync.Mutex
+
+	mu           sync.Mutex
+	documents    map[string]*Document
+	err          error
+	failingSince time.Time
+}
+
+// NewSession makes no request. The caller must call [Session.Close].
+func NewSession(ctx context.Context, cfg SessionConfig) *Session {
+	s := &Session{
+		cfg: cfg, ctx: context.WithoutCancel(ctx), documents: map[string]*Document{},
+		wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
+	}
+	go s.run()
+	return s
+}
+
+// A Document is one JSON value of a [Session].
+type Document struct {
+	session *Session
+	name    string
+
+	mu   sync.Mutex
+	data json.RawMessage
+	// etag is of the version in S3 that data is based on, and dirty says that S3 does not have data yet.
+	etag  string
+	dirty bool
+}
+
+// stored is a document in S3.
+type stored struct {
+	Term string          `json:"term"`
+	Data json.RawMessage `json:"data,omitempty"`
+}
+
+// Open returns the document name, such as "statuses.json". The first call costs two requests. The cached copy is used
+// only if it is based on the version that S3 has: then it holds changes that could not be uploaded.
+func (s *Session) Open(name string) (*Document, error) {
+	s.uploading.Lock()
+	defer s.uploading.Unlock()
+	s.mu.Lock()
+	d := s.documents[name]
+	s.mu.Unlock()
+	if d != nil {
+		return d, nil
+	}
+	d = &Document{session: s, name: name}
+	d.readCache()
+	if s.cfg.Store != nil {
+		if err := d.claim(); err != nil {
+			return nil, fmt.Errorf("open the service's state: %w", err)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.documents[name] = d
+	return d, nil
+}
+
+// Flush returns once S3 has every change that was saved before the call. After an error the upload is retried in the
+// background.
+func (s *Session) Flush() error {
+	if s.cfg.Store == nil {
+		return s.cfg.Unavailable
+	}
+	s.uploading.Lock()
+	defer s.uploading.Unlock()
+	s.mu.Lock()
+	documents := slices.Collect(maps.Values(s.documents))
+	s.mu.Unlock()
+	var err error
+	for _, d := range documents {
+		if err = d.upload(); err != nil {
+			err = fmt.Errorf("save the service's state: %w", err)
+			break
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.err == nil {
+		s.failingSince = time.Now()
+	}
+	s.err = err
+	return err
+}
+
+// Failure returns since when uploads have failed without a success, and the last error; nil if the last one succeeded.
+func (s *Session) Failure() (since time.Time, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.failingSince, s.err
+}
+
+// Close uploads what is left. Later changes reach only the cache.
+func (s *Session) Close() {
+	close(s.stop)
+	<-s.done
+	if err := s.Flush(); err != nil && s.cfg.Store != nil {
+		s.cfg.Log.Warn("the next leader may miss the latest changes to the state", "error", err)
+	}
+}
+
+func (s *Session) run() {
+	defer close(s.done)
+	wake, retry := s.wake, (<-chan time.Time)(nil)
+	for s.cfg.Store != nil {
+		select {
+		case <-s.stop:
+			return
+		case <-wake:
+		case <-retry:
+		}
+		wake, retry = s.wake, nil
+		if s.Flush() != nil {
+			wake, retry = nil, time.After(retryInterval)
+		}
+	}
+}
+
+// requestContext ends with the lease at the latest.
+func (s *Session) requestContext() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(s.ctx, min(requestTimeout, time.Until(s.cfg.Deadline())))
+}
+
+// Load decodes the document into value, which stays as it is if the document is empty. It makes no request.
+func (d *Document) Load(value any) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.data) == 0 {
+		return nil
+	}
+	if err := json.Unmarshal(d.data, value); err != nil {
+		return fmt.Errorf("%s in the service's state is damaged; restore an earlier version of the object, or delete it: %w", d.name, err)
+	}
+	return nil
+}
+
+// Save replaces the document. It writes the cache and does not wait for S3; see [Document.Flush]. It fails if the
+// cache cannot be written and there is no store.
+func (d *Document) Save(value any) error {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return fmt.Errorf("encode %s: %w", d.name, err)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if bytes.Equal(data, d.data) {
+		return nil
+	}
+	before := d.data
+	d.data, d.dirty = data, true
+	if err := d.writeCache(); err != nil && d.session.cfg.Store == nil {
+		d.data = before
+		return err
+	}
+	select {
+	case d.session.wake <- struct{}{}:
+	default:
+	}
+	return nil
+}
+
+// Flush is [Session.Flush]: it waits for the other documents of the session, too.
+func (d *Document) Flush() error { return d.session.Flush() }
+
+// claim reads the document from S3 and stamps it with the term. The previous leader's last upload may land in between.
+func (d *Document) claim() (err error) {
+	cfg, local := d.session.cfg, cached{ETag: d.etag, Data: d.data}
+	ctx, cancel := d.session.requestContext()
+	defer cancel()
+	for range maxAttempts {
+		var remote stored
+		var etag string
+		if remote, etag, err = read[stored](ctx, cfg.Store, d.name); err != nil {
+			return err
+		}
+		if d.data = remote.Data; etag == local.ETag && local.Data != nil {
+			d.data = local.Data
+		}
+		if d.etag, err = d.put(ctx, d.data, etag); !errors.Is(err, fs.ErrExist) {
+			break
+		}
+	}
+	if err == nil {
+		_ = d.writeCache() // S3 has it
+	}
+	return err
+}
+
+func (d *Document) upload() error {
+	d.mu.Lock()
+	data, etag, dirty := d.data, d.etag, d.dirty
+	d.mu.Unlock()
+	if !dirty {
+		return nil
+	}
+	ctx, cancel := d.session.requestContext()
+	defer cancel()
+	next, err := d.put(ctx, data, etag)
+	if errors.Is(err, fs.ErrExist) {
+		next, err = d.resolveConflict(ctx, data)
+	}
+	if err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.etag, d.dirty = next, !bytes.Equal(data, d.data)
+	_ = d.writeCache() // S3 has it
+	return nil
+}
+
+// resolveConflict writes again if the conflict was with our own upload, whose response was lost, or with a deletion.
+func (d *Document) resolveConflict(ctx context.Context, data json.RawMessage) (string, error) {
+	remote, etag, err := read[stored](ctx, d.session.cfg.Store, d.name)
+	if err != nil {
+		return "", err
+	}
+	if etag != "" && remote.Term != d.session.cfg.Term {
+		return "", ErrDeposed
+	}
+	return d.put(ctx, data, etag)
+}
+
+func (d *Document) put(ctx context.Context, data json.RawMessage, etag string) (string, error) {
+	if err := ctx.Err(); err != nil {
+		return "", fmt.Errorf("%s was not written before the leader's lease or the request ran out: %w", d.name, err)
+	}
+	body, err := json.Marshal(stored{Term: d.session.cfg.Term, Data: data})
+	if err != nil {
+		return "", err
+	}
+	return d.session.cfg.Store.write(ctx, d.name, body, etag)
+}

@@ -1,0 +1,206 @@
+package state_test
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/state"
+)
+
+var errDown = errors.New("S3 is down")
+
+// flaky fails writes while down is set, and applies the next one without confirming it if loseResponse is.
+type flaky struct {
+	statetest.Bucket
+	down, loseResponse atomic.Bool
+}
+
+func (f *flaky) Put(ctx context.Context, key string, data []byte, etag string) (string, error) {
+	if f.down.Load() {
+		return "", errDown
+	}
+	etag, err := f.Bucket.Put(ctx, key, data, etag)
+	if err == nil && f.loseResponse.Swap(false) {
+		return "", fs.ErrExist // what the SDK's retry gets
+	}
+	return etag, err
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestConcurrentUpdatesLoseNothing(t *testing.T) {
+	bucket := &statetest.Bucket{}
+	store := state.New(bucket, "a/")
+	set := func(key string, meanwhile func()) error {
+		return state.Update(t.Context(), store, "x.json", func(m *map[string]bool) error {
+			meanwhile()
+			if *m == nil {
+				*m = map[string]bool{}
+			}
+			(*m)[key] = true
+			return nil
+		})
+	}
+	must(t, set("first", sync.OnceFunc(func() { must(t, set("second", func() {})) })))
+	got, found, err := state.Get[map[string]bool](t.Context(), store, "x.json")
+	if !found || err != nil || len(got) != 2 {
+		t.Errorf("got %v, %v, %v", got, found, err)
+	}
+	before := bucket.Requests()
+	must(t, set("first", func() {}))
+	if n := bucket.Requests() - before; n != 1 {
+		t.Errorf("an update without a change made %d requests", n)
+	}
+	key := ""
+	if err := set("never", func() { key += "x"; must(t, set(key, func() {})) }); !errors.Is(err, fs.ErrExist) {
+		t.Errorf("an update that always loses returned %v", err)
+	}
+}
+
+func TestDamagedPauseIsAnError(t *testing.T) {
+	bucket := &statetest.Bucket{}
+	bucket.Put(t.Context(), "a/pause.json", []byte(`{"pause":`), "")
+	if _, err := state.New(bucket, "a/").Pause(t.Context()); err == nil || !strings.Contains(err.Error(), ".quorate/a/pause.json") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestPauseAndResumeLeaveOneEventEach(t *testing.T) {
+	ctx, bucket := t.Context(), &flaky{}
+	store := state.New(bucket, "a/")
+	if ended, err := store.Resume(ctx, state.Request{By: "bob"}); ended != nil || err != nil {
+		t.Fatalf("resumed %v, %v", ended, err)
+	}
+	for _, repeated := range []bool{false, true} {
+		bucket.loseResponse.Store(true)
+		if previous, err := store.SetPause(ctx, state.Request{Reason: "incident", By: "ann"}); (previous != nil) != repeated || err != nil {
+			t.Fatalf("replaced %v, %v", previous, err)
+		}
+	}
+	paused, err := store.PauseState(ctx)
+	must(t, err)
+	if ended, err := store.Resume(ctx, state.Request{By: "bob"}); err != nil || ended.String() != "incident (by ann)" {
+		t.Fatalf("resumed %v, %v", ended, err)
+	}
+	must(t, store.MarkAudited(ctx, paused.Unaudited))
+	got, err := store.PauseState(ctx)
+	if err != nil || len(paused.Unaudited) != 1 || got.Pause != nil || len(got.Unaudited) != 1 || got.Unaudited[0].Action != "resume" {
+		t.Errorf("first %+v, then %+v, %v", paused, got, err)
+	}
+}
+
+func lead(t *testing.T, notes kopsstore.Notes, dir, term string) (*state.Session, *state.Document) {
+	t.Helper()
+	session := state.NewSession(t.Context(), state.SessionConfig{
+		CacheDir: dir, Store: state.New(notes, "s/"), Term: term, Log: slog.New(slog.DiscardHandler),
+		Deadline: func() time.Time { return time.Now().Add(time.Hour) },
+	})
+	t.Cleanup(session.Close)
+	d, err := session.Open("repo/doc.json")
+	must(t, err)
+	return session, d
+}
+
+func expect(t *testing.T, d *state.Document, want string) {
+	t.Helper()
+	var got string
+	must(t, d.Load(&got))
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestDeposedLeaderCannotWrite(t *testing.T) {
+	for _, saved := range []string{"", "before"} {
+		bucket := &statetest.Bucket{}
+		_, old := lead(t, bucket, t.TempDir(), "1")
+		if saved != "" {
+			must(t, errors.Join(old.Save(saved), old.Flush()))
+		}
+		lead(t, bucket, t.TempDir(), "2") // and writes nothing itself
+		must(t, old.Save("late"))
+		if err := old.Flush(); !errors.Is(err, state.ErrDeposed) {
+			t.Errorf("the deposed leader's write returned %v", err)
+		}
+		_, next := lead(t, bucket, t.TempDir(), "3")
+		expect(t, next, saved)
+	}
+}
+
+func TestFailedUploadIsRetried(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket := &flaky{}
+		session, d := lead(t, bucket, t.TempDir(), "1")
+		bucket.down.Store(true)
+		must(t, d.Save("kept"))
+		time.Sleep(time.Minute)
+		if since, err := session.Failure(); !errors.Is(err, errDown) || time.Since(since) != time.Minute {
+			t.Errorf("failing since %v: %v", since, err)
+		}
+		bucket.loseResponse.Store(true)
+		bucket.down.Store(false)
+		time.Sleep(time.Minute)
+		_, err := session.Failure()
+		must(t, err)
+		_, next := lead(t, bucket, t.TempDir(), "2")
+		expect(t, next, "kept")
+	})
+}
+
+func TestCacheCountsOnlyIfNoOtherLeaderCameBetween(t *testing.T) {
+	for between, want := range map[bool]string{false: "not uploaded", true: "uploaded"} {
+		bucket, dir := &flaky{}, t.TempDir()
+		_, d := lead(t, bucket, dir, "1")
+		must(t, errors.Join(d.Save("uploaded"), d.Flush()))
+		bucket.down.Store(true)
+		must(t, d.Save("not uploaded"))
+		if between {
+			lead(t, &bucket.Bucket, t.TempDir(), "2")
+		}
+		_, next := lead(t, &bucket.Bucket, dir, "3")
+		expect(t, next, want)
+	}
+}
+
+func TestDamagedCacheIsIgnored(t *testing.T) {
+	for name, damage := range map[string]func(file string){
+		"deleted":   func(file string) { os.RemoveAll(filepath.Dir(file)) },
+		"truncated": func(file string) { os.Truncate(file, 9) },
+		"edited": func(file string) {
+			data, _ := os.ReadFile(file)
+			os.WriteFile(file, []byte(strings.Replace(string(data), "kept", "lost", 1)), 0o600)
+		},
+		"a directory": func(file string) { os.Remove(file); os.MkdirAll(filepath.Join(file, "x"), 0o700) },
+		"a file":      func(file string) { os.RemoveAll(filepath.Dir(file)); os.WriteFile(filepath.Dir(file), nil, 0o600) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			bucket, dir := &statetest.Bucket{}, t.TempDir()
+			_, d := lead(t, bucket, dir, "1")
+			must(t, errors.Join(d.Save("kept"), d.Flush()))
+			file := filepath.Join(dir, "repo", "doc.json")
+			damage(file)
+			_, next := lead(t, bucket, dir, "2")
+			expect(t, next, "kept")
+			expect(t, statetest.Document(t, file), "kept")
+		})
+	}
+}
