@@ -15,7 +15,7 @@ import (
 const rulesContext = "quorate/rules"
 
 // learn lets the rules go by how the reconcile ended, and runs those again who waited for it.
-func (s *Service) learn(ctx context.Context, head gitrepo.Commit, want desired.Cluster, r reconcile.Result) {
+func (s *controller) learn(ctx context.Context, head gitrepo.Commit, want desired.Cluster, r reconcile.Result) {
 	if ctx.Err() != nil {
 		return // what a stopping service did not see to its end says nothing about the cluster
 	}
@@ -29,7 +29,7 @@ func (s *Service) learn(ctx context.Context, head gitrepo.Commit, want desired.C
 
 // readRules reads the rules of the commit, and says what is wrong with them. It is false if they cannot be read
 // now; then the commit is not taken yet.
-func (s *Service) readRules(ctx context.Context, commit gitrepo.Commit) (promotion.Rulebook, bool) {
+func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (promotion.Rulebook, bool) {
 	book, err := s.cfg.Promotion.Read(commit.Hash)
 	if err != nil {
 		s.cfg.Log.Error("cannot read the rules", "commit", commit.Hash, "error", err)
@@ -50,7 +50,7 @@ func (s *Service) readRules(ctx context.Context, commit gitrepo.Commit) (promoti
 
 // takeRules makes rules and clusters of the commit those that count, and returns the clusters whose waiting may
 // have ended with that. The service is locked.
-func (s *Service) takeRules(commit gitrepo.Commit, book promotion.Rulebook) []string {
+func (s *controller) takeRules(commit gitrepo.Commit, book promotion.Rulebook) []string {
 	var clusters []promotion.Cluster
 	for name, m := range s.clusters {
 		if m.lastValid == "" {

@@ -387,7 +387,7 @@ func (k *talk) serve() {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	k.stop, k.done = stop, make(chan struct{})
-	s := New(alone(Config{
+	s := newController(alone(controllerConfig{
 		Repository: k, Poster: k, Auditor: k, Schedule: stream, Run: reconciler.Run, Promotion: progress, Log: slog.New(slog.DiscardHandler),
 		Plan: reconciler.Plan, Pending: func() []commitstatus.Status { return nil },
 	}))

@@ -27,7 +27,7 @@ func serveAmong(t *testing.T, w *world, claims *Claims, name string, own func(st
 	w.stop = stop
 	cfg := w.config(t, stream)
 	cfg.Own, cfg.Claimant = own, claims.Claimant(name, func() { stream.Wake("") })
-	go New(cfg).Run(ctx)
+	go newController(cfg).Run(ctx)
 	t.Cleanup(func() { stop(); synctest.Wait() })
 }
 

@@ -15,7 +15,7 @@ const calmPause = 6 * time.Hour
 
 // tellDrift posts how the cluster fares since its commit was applied. While that is on its way there is no
 // such thing, and nothing is said.
-func (s *Service) tellDrift(ctx context.Context, m *member, commit string, want desired.Cluster, r reconcile.Result) {
+func (s *controller) tellDrift(ctx context.Context, m *member, commit string, want desired.Cluster, r reconcile.Result) {
 	report := r.Planned.Drift
 	if r.Err != nil || report == nil || r.Planned.Plan.EndsCluster() || !report.Known && !r.Converged() {
 		return

@@ -18,7 +18,7 @@ import (
 )
 
 // poll asks for the head of the branch, and returns the clusters whose manifests changed.
-func (s *Service) poll(ctx context.Context) []string {
+func (s *controller) poll(ctx context.Context) []string {
 	if !s.cfg.Leads(ctx) {
 		return nil
 	}
@@ -56,7 +56,7 @@ func (s *Service) poll(ctx context.Context) []string {
 
 // reread reads the commit that counts once more, if another repository claimed one of its clusters or gave
 // one up.
-func (s *Service) reread(ctx context.Context) []string {
+func (s *controller) reread(ctx context.Context) []string {
 	s.mu.Lock()
 	head := s.head
 	s.mu.Unlock()
@@ -67,7 +67,7 @@ func (s *Service) reread(ctx context.Context) []string {
 }
 
 // take makes the manifests of a commit those that count.
-func (s *Service) take(ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook) []string {
+func (s *controller) take(ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook) []string {
 	units, err := s.manifests.At(commit.Hash, book.Rules.StateStore)
 	if err != nil {
 		s.cfg.Log.Error("cannot read the manifests", "commit", commit.Hash, "error", err)
@@ -106,7 +106,7 @@ const maxInvalid = 10
 
 // fallBack gives each unit with errors the clusters of its last valid version, so that a typo strands no roll and stops no
 // repair (ADR 24). They come from Git, where a restarted service and a standby find them, too.
-func (s *Service) fallBack(commit, store string, units map[string]manifests.Unit) {
+func (s *controller) fallBack(commit, store string, units map[string]manifests.Unit) {
 	described := manifests.Paths(units)
 	for path, u := range units {
 		elsewhere := func(c desired.Cluster) bool {
@@ -125,7 +125,7 @@ func (s *Service) fallBack(commit, store string, units map[string]manifests.Unit
 }
 
 // lastValid are the clusters of a unit at the newest earlier commit where it has no error.
-func (s *Service) lastValid(commit, store, unit string) (_ []desired.Cluster, at string, err error) {
+func (s *controller) lastValid(commit, store, unit string) (_ []desired.Cluster, at string, err error) {
 	for range maxInvalid {
 		last, err := s.cfg.Repository.Landings("", commit, promotion.Cluster{Unit: unit}.Has)
 		if err != nil || len(last) == 0 || last[0].Parent == "" {
@@ -160,7 +160,7 @@ func refuseTwins(units map[string]manifests.Unit) {
 }
 
 // keepOwn drops the clusters that are followed elsewhere, and the units that hold no others.
-func (s *Service) keepOwn(units map[string]manifests.Unit) {
+func (s *controller) keepOwn(units map[string]manifests.Unit) {
 	if s.cfg.Own == nil {
 		return
 	}
@@ -174,7 +174,7 @@ func (s *Service) keepOwn(units map[string]manifests.Unit) {
 }
 
 // refuseRivals refuses every unit with a cluster that another repository of this service describes, too.
-func (s *Service) refuseRivals(units map[string]manifests.Unit) error {
+func (s *controller) refuseRivals(units map[string]manifests.Unit) error {
 	unreadable := slices.ContainsFunc(slices.Collect(maps.Values(units)), func(u manifests.Unit) bool { return len(u.Errors()) > 0 })
 	rivals, err := s.cfg.Claimant.claim(slices.Collect(maps.Keys(manifests.Clusters(units))), unreadable)
 	if err != nil {
@@ -192,7 +192,7 @@ func (s *Service) refuseRivals(units map[string]manifests.Unit) error {
 
 // report posts what is wrong with the manifests of the commit: problems, and
 // clusters whose manifest is gone.
-func (s *Service) report(ctx context.Context, commit string, old, units map[string]manifests.Unit) {
+func (s *controller) report(ctx context.Context, commit string, old, units map[string]manifests.Unit) {
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		status := commitstatus.Status{Commit: commit, Context: "quorate/manifests/" + word(path), State: commitstatus.Success, Description: "the manifests are valid"}
 		if refused := units[path].Errors(); len(refused) > 0 {
@@ -215,7 +215,7 @@ func (s *Service) report(ctx context.Context, commit string, old, units map[stri
 
 // replace installs the clusters of the units and returns those whose manifest is new
 // or changed. A cluster at work goes on with what it began, and is run again after.
-func (s *Service) replace(units map[string]manifests.Unit) []string {
+func (s *controller) replace(units map[string]manifests.Unit) []string {
 	var changed []string
 	clusters := map[string]*member{}
 	for path, u := range units {
@@ -246,7 +246,7 @@ func (s *Service) replace(units map[string]manifests.Unit) []string {
 }
 
 // checkDrift gives a cluster its own schedule of checks for drift.
-func (s *Service) checkDrift(cluster, line string) {
+func (s *controller) checkDrift(cluster, line string) {
 	if err := s.cfg.Schedule.ChecksDrift(cluster, line); err != nil {
 		s.cfg.Log.Error("drift is checked with that of all others", "cluster", cluster, "error", err)
 	}

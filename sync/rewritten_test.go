@@ -53,7 +53,7 @@ func TestARewriteWhileNoServiceWatchedIsSaidAndRecordedOnce(t *testing.T) {
 			cfg := w.config(t, stream)
 			cfg.Auditor = clerk
 			cfg.Signatures = &signature.Verifier{Histories: lineage{"b": "a", "c": "", "d": "c"}, Anchor: anchor, Now: time.Now}
-			go New(cfg).Run(ctx)
+			go newController(cfg).Run(ctx)
 			time.Sleep(5 * time.Minute)
 			stop()
 			synctest.Wait()

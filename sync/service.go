@@ -1,252 +1,238 @@
 package sync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
+	"os"
+	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/approval/promotion"
-	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/git/signature"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/prices"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/schedule"
-	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/metrics"
+	"github.com/quorate/quorate/sync/view/notify"
+	"github.com/quorate/quorate/sync/view/web"
 )
 
-// Repository is where the manifests come from; gitrepo.Repo is one.
-type Repository interface {
-	Head(ctx context.Context) (gitrepo.Commit, error)
-	Units(commit, dir string) (gitrepo.Listing, error)
-	Landings(older, newer string, touches func(path string) bool) ([]gitrepo.Landing, error)
-}
-
-// Config is what a [Service] works with.
+// Config is everything that an operator can set. Safeguards are not in it: [New] always wires all of them.
 type Config struct {
-	Repository Repository
-	// Path is the folder of the repository that holds the clusters; empty for all of it.
-	Path string
-	// Own, if set, says which clusters are run from this branch; the others are not its business.
-	Own func(cluster string) bool
-	// Claimant, if set, is this repository among others of the same service.
-	Claimant *Claimant
-	Poster   commitstatus.Poster
-	// Pending are the statuses that were posted and never ended, of all commits.
-	Pending func() []commitstatus.Status
-	// Auditor, if set, is told what every reconcile came to.
-	Auditor audit.Recorder
-	// Signatures, if set, decide which commits are applied at all.
-	Signatures *signature.Verifier
-	// Promotion knows the rules of the repository; Run asks it for approval.
-	Promotion *promotion.Promotion
-	Schedule  *schedule.Schedule
-	// Run does one reconcile; [reconcile.Reconciler.Run] does.
-	Run func(ctx context.Context, c desired.Cluster, commit string) reconcile.Result
-	// Judge, if set, says what else is wrong with manifests that have an error.
-	Judge desired.Judge
-	// Plan plans for a cluster without changing anything; [reconcile.Planner.Plan] does.
-	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
-	// Slots bound the clusters at work at once, and may be shared.
-	Slots Slots
-	Log   *slog.Logger
-	// OnResult hears the end of every reconcile with what brought it about. It
-	// may be called from several goroutines.
-	OnResult func(reason schedule.Reason, c desired.Cluster, r reconcile.Result)
-	// OnTurn hears of each turn of the loop, and OnPoll how each poll of the repository ended.
-	OnTurn func()
-	OnPoll func(error)
-	// OnHead hears which commit counts from now on, with the manifests in it by path.
-	OnHead func(gitrepo.Commit, map[string]manifests.Unit)
-	// Leads is asked before each poll of the repository. Nothing is checked and nothing said while it is false.
-	Leads func(context.Context) bool
+	// Repository is the one to watch, unless RepositoriesFile names a file that lists several.
+	Repository       repositories.Repository
+	RepositoriesFile string
+	Schedule         schedule.Config
+	// StateDir is the local directory for Git mirrors and caches; empty for quorate in the user's cache directory.
+	StateDir string
+	// Parallel is how many clusters are reconciled at once; zero means 4.
+	Parallel int
+	// PlanOnly posts what would be done. No client of such a service can write to AWS.
+	PlanOnly bool
+	// Access says how AWS and the clusters are reached.
+	Access       access.Config
+	PullRequests PullRequestConfig
+	Web          WebConfig
+	// WebhookAddress is where webhooks are received, such as ":8080"; empty for none.
+	WebhookAddress string
+	// NotifyFile lists the receivers of notifications; empty for those in $QUORATE_NOTIFY.
+	NotifyFile string
+	// Prices put costs into plans.
+	Prices prices.Table
+	// Version is shown in metrics and written into the audit log.
+	Version string
+	// Log is required.
+	Log       *slog.Logger
+	Listeners Listeners
 }
 
-// Slots are places for clusters at work.
-type Slots chan struct{}
+// Listeners are told what the service does, from many goroutines. Each is optional, and none can affect it.
+type Listeners struct {
+	OnPlan   func(reconcile.Planned)
+	OnStep   func(cluster string, o apply.Outcome)
+	OnResult func(schedule.Reason, desired.Cluster, reconcile.Result)
+	OnStatus func(commitstatus.Status)
+	// OnListen gets the URL of the web UI.
+	OnListen func(url string)
+}
 
-// NewSlots makes n places.
-func NewSlots(n int) Slots { return make(Slots, max(n, 1)) }
+func (l Listeners) withDefaults() Listeners {
+	if l.OnPlan == nil {
+		l.OnPlan = func(reconcile.Planned) {}
+	}
+	if l.OnStep == nil {
+		l.OnStep = func(string, apply.Outcome) {}
+	}
+	if l.OnResult == nil {
+		l.OnResult = func(schedule.Reason, desired.Cluster, reconcile.Result) {}
+	}
+	if l.OnStatus == nil {
+		l.OnStatus = func(commitstatus.Status) {}
+	}
+	if l.OnListen == nil {
+		l.OnListen = func(string) {}
+	}
+	return l
+}
 
-// A Service is the loop around reconciles. It keeps in memory only what a restart finds
-// again: which manifests were read at which commit.
+// A Service reconciles clusters: those of its repositories in [Service.Run], or one by hand in a [Session].
 type Service struct {
-	cfg       Config
-	manifests *manifests.Reader
-	tasks     sync.WaitGroup
+	cfg     Config
+	log     *slog.Logger
+	access  *access.Provider
+	elector *leader.Elector
+	leases  leaseCache
 
-	mu       sync.Mutex
-	head     gitrepo.Commit
-	refused  string                    // the head of the branch, if it is not applied
-	units    map[string]manifests.Unit // by path
-	clusters map[string]*member        // by name
+	health  *web.Health
+	board   *web.Board
+	plans   *web.Plans
+	metrics *metrics.Metrics
+
+	// notifier and repos are those of the current term. The notifier is nil if there are no receivers.
+	notifier *notify.Notifier
+	repos    atomic.Pointer[[]*repository]
 }
 
-// member is a cluster that the head of the branch asks for.
-type member struct {
-	want desired.Cluster
-	unit string
-	// lastValid, if set, is the commit that want is from. Reconciles are about it, and not about the head.
-	lastValid string
-	running   bool
-	// again is the reason for another reconcile right after the one that runs.
-	again schedule.Reason
-	// wait is what its last reconcile waited for; only the reconcile that runs has it in hand.
-	wait wait
-	// calmOf is the commit at which it was said last, at calmAt, that there is no drift; empty if something
-	// else was said since. Only the reconcile at work touches the two.
-	calmOf string
-	calmAt time.Time
-	// changes is what the trail said last of the commit changesOf. Only the reconcile at work touches the two.
-	changesOf, changes string
-	// observed says that a reconcile was made since the service started. Only the reconcile at work touches it.
-	observed bool
-}
-
-// New makes a service.
-func New(cfg Config) *Service {
-	return &Service{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge}, clusters: map[string]*member{}}
-}
-
-// Run polls and reconciles until ctx ends. Then it lets the calls in progress finish, posts what it knows, and returns.
-func (s *Service) Run(ctx context.Context) {
-	for trigger := range s.cfg.Schedule.Triggers(ctx) {
-		s.cfg.OnTurn()
-		switch trigger.Reason {
-		case schedule.Poll, schedule.Webhook:
-			s.flushTrail(ctx)
-			for _, name := range s.poll(ctx) {
-				s.start(ctx, name, trigger.Reason)
-			}
-		default:
-			for _, name := range s.named(trigger) {
-				s.start(ctx, name, trigger.Reason)
-			}
-		}
+// New builds the service. The quorate command, the demo, the chaos suite and the scenario tests all call it. It touches
+// neither the network nor the disk.
+func New(cfg Config) (*Service, error) {
+	if cfg.Log == nil {
+		return nil, errors.New("sync.Config.Log is required")
 	}
-	s.tasks.Wait()
-}
-
-// named are the clusters that a trigger is about. Those that have a drift schedule of their own are not
-// checked with all others.
-func (s *Service) named(trigger schedule.Trigger) []string {
-	if trigger.Cluster != "" {
-		return []string{trigger.Cluster}
+	if cache, err := os.UserCacheDir(); cfg.StateDir == "" && err == nil { // without either, only Run fails
+		cfg.StateDir = filepath.Join(cache, "quorate")
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.clusters)), func(name string) bool {
-		return trigger.Reason == schedule.Drift && s.clusters[name].want.Policy.DriftSchedule != ""
+	cfg.Parallel, cfg.Listeners = cmp.Or(cfg.Parallel, 4), cfg.Listeners.withDefaults()
+	s := &Service{
+		log:     cfg.Log,
+		health:  web.NewHealth(cfg.StateDir, cfg.Schedule.Poll),
+		board:   web.NewBoard(filepath.Join(cfg.StateDir, "runs"), cfg.Log),
+		plans:   web.NewPlans(filepath.Join(cfg.StateDir, "plans"), cfg.Log),
+		metrics: metrics.New(cfg.Version),
+	}
+	cfg.Access.ReadOnly = cfg.PlanOnly
+	cfg.Access.OnAnswer = func(a awsapi.Answer) { s.metrics.Called(a.Service, a.Operation, a.Throttled) }
+	s.cfg, s.access = cfg, access.New(cfg.Access)
+	s.elector = leader.New(leader.Config{
+		Identity: access.Identity("quorate run"), WebAddress: cfg.Web.Address, WebhookAddress: cfg.WebhookAddress,
+		LeaseTime: access.LeaseTime(), Now: access.LeaseClock, StateDir: cfg.StateDir, OnStandby: s.standBy, Log: cfg.Log,
+		Open: func(ctx context.Context, at leader.Location) (kopsstore.Notes, error) {
+			return s.access.Notes(ctx, desired.Cluster{Name: at.Cluster, Region: at.Region, ConfigBase: at.ConfigBase})
+		},
 	})
+	return s, nil
 }
 
-// start runs a reconcile for the cluster, or another one right after the one that runs.
-func (s *Service) start(ctx context.Context, name string, reason schedule.Reason) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	m, known := s.clusters[name]
-	switch {
-	case !known:
-	case m.running:
-		m.again = reason
-	default:
-		m.running = true
-		s.tasks.Go(func() { s.work(ctx, m, reason) })
+// Run watches the repositories until ctx ends. It then lets the AWS calls in progress finish, and returns nil. An error
+// means that the service cannot start.
+func (s *Service) Run(ctx context.Context) error {
+	if s.cfg.StateDir == "" {
+		return errors.New("--state is required: this user has no cache directory")
 	}
-}
-
-// work reconciles one cluster until no further reconcile is due at once.
-func (s *Service) work(ctx context.Context, m *member, reason schedule.Reason) {
-	for reason != "" {
-		s.cfg.Slots <- struct{}{}
-		s.reconcile(ctx, m, reason)
-		<-s.cfg.Slots
-
-		s.mu.Lock()
-		reason, m.again = m.again, ""
-		if ctx.Err() != nil {
-			reason = ""
+	stopWebServer, err := s.startWebServer()
+	if err != nil {
+		return err
+	}
+	defer stopWebServer()
+	unlock, err := s.lockStateDir(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	stopWebhookServer, err := s.startWebhookServer(ctx, &s.elector.Webhooks)
+	if err != nil {
+		return err
+	}
+	defer stopWebhookServer()
+	for ctx.Err() == nil {
+		if err := s.runTerm(ctx); err != nil {
+			return err
 		}
-		m.running = reason != ""
-		s.mu.Unlock()
+	}
+	s.log.Info("stopped")
+	return nil
+}
+
+// runTerm waits until this service leads, and works until it leads no more.
+func (s *Service) runTerm(ctx context.Context) error {
+	repos, err := s.openRepositories()
+	if err != nil {
+		return err
+	}
+	ctx, resign, err := s.awaitLeadership(ctx, repos)
+	defer resign()
+	if err != nil || ctx.Err() != nil {
+		return err
+	}
+	defer s.leases.releaseAll(ctx)
+	stopNotifier, err := s.startNotifier()
+	if err != nil {
+		return err
+	}
+	defer stopNotifier()
+	if repos, err = s.openRepositories(); err != nil { // with the last leader's state
+		return err
+	}
+	s.repos.Store(&repos)
+	if err := s.showLeading(repos); err != nil {
+		return err
+	}
+	hooks, err := s.webhookHandler(repos)
+	if err != nil {
+		return err
+	}
+	s.elector.Webhooks.SetHandler(hooks)
+	var tasks sync.WaitGroup
+	for _, r := range repos {
+		tasks.Go(func() { r.run(ctx) })
+	}
+	tasks.Wait()
+	return nil
+}
+
+// lockStateDir waits until no other service uses the state directory, so a successor may start before its predecessor
+// has stopped.
+func (s *Service) lockStateDir(ctx context.Context) (unlock func(), err error) {
+	for logged := false; ; logged = true {
+		unlock, err := durable.Lock(filepath.Join(s.cfg.StateDir, "service.lock"))
+		if !errors.Is(err, durable.ErrLocked) {
+			return unlock, err
+		}
+		if !logged {
+			s.log.Warn("another service works from this state folder; this one is the standby until it ends", "folder", s.cfg.StateDir)
+		}
+		s.standBy("another service works from the state folder")
+		select {
+		case <-ctx.Done():
+			return nil, fmt.Errorf("stopped while the standby: %w", err)
+		case <-time.After(time.Second):
+		}
 	}
 }
 
-func (s *Service) reconcile(ctx context.Context, m *member, reason schedule.Reason) {
-	s.mu.Lock()
-	want, head, began := m.want, s.head, time.Now()
-	valid := m.lastValid == ""
-	if !valid {
-		want.Policy.Paused = fmt.Sprintf("until a commit corrects the invalid manifests of %.10s", head.Hash)
-		head = gitrepo.Commit{Hash: m.lastValid}
+// requestCheck polls the repositories, and reconciles the cluster now.
+func (s *Service) requestCheck(cluster, by string) {
+	s.log.Info("a check was asked for", "cluster", cluster, "by", by)
+	repos := s.repos.Load()
+	if repos == nil {
+		return
 	}
-	commit, gone := head.Hash, s.clusters[want.Name] != m
-	s.mu.Unlock()
-	if gone {
-		return // its manifest went while it waited for its turn, and that is told
-	}
-	if valid && reason != schedule.Drift && reason != schedule.Retry {
-		s.say(ctx, commitstatus.Status{Commit: commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.observed})
-	}
-	m.observed = true
-	result := s.guarded(ctx, want, commit)
-	m.wait = m.wait.after(result, time.Now())
-	state, text := result.Status(time.Since(m.wait.since))
-	if ctx.Err() != nil && errors.Is(result.Err, context.Canceled) {
-		state, text = commitstatus.Pending, commitstatus.Describe(condition.Of(condition.ServiceStopping))
-	}
-	s.mu.Lock()
-	gone = s.clusters[want.Name] != m
-	s.mu.Unlock()
-	if state == commitstatus.Pending && gone {
-		state, text = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
-	}
-	if state != commitstatus.Success || m.changesOf != commit || m.changes == "" { // a success that stands costs no request
-		m.changesOf, m.changes = commit, s.changes(ctx, want, state, commit)
-	}
-	if valid { // a pause must not overwrite what an earlier commit was told: it may have been refused
-		s.post(ctx, commit, want.Name, state, m.changes+text)
-		s.endPending(ctx, commit, want, state, text)
-		s.tellDrift(ctx, m, commit, want, result)
-	}
-	s.audit(ctx, head, reason, want, result, began)
-	s.plan(want.Name, result)
-	s.learn(ctx, head, want, result)
-	if state == commitstatus.Error { // a status may have no room for all of it
-		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
-	}
-	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", commit, "trigger", reason, "state", state,
-		"changes", len(result.Planned.Plan.Changes), "text", m.changes+text, "code", result.Why().Code)
-	s.cfg.OnResult(reason, want, result)
-}
-
-// guarded keeps a bug in one cluster's reconcile from ending the whole service.
-func (s *Service) guarded(ctx context.Context, want desired.Cluster, commit string) (result reconcile.Result) {
-	defer condition.Recover(&result.Err)
-	return s.cfg.Run(ctx, want, commit)
-}
-
-// plan says when the cluster is run next, by how this reconcile ended. What a person must
-// repair first is left to the next commit, or the next check for drift.
-func (s *Service) plan(cluster string, r reconcile.Result) {
-	switch {
-	case r.Idle():
-		s.cfg.Schedule.Settles(cluster)
-	case errors.Is(r.Err, lease.ErrHeld), r.InProgress():
-		s.cfg.Schedule.Waits(cluster)
-	case r.Failed():
-		s.cfg.Schedule.Fails(cluster)
-	case r.Decision.Until.IsZero(): // the rules answer otherwise when another cluster's reconcile changes what they go by
-		s.cfg.Schedule.Settles(cluster)
-	default:
-		s.cfg.Schedule.At(cluster, r.Decision.Until)
+	for _, r := range *repos {
+		for _, ref := range r.refs() {
+			ref.schedule.Wake("")
+			ref.schedule.At(cluster, time.Now())
+		}
 	}
 }

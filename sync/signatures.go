@@ -18,7 +18,7 @@ const repositoryTrail = "repository"
 
 // admit is the commit to be applied: the head, or what was applied last if a service that has just
 // started finds the head refused. It is false if there is nothing to be done.
-func (s *Service) admit(ctx context.Context, head gitrepo.Commit) (gitrepo.Commit, bool) {
+func (s *controller) admit(ctx context.Context, head gitrepo.Commit) (gitrepo.Commit, bool) {
 	if s.cfg.Signatures == nil {
 		return head, true
 	}
@@ -48,7 +48,7 @@ func (s *Service) admit(ctx context.Context, head gitrepo.Commit) (gitrepo.Commi
 
 // rewritten is the commit that the branch no longer contains; empty if there is none. What was applied last is
 // compared too, for the process may have ended between the fetch and the telling.
-func (s *Service) rewritten(head gitrepo.Commit) string {
+func (s *controller) rewritten(head gitrepo.Commit) string {
 	if head.Rewritten {
 		return head.Previous
 	}
@@ -63,7 +63,7 @@ func (s *Service) rewritten(head gitrepo.Commit) string {
 }
 
 // tellRewritten says, and puts on record, that history was rewritten.
-func (s *Service) tellRewritten(ctx context.Context, head gitrepo.Commit, was string) {
+func (s *controller) tellRewritten(ctx context.Context, head gitrepo.Commit, was string) {
 	s.cfg.Log.Warn("the branch was rewritten", "was", was, "is", head.Hash)
 	why := condition.Of(condition.BranchRewritten, "commit", fmt.Sprintf("%.10s", was))
 	s.fail(ctx, head.Hash, "quorate/history", commitstatus.Failure, why)
@@ -71,7 +71,7 @@ func (s *Service) tellRewritten(ctx context.Context, head gitrepo.Commit, was st
 }
 
 // note puts on record what became of a push, whatever clusters it is about.
-func (s *Service) note(ctx context.Context, head gitrepo.Commit, result audit.Result, why condition.Condition) {
+func (s *controller) note(ctx context.Context, head gitrepo.Commit, result audit.Result, why condition.Condition) {
 	now := time.Now()
 	s.writeTrail(context.WithoutCancel(ctx), repositoryTrail, func(ctx context.Context) error {
 		return s.cfg.Auditor.Record(ctx, audit.Record{

@@ -23,11 +23,11 @@ func applyContext(cluster string) string { return "quorate/apply/" + cluster }
 
 // post says it even while the service stops, or commits would stay pending for ever.
 // That it could not be said is logged: the poster keeps it and tries again.
-func (s *Service) post(ctx context.Context, commit, cluster string, state commitstatus.State, text string) {
+func (s *controller) post(ctx context.Context, commit, cluster string, state commitstatus.State, text string) {
 	s.say(ctx, commitstatus.Status{Commit: commit, Context: applyContext(cluster), State: state, Description: text})
 }
 
-func (s *Service) say(ctx context.Context, status commitstatus.Status) {
+func (s *controller) say(ctx context.Context, status commitstatus.Status) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
 	defer cancel()
 	if err := s.cfg.Poster.Post(ctx, status); err != nil {
@@ -55,7 +55,7 @@ func (w wait) after(r reconcile.Result, now time.Time) wait {
 // endPending gives the statuses of earlier commits their last word when the one that counts has its own: it is
 // the same if they say the same of the cluster. Otherwise nothing is to be done for them any more, which is no failure of
 // their authors; no Git host has a state of its own for that.
-func (s *Service) endPending(ctx context.Context, commit string, want desired.Cluster, state commitstatus.State, text string) {
+func (s *controller) endPending(ctx context.Context, commit string, want desired.Cluster, state commitstatus.State, text string) {
 	if state == commitstatus.Pending {
 		return
 	}
@@ -74,7 +74,7 @@ func (s *Service) endPending(ctx context.Context, commit string, want desired.Cl
 
 // changes begins a success with what the commits changed, or with nothing if that is unknown. Only the trail knows: the
 // last reconcile of a change has an empty plan, and may be another process's.
-func (s *Service) changes(ctx context.Context, want desired.Cluster, state commitstatus.State, commits ...string) string {
+func (s *controller) changes(ctx context.Context, want desired.Cluster, state commitstatus.State, commits ...string) string {
 	if state != commitstatus.Success || s.cfg.Auditor == nil || want.Policy.Deletion {
 		return ""
 	}
@@ -91,12 +91,12 @@ func (s *Service) changes(ctx context.Context, want desired.Cluster, state commi
 }
 
 // digestAt stands for what a commit says of a cluster; empty if that cannot be read any more.
-func (s *Service) digestAt(commit, cluster string) string {
+func (s *controller) digestAt(commit, cluster string) string {
 	units, _ := s.manifests.At(commit, s.cfg.Promotion.Current().Rules.StateStore)
 	return manifests.Clusters(units)[cluster].Digest
 }
 
 // fail posts why a commit is not applied.
-func (s *Service) fail(ctx context.Context, commit, name string, state commitstatus.State, why condition.Condition) {
+func (s *controller) fail(ctx context.Context, commit, name string, state commitstatus.State, why condition.Condition) {
 	s.say(ctx, commitstatus.Status{Commit: commit, Context: name, State: state, Description: commitstatus.Describe(why)})
 }

@@ -11,7 +11,7 @@ import (
 
 // tellVanished says what it means that a cluster's manifest is gone from the branch:
 // nothing is wrong if the cluster was deleted before.
-func (s *Service) tellVanished(ctx context.Context, commit string, c desired.Cluster) {
+func (s *controller) tellVanished(ctx context.Context, commit string, c desired.Cluster) {
 	state, text := commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
 	if !c.Policy.Deletion {
 		s.cfg.Log.Warn("a manifest is gone; nothing is destroyed", "cluster", c.Name, "commit", commit)
@@ -24,7 +24,7 @@ func (s *Service) tellVanished(ctx context.Context, commit string, c desired.Clu
 }
 
 // vanished finds out from AWS whether the deletion was finished.
-func (s *Service) vanished(ctx context.Context, c desired.Cluster) (commitstatus.State, string) {
+func (s *controller) vanished(ctx context.Context, c desired.Cluster) (commitstatus.State, string) {
 	planned, err := s.cfg.Plan(ctx, c)
 	switch {
 	case err != nil:

@@ -13,9 +13,10 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
@@ -37,10 +38,10 @@ and 1 when something failed, is forbidden, or has not moved for --stuck.`,
 	c.Flags().BoolVarP(&a.yes, "yes", "y", false, "do not ask before the first change")
 	c.Flags().DurationVar(&a.pause, "pause", 5*time.Second, "pause between reconciles that wait")
 	c.Flags().DurationVar(&a.stuck, "stuck", 20*time.Minute, "give up when nothing has moved for so long")
-	a.r = reachFlags(c, true)
+	accessConfig := accessFlags(c, true)
 	c.RunE = func(c *cobra.Command, _ []string) (err error) {
 		a.c = c
-		if a.prices, err = priceTable(); err != nil {
+		if err := a.connect(accessConfig()); err != nil {
 			return err
 		}
 		clusters, warnings, err := chosen.clusters(c.Context(), c.ErrOrStderr())
@@ -59,52 +60,53 @@ and 1 when something failed, is forbidden, or has not moved for --stuck.`,
 // application is one run of the apply command.
 type application struct {
 	c            *cobra.Command
-	r            *reach
+	service      *sync.Service
+	shown        *progress
 	cluster      desired.Cluster
-	prices       prices.Table
 	warnings     []desired.Problem
 	yes          bool
 	pause, stuck time.Duration
 }
 
+func (a *application) connect(reach access.Config) error {
+	known, err := priceTable()
+	if err != nil {
+		return err
+	}
+	log, err := logger(a.c)
+	if err != nil {
+		return err
+	}
+	a.service, err = sync.New(sync.Config{Access: reach, Prices: known, Version: versionText(), Log: log, Listeners: sync.Listeners{
+		OnPlan: func(p reconcile.Planned) { a.shown.reconcile(len(p.Steps)) },
+		OnStep: func(_ string, o apply.Outcome) { a.shown.outcome(o) },
+	}})
+	return err
+}
+
 func (a *application) run(ctx context.Context) error {
-	commit := a.cluster.Digest // there is none, and this is what the manifests say
-	held, err := a.r.take(ctx, a.cluster, lease.Claim{Holder: thisProcess("quorate apply"), Commit: commit})
+	session, err := a.service.OpenSession(ctx, a.cluster)
 	if errors.Is(err, lease.ErrHeld) {
 		return err
 	}
 	if err != nil {
 		return explained(err)
 	}
-	defer held.Release(ctx) //nolint:errcheck // one that cannot be given back ends by itself
-	reconciler, err := a.r.reconciler(ctx, a.cluster, commit, held)
-	if err != nil {
-		return err
-	}
-	reconciler.Prices = a.prices
-	first, err := reconciler.Plan(ctx, a.cluster)
+	defer session.Close(ctx) //nolint:errcheck // one that cannot be given back ends by itself
+	first, err := session.Plan(ctx, a.cluster)
 	if err != nil {
 		return explained(err)
 	}
 	if agreed, err := a.agreed(ctx, first); !agreed || err != nil {
 		return err
 	}
-	applier := reconciler.NewApplier(a.cluster, commit)
-	reconciler.NewApplier = func(desired.Cluster, string) reconcile.Applier {
-		if fresh, err := a.r.applier(ctx, a.cluster, commit, held); err == nil {
-			applier = fresh // a reconcile before may have made the keys that open the cluster
-		}
-		return applier
-	}
-	shown := newProgress(a.c.OutOrStdout(), terminal(a.c))
-	reconciler.OnPlan = func(p reconcile.Planned) { shown.reconcile(len(p.Steps)) }
-	reconciler.Progress = func(_ string, o apply.Outcome) { shown.outcome(o) }
-	result, err := a.reconciles(ctx, reconciler, commit, shown)
-	shown.end()
+	a.shown = newProgress(a.c.OutOrStdout(), terminal(a.c))
+	result, err := a.reconciles(ctx, session)
+	a.shown.end()
 	if err == nil && result.Planned.Gone() {
-		fmt.Fprintf(a.c.OutOrStdout(), "Gone: %s, with %d AWS calls.\n", result.Planned.Ended(), a.r.calls.Total())
+		fmt.Fprintf(a.c.OutOrStdout(), "Gone: %s, with %d AWS calls.\n", result.Planned.Ended(), a.service.Calls())
 	} else if err == nil {
-		fmt.Fprintf(a.c.OutOrStdout(), "Converged: %d resources as the manifest says, with %d AWS calls.\n", result.Planned.State.Topology.Len(), a.r.calls.Total())
+		fmt.Fprintf(a.c.OutOrStdout(), "Converged: %d resources as the manifest says, with %d AWS calls.\n", result.Planned.State.Topology.Len(), a.service.Calls())
 	}
 	return err
 }
@@ -158,10 +160,10 @@ func (a *application) ask(ctx context.Context) (bool, error) {
 }
 
 // reconciles runs until converged or stuck, with a pause behind each reconcile that waits.
-func (a *application) reconciles(ctx context.Context, reconcile reconcile.Reconciler, commit string, shown *progress) (reconcile.Result, error) {
+func (a *application) reconciles(ctx context.Context, session *sync.Session) (reconcile.Result, error) {
 	moved, last := time.Now(), condition.Condition{}
 	for {
-		result := reconcile.Run(ctx, a.cluster, commit)
+		result := session.Reconcile(ctx, a.cluster)
 		report := result.Report
 		switch {
 		case ctx.Err() != nil:
@@ -174,7 +176,7 @@ func (a *application) reconciles(ctx context.Context, reconcile reconcile.Reconc
 			return result, errors.New(report.Reason())
 		}
 		why := result.Why()
-		shown.waits(why)
+		a.shown.waits(why)
 		if report.Acted() || !why.Same(last) {
 			moved, last = time.Now(), why
 		}

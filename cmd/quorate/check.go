@@ -2,23 +2,18 @@ package main
 
 import (
 	"context"
-	"crypto/x509"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/fatih/color"
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/actual/vitals"
-	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/health"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/checkup"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/kopskeys"
+	"github.com/quorate/quorate/sync/access"
 )
 
 func checkCommand() *cobra.Command {
@@ -58,12 +53,13 @@ command line or the manifest is wrong. With --wait it asks until all is well.`,
 // chosen are the clusters that a command is about, and how they are reached.
 type chosen struct {
 	selection
-	r *reach
+	access func() *access.Provider
 }
 
 func (x *chosen) clusterFlags(c *cobra.Command) {
 	x.selection.flags(c)
-	x.r = reachFlags(c, true)
+	config := accessFlags(c, true)
+	x.access = sync.OnceValue(func() *access.Provider { return access.New(config()) })
 }
 
 // judges is the annotation of commands whose exit code 1 speaks of a cluster: it is [codeUsage] for their own misuse.
@@ -122,7 +118,7 @@ func (x *checking) patiently(ctx context.Context, c *cobra.Command, cluster desi
 }
 
 func (x *checking) observe(ctx context.Context, cluster desired.Cluster) (checkup.Report, error) {
-	sources, err := x.r.sources(ctx, cluster)
+	sources, err := x.access().Sources(ctx, cluster)
 	if err != nil {
 		return checkup.Report{}, err
 	}
@@ -142,74 +138,4 @@ func (x *checking) print(c *cobra.Command, report checkup.Report) error {
 
 var severityColors = map[checkup.Severity]color.Attribute{
 	checkup.OK: color.FgGreen, checkup.Warning: color.FgYellow, checkup.Failure: color.FgRed, checkup.Unknown: color.FgMagenta,
-}
-
-// connection is a cluster as it is asked and changed.
-type connection struct {
-	*access
-	nodes   *kube.Cluster // nil without access to Kubernetes
-	members health.Prober
-}
-
-func (r *reach) connect(ctx context.Context, cluster desired.Cluster) (c connection, err error) {
-	if c.access, err = r.to(ctx, cluster); err != nil {
-		return c, err
-	}
-	if c.nodes, err = r.kubernetes(ctx, cluster); err != nil {
-		return c, err
-	}
-	c.members, err = r.members(ctx, cluster, c.nodes)
-	return c, err
-}
-
-// watcher sees the control plane of a cluster, and can change nothing.
-func (c connection) watcher(cluster desired.Cluster) apply.Watcher {
-	config := apply.WatchConfig{Clients: c.reader, Cluster: cluster.Name, Etcd: c.members, Rolling: cluster.Rolling}
-	if c.nodes != nil {
-		config.Nodes = c.nodes
-	}
-	return apply.NewWatcher(config)
-}
-
-// sources ask AWS with clients that refuse every changing call.
-func (r *reach) sources(ctx context.Context, cluster desired.Cluster) (checkup.Sources, error) {
-	planner, err := r.planner(ctx, cluster)
-	if err != nil {
-		return checkup.Sources{}, err
-	}
-	planner.Preflight = nil // whether a plan could happen says nothing of what is there
-	c, err := r.connect(ctx, cluster)
-	if err != nil {
-		return checkup.Sources{}, err
-	}
-	s := checkup.Sources{
-		Plan: planner.Plan, Advise: c.watcher(cluster).Advise, Holder: r.holder, Now: awsapi.Now,
-		Groups: func(ctx context.Context, name string) ([]vitals.Group, error) {
-			return vitals.Groups(ctx, c.reader.AutoScaling, name)
-		},
-		Snapshots: func(ctx context.Context, volumes []string) ([]vitals.Snapshot, error) {
-			return vitals.Snapshots(ctx, c.reader.EC2, volumes)
-		},
-		List: func(ctx context.Context, url string) ([]string, error) {
-			store, err := r.buckets(cluster).Open(ctx, url)
-			if err != nil {
-				return nil, err
-			}
-			return store.List(ctx, "")
-		},
-		Authority: r.authority, Dial: c.members.Dial, Forward: c.members.Forward,
-	}
-	if c.nodes != nil {
-		s.Kubernetes = c.nodes
-	}
-	return s, nil
-}
-
-// authority is public: no key is opened.
-func (r *reach) authority(ctx context.Context, cluster desired.Cluster) ([]*x509.Certificate, error) {
-	store, err := r.buckets(cluster).Open(ctx, cluster.ConfigBase)
-	if err != nil {
-		return nil, err
-	}
-	return kopskeys.Certificates(ctx, store)
 }

@@ -8,10 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/demo"
 	"github.com/quorate/quorate/sim/kopsnode"
+	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -41,18 +43,18 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 		if err != nil {
 			return err
 		}
-		defer os.RemoveAll(made)                         //nolint:errcheck // a temporary folder
-		kops, err := kopsBeside(made, kopsnode.Checksum) // so that the story needs no internet
+		defer os.RemoveAll(made)                                 //nolint:errcheck // a temporary folder
+		kops, err := access.NewRenderer(made, kopsnode.Checksum) // so that the story needs no internet
 		if err != nil {
 			return err
 		}
 		summary, err := demo.Run(c.Context(), demo.Config{
 			Out: out, Live: terminal(c), Manifest: examples.HA, Stay: !exit,
 			Serve: func(ctx context.Context, s demo.Serving) error {
-				return serveDemo(ctx, s, &reach{calls: &awsapi.Calls{}, keys: true, kops: kops}, log)
+				return serveDemo(ctx, s, kops, log)
 			},
 			Plan: func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
-				planner, err := (&reach{calls: &awsapi.Calls{}, kops: kops}).planner(ctx, c) // with clients of its own
+				planner, err := access.New(access.Config{Environment: access.Environment{Renderer: kops}}).Planner(ctx, c) // with clients of its own
 				if err != nil {
 					return reconcile.Planned{}, err
 				}
@@ -76,11 +78,16 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 }
 
 // serveDemo runs the same service as the run command.
-func serveDemo(ctx context.Context, s demo.Serving, r *reach, log *slog.Logger) error {
-	r.dial = s.Dial
-	return serving{
-		only: repositories.Repository{Git: gitrepo.Config{URL: s.Repository, Branch: "main"}, Path: s.Path}, pace: s.Pace, state: s.State,
-		reach: r, log: log, onPlan: s.OnPlan, progress: s.Progress, onResult: s.OnResult, onStatus: s.OnStatus,
-		site: site{listen: "127.0.0.1:0", onPages: s.OnPages},
-	}.run(ctx)
+func serveDemo(ctx context.Context, s demo.Serving, kops *rendering.Renderer, log *slog.Logger) error {
+	service, err := sync.New(sync.Config{
+		Repository: repositories.Repository{Git: gitrepo.Config{URL: s.Repository, Branch: "main"}, Path: s.Path},
+		Schedule:   s.Pace, StateDir: s.State, Version: versionText(), Log: log,
+		Access:    access.Config{UseKeys: true, RequireKeys: true, Environment: access.Environment{Dial: s.Dial, Renderer: kops}},
+		Web:       sync.WebConfig{Address: "127.0.0.1:0"},
+		Listeners: sync.Listeners{OnPlan: s.OnPlan, OnStep: s.Progress, OnResult: s.OnResult, OnStatus: s.OnStatus, OnListen: s.OnPages},
+	})
+	if err != nil {
+		return err
+	}
+	return service.Run(ctx)
 }

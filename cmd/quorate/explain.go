@@ -29,7 +29,7 @@ observed, and 2 if the command line or the manifest is wrong.`,
 	x.clusterFlags(c)
 	outputFlag(c, &output, "text", "json")
 	x.judge(c, func(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
-		facts, err := x.r.facts(ctx, cluster)
+		facts, err := x.access().Facts(ctx, cluster)
 		if err != nil {
 			return explained(err)
 		}
@@ -45,13 +45,4 @@ observed, and 2 if the command line or the manifest is wrong.`,
 		return err
 	})
 	return c
-}
-
-// facts are what explain and status go by.
-func (r *reach) facts(ctx context.Context, cluster desired.Cluster) (explain.Facts, error) {
-	sources, err := r.sources(ctx, cluster)
-	if err != nil {
-		return explain.Facts{}, err
-	}
-	return explain.Gather(ctx, sources, cluster)
 }

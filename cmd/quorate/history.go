@@ -1,13 +1,8 @@
 package main
 
 import (
-	"cmp"
-	"context"
-	"crypto/sha256"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -17,50 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/git/signature"
-	"github.com/quorate/quorate/sync/reconcile/home"
 	"github.com/quorate/quorate/sync/view/audit"
 )
-
-// openTrail is where the service writes what it did.
-func (w *watched) openTrail() (*audit.Log, error) {
-	host, err := os.Hostname()
-	if err != nil {
-		return nil, fmt.Errorf("who writes the audit trail: %w", err)
-	}
-	return audit.Open(audit.Config{
-		Dir: filepath.Join(w.dir, "audit"), Version: versionText(), Holder: fmt.Sprintf("%s/%d", host, os.Getpid()),
-		Write: func(ctx context.Context, change func(audit.Tree) error) error {
-			return w.repo.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
-		},
-		Tampered: func(f audit.Finding) {
-			w.log.Error("the audit trail was tampered with", "cluster", f.Cluster, "finding", f.Text)
-		},
-	})
-}
-
-// homeOf is where the trail says that a cluster lives.
-func (w *watched) homeOf(ctx context.Context, cluster string) (home.Home, error) {
-	h, err := w.trail.Home(ctx, cluster)
-	return home.Home{Account: h.Account, Region: h.Region, VPC: h.VPC}, err
-}
-
-// openSignatures is how the service knows which commits it may apply.
-func (w *watched) openSignatures() (*signature.Verifier, error) {
-	follows, trusted := cmp.Or(w.Git.Branch, "main"), w.TrustedCommit
-	if w.Git.Tag != "" || w.Git.Commit != "" {
-		follows = w.Git.Follows()
-	}
-	if w.Git.Commit != "" {
-		trusted = "" // its name says all that it holds: who wrote it down trusts it
-	}
-	sum := sha256.Sum256([]byte(w.repo.String() + "\x00" + follows))
-	anchor, err := signature.OpenAnchor(filepath.Join(w.dir, fmt.Sprintf("applied-%x.json", sum[:6])))
-	if err != nil {
-		return nil, err
-	}
-	return &signature.Verifier{Histories: w.repo, Anchor: anchor, Now: time.Now}, anchor.Pin(trusted)
-}
 
 // readTrail reads the trail of a clone.
 func readTrail(dir string) (audit.Trail, *gitrepo.Archive, error) {

@@ -16,17 +16,18 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sync/access"
 )
 
 // importing is what one import is asked for.
 type importing struct {
 	state, name, dir, region string
 	force                    bool
-	reach                    *reach
+	role                     string
 }
 
 func importCommand() *cobra.Command {
-	i := importing{reach: &reach{}}
+	i := importing{}
 	c := &cobra.Command{
 		Use:     "import --state-store s3://BUCKET/PREFIX --cluster NAME",
 		Short:   "Write the manifests of a cluster that kops made",
@@ -48,7 +49,7 @@ Exits 1 if the manifests need a correction; the files are written all the same.`
 	f.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		return pflag.NormalizedName(cmp.Or(map[string]string{"state": "state-store", "name": "cluster"}[name], name))
 	})
-	f.StringVar(&i.reach.role, "role-arn", "", "IAM role to assume for the state store's account")
+	f.StringVar(&i.role, "role-arn", "", "IAM role to assume for the state store's account")
 	return c
 }
 
@@ -56,7 +57,7 @@ func (i importing) run(ctx context.Context, c *cobra.Command) error {
 	if i.state == "" {
 		return errors.New("--state-store is required: s3://bucket/prefix, or a folder")
 	}
-	store, err := i.reach.buckets(desired.Cluster{Name: i.name, Region: i.region}).Open(ctx, i.state)
+	store, err := access.New(access.Config{Role: i.role}).Buckets(desired.Cluster{Name: i.name, Region: i.region}).Open(ctx, i.state)
 	if err != nil {
 		return explained(err)
 	}

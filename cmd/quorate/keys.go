@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -40,7 +41,7 @@ func (x *chosen) edits(c *cobra.Command, words []string, do edit) *cobra.Command
 		if err != nil {
 			return err
 		}
-		return do(c.Context(), args[0], cluster, x.r.notebooks(cluster))
+		return do(c.Context(), args[0], cluster, x.access().WritableBuckets(cluster))
 	}
 	return c
 }
@@ -98,7 +99,7 @@ taken already changes nothing.`,
 	return x.edits(c, rendering.RotationSteps, func(ctx context.Context, step string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
 		url := topology.StoreURL(cluster.ConfigBase, cluster.Elsewhere(), "pki/")
 		written, err := kopskeys.Rotate(ctx, stores, url, *only, func(keysets map[string]string) (map[string]string, error) {
-			return x.r.rotate(ctx, cluster, rendering.Rotation{Step: step, Keysets: keysets})
+			return rotateKeysets(ctx, x.access(), cluster, rendering.Rotation{Step: step, Keysets: keysets})
 		})
 		for _, name := range written {
 			fmt.Fprintln(c.OutOrStdout(), "wrote", name)
@@ -115,9 +116,9 @@ taken already changes nothing.`,
 	})
 }
 
-// rotate takes a step only if every instance has booted with the keysets as they are.
-func (r *reach) rotate(ctx context.Context, cluster desired.Cluster, rotation rendering.Rotation) (map[string]string, error) {
-	planner, err := r.planner(ctx, cluster)
+// rotateKeysets takes a step only if every instance has booted with the keysets as they are.
+func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desired.Cluster, rotation rendering.Rotation) (map[string]string, error) {
+	planner, err := provider.Planner(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -137,5 +138,9 @@ func (r *reach) rotate(ctx context.Context, cluster desired.Cluster, rotation re
 	if !status.Ready() || slices.ContainsFunc(slices.Collect(maps.Values(planned.State.Facts.Marks)), rolls) {
 		return nil, errors.New("no keyset is changed until the last roll has ended and the control plane is ready; run quorate explain")
 	}
-	return r.kops.Rotate(ctx, rotation)
+	kops, err := provider.Renderer()
+	if err != nil {
+		return nil, err
+	}
+	return kops.Rotate(ctx, rotation)
 }

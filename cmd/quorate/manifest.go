@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -9,8 +11,11 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
 // readManifests reads YAML files, and of every folder what the service reads of it, with the rules of the repository.
@@ -77,4 +82,19 @@ var errProblems = exitError(codeError)
 // noCluster is for files in which nothing is wrong, because nothing is in them.
 func noCluster(paths ...string) error {
 	return fmt.Errorf("no cluster in %s; a manifest holds a kops document of kind Cluster", strings.Join(paths, ", "))
+}
+
+// built are the clusters of manifests, and every problem with them: ours, and what kops has against them. If all is set
+// the clusters have what kops makes of them; else it is only asked about those that have an error already. Without a kops there is nothing to add.
+func built(ctx context.Context, store string, files []desired.File, all bool) (clusters []desired.Cluster, problems []desired.Problem, err error) {
+	kops, err := access.NewRenderer("", nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	clusters, problems = desired.BuildIn(store, files, bootfiles.Judge(ctx, kops, all, func(failure error) {
+		if !errors.Is(failure, rendering.ErrNoProgram) {
+			err = failure
+		}
+	}))
+	return clusters, problems, err
 }

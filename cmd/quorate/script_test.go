@@ -10,6 +10,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/quorate/quorate/sim/kopsnode"
+	"github.com/quorate/quorate/sync/access"
 )
 
 // TestMain lets this binary be quorate itself: scripts run it by that name, and it runs
@@ -89,11 +90,11 @@ func setup(env *testscript.Env) error {
 		"AWS_CONFIG_FILE": filepath.Join(home, "aws"), "AWS_SHARED_CREDENTIALS_FILE": filepath.Join(home, "aws-credentials"),
 		"AWS_EC2_METADATA_DISABLED": "true", // 169.254.169.254 is not on this computer
 		"AWS_ACCESS_KEY_ID":         "script", "AWS_SECRET_ACCESS_KEY": "script",
-		"AWS_ENDPOINT_URL":  "http://127.0.0.1:1", // nobody, until there is a region
-		leaseTimeVariable:   scriptLease.String(),
-		"GOGC":              os.Getenv("GOGC"),
-		"QUORATE_MUTANT":    os.Getenv("QUORATE_MUTANT"), // the rule that sim/chaos/mutate has taken away
-		"GIT_CONFIG_GLOBAL": os.DevNull, "GIT_CONFIG_SYSTEM": os.DevNull,
+		"AWS_ENDPOINT_URL":       "http://127.0.0.1:1", // nobody, until there is a region
+		access.LeaseTimeVariable: scriptLease.String(),
+		"GOGC":                   os.Getenv("GOGC"),
+		"QUORATE_MUTANT":         os.Getenv("QUORATE_MUTANT"), // the rule that sim/chaos/mutate has taken away
+		"GIT_CONFIG_GLOBAL":      os.DevNull, "GIT_CONFIG_SYSTEM": os.DevNull,
 		"GIT_AUTHOR_NAME": "Ada", "GIT_AUTHOR_EMAIL": "ada@example.com",
 		"GIT_COMMITTER_NAME": "Ada", "GIT_COMMITTER_EMAIL": "ada@example.com",
 	} {

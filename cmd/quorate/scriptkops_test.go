@@ -25,12 +25,15 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"golang.org/x/net/proxy"
 	"google.golang.org/grpc"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/sim/kopstest"
 	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/sync/access"
 )
 
 // TestKopsScript runs the conversations in testdata/kops: there kops is the real one, and quorate has its own kops
@@ -200,15 +203,19 @@ func write(ctx context.Context, manifest string) error {
 	if err != nil {
 		return err
 	}
-	r := &reach{calls: &awsapi.Calls{}, keys: true, proxy: os.Getenv("PROXY")}
-	config, err := r.etcdTLS(ctx, cluster)
+	store, err := access.New(access.Config{}).Buckets(cluster).Open(ctx, cluster.ConfigBase)
 	if err != nil {
 		return err
 	}
+	authority, err := kopskeys.Open(ctx, store, "", kopskeys.Etcd("main"))
+	if err != nil {
+		return err
+	}
+	config := kopskeys.TLS(time.Now, authority)
 	etcd, err := clientv3.New(clientv3.Config{
 		Endpoints: []string{"https://127.0.0.1"}, TLS: config, Logger: zap.NewNop(),
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			all, err := connect(ctx, r, cluster)
+			all, err := connect(ctx, cluster)
 			if err != nil || len(all) == 0 {
 				return nil, errors.Join(errors.New("no member answers"), err)
 			}
@@ -227,7 +234,7 @@ func write(ctx context.Context, manifest string) error {
 			return fmt.Errorf("write %d failed: %w", n, err)
 		}
 		longest = max(longest, time.Since(began))
-		all, err := connect(context.Background(), r, cluster)
+		all, err := connect(context.Background(), cluster)
 		if err != nil {
 			return err
 		}
@@ -254,16 +261,16 @@ func put(etcd *clientv3.Client, key string) error {
 }
 
 // connect opens a connection to each member of the main etcd that is there.
-func connect(ctx context.Context, r *reach, cluster desired.Cluster) ([]net.Conn, error) {
-	a, err := r.to(ctx, cluster)
+func connect(ctx context.Context, cluster desired.Cluster) ([]net.Conn, error) {
+	clients, err := awsapi.Load(ctx, awsapi.Options{Region: cluster.Region})
 	if err != nil {
 		return nil, err
 	}
-	dial, err := r.dialer()
+	socks, err := proxy.SOCKS5("tcp", strings.TrimPrefix(os.Getenv("PROXY"), "socks5://"), nil, proxy.Direct)
 	if err != nil {
 		return nil, err
 	}
-	masters, err := a.reader.EC2.DescribeInstances(ctx, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
+	masters, err := clients.EC2.DescribeInstances(ctx, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
 		{Name: aws.String("tag:KubernetesCluster"), Values: []string{cluster.Name}},
 		{Name: aws.String("tag-key"), Values: []string{"k8s.io/role/control-plane"}},
 		{Name: aws.String("instance-state-name"), Values: []string{"running"}},
@@ -274,7 +281,7 @@ func connect(ctx context.Context, r *reach, cluster desired.Cluster) ([]net.Conn
 	var all []net.Conn
 	for _, reservation := range masters.Reservations {
 		for _, i := range reservation.Instances {
-			if conn, err := dial(ctx, "tcp", *i.PrivateIpAddress+":4001"); err == nil {
+			if conn, err := socks.(proxy.ContextDialer).DialContext(ctx, "tcp", *i.PrivateIpAddress+":4001"); err == nil {
 				all = append(all, conn)
 			}
 		}

@@ -147,7 +147,7 @@ func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, 
 
 func (x *chosen) status(ctx context.Context, c desired.Cluster) clusterStatus {
 	s := clusterStatus{Cluster: c.Name, Region: c.Region, Kubernetes: strings.TrimPrefix(c.KubernetesVersion, "v"), Commit: gitrepo.CheckedOut(filepath.Dir(c.File))}
-	facts, err := x.r.facts(ctx, c)
+	facts, err := x.access().Facts(ctx, c)
 	if err != nil {
 		s.why = apply.ReasonOf(err)
 		s.State, s.Waiting, s.Error, s.unseen = condition.Unknown, []condition.Condition{s.why}, s.why.String(), true

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/topology"
 )
@@ -35,7 +36,7 @@ kops update cluster --target terraform.`,
 			for _, warning := range warnings {
 				fmt.Fprintln(c.ErrOrStderr(), warning)
 			}
-			kops, err := kopsBeside("", nil)
+			kops, err := access.NewRenderer("", nil)
 			if err != nil {
 				return err
 			}

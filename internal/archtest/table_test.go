@@ -51,11 +51,19 @@ var table = map[string]row{
 	"apply/controlplane/quorum":  {[]string{"condition"}, "the one door that matters is small enough to be checked exhaustively, and stays so"},
 
 	"sync": {
+		[]string{"actual", "apply", "checkup", "condition", "desired", "explain", "internal/awsapi", "internal/durable", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
+		"it builds the service from its parts; AWS, etcd and Kubernetes are reached through sync/access",
+	},
+	"sync/access": {
 		[]string{
-			"apply", "condition", "desired", "internal/durable", "internal/printable",
-			"sync/approval/...", "sync/git/...", "sync/hosts/commitstatus", "sync/reconcile", "sync/reconcile/lease", "sync/schedule", "sync/view/audit",
+			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/kube", "checkup", "condition", "desired", "desired/rendering", "explain",
+			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "preflight", "sync/reconcile/...", "topology",
 		},
-		"it says when a cluster is reconciled and tells how that ended; what a reconcile does is handed in",
+		"it connects the stages to the outside world, and knows nothing of Git",
+	},
+	"sync/leader": {
+		[]string{"apply", "condition", "internal/awsapi", "internal/durable", "internal/kopsstore", "sync/memory", "sync/reconcile/lease", "topology"},
+		"it elects a leader without knowing what the work is",
 	},
 	"sync/schedule": {nil, "when is decided without knowing what"},
 	"sync/memory":   {[]string{"internal/durable", "internal/kopsstore"}, "it carries files from one service to the next, and knows of none what is in it"},
@@ -203,10 +211,10 @@ var table = map[string]row{
 
 	"cmd/quorate": {
 		[]string{
-			"actual", "actual/history", "actual/vitals", "apply/...", "checkup", "condition", "desired/...", "diff", "examples", "explain", "preflight", "render", "sync/...", "topology",
+			"apply/...", "checkup", "condition", "desired/...", "diff", "examples", "explain", "render", "sync/...", "topology",
 			"internal/awsapi", "sim/kopsnode", "sim/standalone", "sim/demo", "internal/durable", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/pricelist", "internal/prices", "internal/printable",
 		},
-		"it wires everything, and nobody imports it",
+		"it has flags, output and exit codes, and nobody imports it",
 	},
 }
 
@@ -218,7 +226,7 @@ var outsiders = []struct {
 }{
 	{
 		"github.com/aws/",
-		[]string{"actual", "actual/history", "actual/vitals", "apply", "cmd/quorate", "internal/awsapi", "sim/awssim/...", "sim/demo", "internal/instancetypes", "internal/kopsstore", "sim/kopstest", "internal/pricelist", "preflight"},
+		[]string{"actual", "actual/history", "actual/vitals", "apply", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/demo", "internal/instancetypes", "internal/kopsstore", "sim/kopstest", "internal/pricelist", "preflight"},
 		"AWS types stay at the edges: in between, everything is a topology value",
 	},
 	{
@@ -253,7 +261,7 @@ var outsiders = []struct {
 	},
 	{
 		"k8s.io/",
-		[]string{"apply/kube", "cmd/quorate", "sim/kopsnode", "sim/standalone", "internal/kopskeys", "sim/kubetest"},
+		[]string{"apply/kube", "cmd/quorate", "sync/access", "sim/kopsnode", "sim/standalone", "internal/kopskeys", "sim/kubetest"},
 		"Kubernetes types stay at the edge: an instance is ready or not, empty or not, with a sentence",
 	},
 	{

@@ -22,7 +22,7 @@ var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	{anyPath, regexp.MustCompile(`\bback (within|after)\b`)}, // rejected only as a name
 	// A lease is held. Variables that have one are named so.
 	{anyPath, regexp.MustCompile(`lease (is|that was) (not )?held|held the lease|ErrHeld|HeldError|LeaseHeld`)},
-	{regexp.MustCompile(`^(cmd/quorate|sync/reconcile/lease)/`), regexp.MustCompile(`\bheld\b`)},
+	{regexp.MustCompile(`^sync/(access/|leader/|reconcile/lease/|[a-z]+\.go$)`), regexp.MustCompile(`\bheld\b`)},
 	// Keys of what Quorate has stored in its state folder, in leases and beside the state store.
 	{regexp.MustCompile(`^sync/(approval/promotion|reconcile/(drift|lease))/`), regexp.MustCompile(`json:"(standing|deed|pass)\b`)},
 	{regexp.MustCompile(`^topology/rollingupdate\.go$`), regexp.MustCompile(`json:"backWithin,`)},

@@ -62,7 +62,7 @@ func (t *table) follow(ctx context.Context) (*following, error) {
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
-		sync.New(cfg).Run(running)
+		sync.NewLoop(cfg).Run(running)
 	}()
 	t.following, t.closers = f, append(t.closers, func() { stop(); <-f.slot; <-stopped })
 	if err := expect(ctx, f.polled, "the first poll"); err != nil {
@@ -71,7 +71,7 @@ func (t *table) follow(ctx context.Context) (*following, error) {
 	return f, t.await(ctx, "the service follows the repository", t.well)
 }
 
-func (f *following) wire(state string) (cfg sync.Config, err error) {
+func (f *following) wire(state string) (cfg sync.LoopConfig, err error) {
 	const never = 24 * time.Hour
 	if f.schedule, err = schedule.New(schedule.Config{Poll: never, Soon: never, FirstRetry: never, MaxRetry: never, Drift: "0 0 29 2 *"}); err != nil {
 		return cfg, err
@@ -89,7 +89,7 @@ func (f *following) wire(state string) (cfg sync.Config, err error) {
 		Secret: func() (string, error) { return webhookSecret, nil }, Deliver: func(host.Heard) { f.schedule.Wake("") },
 	}))
 	polling := false
-	return sync.Config{
+	return sync.LoopConfig{
 		Repository: repo, Poster: commitstatus.NewNotes(repo), Promotion: f.promotion, Schedule: f.schedule, Slots: f.slot, Log: log,
 		Leads: func(context.Context) bool { return true }, Pending: func() []commitstatus.Status { return nil },
 		Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {

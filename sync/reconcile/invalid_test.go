@@ -60,7 +60,7 @@ func (s *served) push(file, text string) (commit string) {
 }
 
 // alone is for a service that always leads, shares no slots, has no listener, and knows of no status that is pending.
-func alone(cfg sync.Config) sync.Config {
+func alone(cfg sync.LoopConfig) sync.LoopConfig {
 	cfg.Slots, cfg.Leads = sync.NewSlots(4), func(context.Context) bool { return true }
 	cfg.Pending = func() []commitstatus.Status { return nil }
 	cfg.OnTurn, cfg.OnPoll = func() {}, func(error) {}
@@ -76,7 +76,7 @@ func (s *served) serve() (stop func()) {
 	stream, err := schedule.New(schedule.Config{Poll: 10 * time.Millisecond, Soon: time.Millisecond, Drift: "@every 1s", DriftJitter: time.Millisecond})
 	s.must(err)
 	quiet := slog.New(slog.DiscardHandler)
-	service := sync.New(alone(sync.Config{Repository: repo, Poster: s, Schedule: stream, Log: quiet,
+	service := sync.NewLoop(alone(sync.LoopConfig{Repository: repo, Poster: s, Schedule: stream, Log: quiet,
 		Promotion: promotion.New(promotion.Config{History: repo, Branch: "main", File: filepath.Join(s.TempDir(), "promotion.json"), Log: quiet}),
 		Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
 			return reconcile.Planned{}, errors.New("no cluster is deleted here")

@@ -109,7 +109,7 @@ func (s *story) serve() {
 		},
 	})
 	s.must(err)
-	service := sync.New(alone(sync.Config{
+	service := sync.NewLoop(alone(sync.LoopConfig{
 		Repository: repo, Poster: spool, Auditor: s.trail, Schedule: s.stream, Log: quiet,
 		Promotion: promotion.New(promotion.Config{History: repo, Branch: "main", File: filepath.Join(s.folder, "promotion.json"), Log: quiet}),
 		Run:       s.reconcile, Plan: func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {

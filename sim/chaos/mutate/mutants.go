@@ -131,7 +131,7 @@ func ofTheService() []mutant {
 			{"sync/reconcile/lease/lease.go", "case there.Free, l.inherits(there), now.Sub(since)", "case MISSING, there.Free, l.inherits(there), now.Sub(since)"},
 		}},
 		{"an older commit never undoes a newer one", script("a-forgotten-service-undoes-nothing"), []edit{
-			{"cmd/quorate/leading.go", "\tnewer, err := w.repo.Overtaken(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := w.repo.Overtaken("},
+			{"sync/lease.go", "\tnewer, err := r.git.Overtaken(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := r.git.Overtaken("},
 		}},
 		// Rules are judged by the rules that stood before.
 		{"earlier rules still count", scene("the rules are"), []edit{

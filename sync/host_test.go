@@ -1,4 +1,4 @@
-package main
+package sync
 
 import (
 	"context"
@@ -80,15 +80,15 @@ func TestAPushThatAWebhookTellsOfWakesTheSchedule(t *testing.T) {
 	}
 	said := logLines{make(chan string, 100)}
 	log := slog.New(slog.NewTextHandler(said, nil))
-	w := &watched{stream: stream, log: log}
+	w := &repository{schedule: stream, log: log}
 	r := at("https://github.com/acme/clusters.git", host.Config{})
 	r.WebhookSecretFile = writeSecret(t, "hush")
-	hooks, err := hooksOf(r, w.hear, log)
+	hooks, err := newWebhookHandler(r, w.handleWebhook, log)
 	if err != nil {
 		t.Fatal(err)
 	}
 	<-said.c
-	wait, err := serving{listen: "127.0.0.1:0", log: log}.listenTo(ctx, hooks)
+	wait, err := newService(t, Config{WebhookAddress: "127.0.0.1:0", Log: log}).startWebhookServer(ctx, hooks)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,14 +119,14 @@ func TestAPushThatAWebhookTellsOfWakesTheSchedule(t *testing.T) {
 func TestWebhooksNeedAHost(t *testing.T) {
 	r := at("/srv/git/clusters", host.Config{})
 	r.WebhookSecretFile = writeSecret(t, "hush")
-	if _, err := hooksOf(r, nil, slog.New(slog.DiscardHandler)); err == nil {
+	if _, err := newWebhookHandler(r, nil, slog.New(slog.DiscardHandler)); err == nil {
 		t.Error("it takes webhooks of plain Git")
 	}
 }
 
 func TestWebhooksNeedAnAddressThatIsOne(t *testing.T) {
-	s := serving{listen: "nonsense", log: slog.New(slog.DiscardHandler)}
-	if _, err := s.listenTo(t.Context(), http.NotFoundHandler()); err == nil {
+	s := newService(t, Config{WebhookAddress: "nonsense"})
+	if _, err := s.startWebhookServer(t.Context(), http.NotFoundHandler()); err == nil {
 		t.Error("it listens")
 	}
 }

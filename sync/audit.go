@@ -28,7 +28,7 @@ func Begin(trail audit.Recorder, author func(commit string) (string, error)) fun
 }
 
 // audit ends the trail of a reconcile: with a record if it changed or refused anything.
-func (s *Service) audit(ctx context.Context, commit gitrepo.Commit, reason schedule.Reason, want desired.Cluster, r reconcile.Result, began time.Time) {
+func (s *controller) audit(ctx context.Context, commit gitrepo.Commit, reason schedule.Reason, want desired.Cluster, r reconcile.Result, began time.Time) {
 	s.writeTrail(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
 		record, tells := recordOf(r)
 		switch {
@@ -44,7 +44,7 @@ func (s *Service) audit(ctx context.Context, commit gitrepo.Commit, reason sched
 }
 
 // writeTrail bounds the time of a write, if there is a trail. What is not pushed now is pushed later.
-func (s *Service) writeTrail(ctx context.Context, cluster string, write func(context.Context) error) {
+func (s *controller) writeTrail(ctx context.Context, cluster string, write func(context.Context) error) {
 	if s.cfg.Auditor == nil {
 		return
 	}
@@ -84,7 +84,7 @@ func homeOf(r reconcile.Result, c desired.Cluster) *audit.Home {
 }
 
 // flushTrail pushes what could not be pushed before, in the background.
-func (s *Service) flushTrail(ctx context.Context) {
+func (s *controller) flushTrail(ctx context.Context) {
 	s.tasks.Go(func() {
 		s.writeTrail(ctx, repositoryTrail, func(ctx context.Context) error { return s.cfg.Auditor.Flush(ctx) })
 	})

@@ -1,4 +1,4 @@
-package main
+package access
 
 import (
 	"context"
@@ -29,20 +29,20 @@ import (
 // kubernetes opens the API of a cluster: through a kubeconfig, or with a certificate signed for us by the
 // authority in its state store. It is nil if neither may be used, or has nothing of the cluster: a service
 // must not act through whatever configuration lies about.
-func (r *reach) kubernetes(ctx context.Context, cluster desired.Cluster) (*kube.Cluster, error) {
-	config, err := r.kubeconfigOf(cluster.Name)
+func (p *Provider) kubernetes(ctx context.Context, cluster desired.Cluster) (*kube.Cluster, error) {
+	config, err := p.loadKubeconfig(cluster.Name)
 	if err != nil {
 		return nil, fmt.Errorf("--kubeconfig: %w", err)
 	}
-	if config == nil && r.keys {
-		administrator, err := r.administrator(ctx, cluster)
+	if config == nil && p.cfg.UseKeys {
+		administrator, err := p.administrator(ctx, cluster)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			return nil, nil // no authority is made yet, and so no instance
 		case awsapi.NotFound(err):
 			administrator.config.Host = "https://api." + cluster.Name // nothing answers until the load balancer is made
 		case err != nil:
-			return nil, r.noKeys(err)
+			return nil, p.keyError(err)
 		}
 		config = rest.CopyConfig(&administrator.config)
 	}
@@ -59,10 +59,10 @@ func (r *reach) kubernetes(ctx context.Context, cluster desired.Cluster) (*kube.
 	return &k, nil
 }
 
-// noKeys is nil for a role that may not open keys and was not told to: the caller that needs them says what they are for. Else it
+// keyError is nil for a role that may not open keys and was not told to: the caller that needs them says what they are for. Else it
 // names the flag that asked for them, unless AWS would have answered nothing else either.
-func (r *reach) noKeys(err error) error {
-	if _, denied := awsapi.Denied(err); denied && r.insists != nil && !r.insists() {
+func (p *Provider) keyError(err error) error {
+	if _, denied := awsapi.Denied(err); denied && !p.cfg.RequireKeys {
 		return nil
 	}
 	if awsapi.BadCredentials(err) {
@@ -71,20 +71,20 @@ func (r *reach) noKeys(err error) error {
 	return condition.Fail(awsapi.Reason(err).Prefix("--keys-from-state: "))
 }
 
-// kubeconfigOf reads the file anew each time, for secrets change under those who mount them. A file has a
+// loadKubeconfig reads the file anew each time, for secrets change under those who mount them. A file has a
 // context of the cluster's name, as `kops export kubeconfig` writes it. A folder has a file for each cluster,
 // as secrets are mounted; there the current context counts if none has the name.
-func (r *reach) kubeconfigOf(cluster string) (*rest.Config, error) {
-	if r.kubeconfig == "" {
+func (p *Provider) loadKubeconfig(cluster string) (*rest.Config, error) {
+	if p.cfg.Kubeconfig == "" {
 		return nil, nil
 	}
-	found, err := os.Stat(r.kubeconfig)
+	found, err := os.Stat(p.cfg.Kubeconfig)
 	if err != nil {
 		return nil, err
 	}
-	files := []string{r.kubeconfig}
+	files := []string{p.cfg.Kubeconfig}
 	if found.IsDir() {
-		files = []string{filepath.Join(r.kubeconfig, cluster), filepath.Join(r.kubeconfig, cluster+".yaml")}
+		files = []string{filepath.Join(p.cfg.Kubeconfig, cluster), filepath.Join(p.cfg.Kubeconfig, cluster+".yaml")}
 	}
 	for _, name := range files {
 		file, err := clientcmd.LoadFromFile(name)
@@ -112,33 +112,33 @@ type administrator struct {
 	config    rest.Config
 }
 
-func (r *reach) administrator(ctx context.Context, cluster desired.Cluster) (administrator, error) {
-	return remember(r, "kubernetes/"+cluster.Name, func() (administrator, error) {
-		authority, err := r.signer(ctx, cluster, kopskeys.Kubernetes)
+func (p *Provider) administrator(ctx context.Context, cluster desired.Cluster) (administrator, error) {
+	return cached(p, "kubernetes/"+cluster.Name, func() (administrator, error) {
+		authority, err := p.openCA(ctx, cluster, kopskeys.Kubernetes)
 		if err != nil {
 			return administrator{}, err
 		}
-		server, err := r.apiServer(ctx, cluster)
+		server, err := p.apiServer(ctx, cluster)
 		if err != nil {
 			return administrator{}, err
 		}
-		dial, err := r.dialer()
+		dial, err := p.dialer()
 		return administrator{authority, rest.Config{Host: server, Transport: authority.Transport(dial, time.Now)}}, err
 	})
 }
 
-// streams is for connections that carry streams, to which the library takes no transport of ours.
-func (r *reach) streams(ctx context.Context, cluster desired.Cluster) (*rest.Config, error) {
-	if config, err := r.kubeconfigOf(cluster.Name); config != nil || err != nil {
+// streamConfig is for connections that carry streams, to which the library takes no transport of ours.
+func (p *Provider) streamConfig(ctx context.Context, cluster desired.Cluster) (*rest.Config, error) {
+	if config, err := p.loadKubeconfig(cluster.Name); config != nil || err != nil {
 		return config, err
 	}
-	known, err := r.administrator(ctx, cluster)
+	known, err := p.administrator(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
 	config := &rest.Config{Host: known.config.Host}
-	if r.proxy != "" {
-		through, err := url.Parse(r.proxy)
+	if p.cfg.Proxy != "" {
+		through, err := url.Parse(p.cfg.Proxy)
 		if err != nil {
 			return nil, fmt.Errorf("--proxy: %w", err)
 		}
@@ -154,14 +154,14 @@ const portDirect = 8443
 
 // apiServer is the URL of the API servers, as kops puts it into a kubeconfig: by name, or by the load
 // balancer's where the cluster has no DNS.
-func (r *reach) apiServer(ctx context.Context, cluster desired.Cluster) (string, error) {
+func (p *Provider) apiServer(ctx context.Context, cluster desired.Cluster) (string, error) {
 	host, port := cluster.API, ""
 	if cluster.Balancer().EndsTLS {
 		port = fmt.Sprintf(":%d", portDirect)
 	}
 	if host == "" {
 		var err error
-		if host, err = r.balancerName(ctx, cluster); err != nil {
+		if host, err = p.balancerName(ctx, cluster); err != nil {
 			return "", err
 		}
 	}
@@ -169,8 +169,8 @@ func (r *reach) apiServer(ctx context.Context, cluster desired.Cluster) (string,
 }
 
 // balancerName asks AWS for the address of the load balancer in front of the API servers.
-func (r *reach) balancerName(ctx context.Context, cluster desired.Cluster) (string, error) {
-	a, err := r.to(ctx, cluster)
+func (p *Provider) balancerName(ctx context.Context, cluster desired.Cluster) (string, error) {
+	a, err := p.clients(ctx, cluster)
 	if err != nil {
 		return "", err
 	}

@@ -1,4 +1,4 @@
-package main
+package access
 
 import (
 	"crypto/tls"
@@ -11,7 +11,6 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/kubetest"
 )
 
@@ -62,16 +61,16 @@ func TestEtcdIsReachedThroughKubernetesWithTheKeyInTheStateStoreOnlyWhenAllowed(
 		t.Fatal(err)
 	}
 
-	r := &reach{calls: &awsapi.Calls{}, kubeconfig: kubeconfig}
+	r := New(Config{Kubeconfig: kubeconfig})
 	nodes, err := r.kubernetes(t.Context(), cluster)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p, err := r.members(t.Context(), cluster, nodes); err != nil || p.TLS != nil || p.Forward != nil || len(region.Calls()) > 0 {
+	if p, err := r.prober(t.Context(), cluster, nodes); err != nil || p.TLS != nil || p.Forward != nil || len(region.Calls()) > 0 {
 		t.Fatalf("nobody allowed it: %+v, %v, %v", p, err, region.Calls())
 	}
-	r.keys = true
-	p, err := r.members(t.Context(), cluster, nodes)
+	r.cfg.UseKeys = true
+	p, err := r.prober(t.Context(), cluster, nodes)
 	if err != nil {
 		t.Fatal(err)
 	}

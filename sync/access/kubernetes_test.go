@@ -1,4 +1,4 @@
-package main
+package access
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubetest"
@@ -22,11 +23,11 @@ import (
 // exampleCluster is the cluster of the examples.
 func exampleCluster(t *testing.T) desired.Cluster {
 	t.Helper()
-	c, _, err := (&selection{paths: []string{"../../examples/ha.example.com"}}).cluster(t.Context(), t.Output())
-	if err != nil {
-		t.Fatal(err)
+	clusters, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: examples.HA}})
+	if len(clusters) != 1 {
+		t.Fatal(problems)
 	}
-	return c
+	return clusters[0]
 }
 
 // stateBucket is the bucket of the example's manifest with these objects in the cluster's folder.
@@ -65,16 +66,16 @@ func TestKubernetesIsOpenedWithTheAuthorityInTheStateStoreOnlyWhenAsked(t *testi
 	region := stateBucket(t, map[string]string{"pki/private/kubernetes-ca/keyset.yaml": string(k8s.Authority.Keyset(true))})
 	cluster := exampleCluster(t)
 	var asked []string
-	r := &reach{calls: &awsapi.Calls{}, dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+	r := New(Config{Environment: Environment{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		asked = append(asked, address)
 		var d net.Dialer
 		return d.DialContext(ctx, network, strings.TrimPrefix(k8s.Config.Host, "https://"))
-	}}
+	}}})
 
 	if k, err := r.kubernetes(t.Context(), cluster); k != nil || err != nil || len(region.Calls()) > 0 {
 		t.Fatalf("nobody asked for it: %v, %v, %v", k, err, region.Calls())
 	}
-	r.keys = true
+	r.cfg.UseKeys = true
 	for range 2 {
 		k, err := r.kubernetes(t.Context(), cluster)
 		if err != nil {
@@ -97,7 +98,7 @@ func TestKubernetesIsOpenedWithTheAuthorityInTheStateStoreOnlyWhenAsked(t *testi
 
 func TestAKeyThatIsNotMadeYetOpensNothing(t *testing.T) {
 	stateBucket(t, nil)
-	r := &reach{calls: &awsapi.Calls{}, keys: true}
+	r := New(Config{UseKeys: true, RequireKeys: true})
 	if k, err := r.kubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
 		t.Errorf("got %v, %v", k, err)
 	}
@@ -113,7 +114,7 @@ func TestAKeyThatMayNotBeReadIsOneClearSentence(t *testing.T) {
 		{awssim.BadKeys, "AWS does not accept the credentials: "},
 	} {
 		region.SetIntercept(func(awssim.Call) awssim.Fate { return c.fate })
-		r := &reach{calls: &awsapi.Calls{}, keys: true}
+		r := New(Config{UseKeys: true, RequireKeys: true})
 		k, err := r.kubernetes(t.Context(), exampleCluster(t))
 		if k != nil || err == nil || !strings.HasPrefix(err.Error(), c.want) {
 			t.Errorf("got %v, %v, want %q", k, err, c.want)
@@ -125,11 +126,11 @@ func TestAKeyThatMayNotBeReadIsOneClearSentence(t *testing.T) {
 func TestKeysThatNoUserAskedForMayBeDenied(t *testing.T) {
 	region := stateBucket(t, nil)
 	region.SetIntercept(func(awssim.Call) awssim.Fate { return awssim.Deny })
-	r := &reach{calls: &awsapi.Calls{}, keys: true, insists: func() bool { return false }}
+	r := New(Config{UseKeys: true})
 	if k, err := r.kubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
 		t.Errorf("Kubernetes: %v, %v", k, err)
 	}
-	if p, err := r.members(t.Context(), exampleCluster(t), nil); p.TLS != nil || err != nil {
+	if p, err := r.prober(t.Context(), exampleCluster(t), nil); p.TLS != nil || err != nil {
 		t.Errorf("etcd: %v, %v", p.TLS, err)
 	}
 }
@@ -164,7 +165,7 @@ func TestAKubeconfigIsAFileWithAContextOrAFolderWithAFileForEachCluster(t *testi
 		{folder, "c.example.com", ""},
 		{"", "a.example.com", ""},
 	} {
-		config, err := (&reach{kubeconfig: c.path}).kubeconfigOf(c.cluster)
+		config, err := New(Config{Kubeconfig: c.path}).loadKubeconfig(c.cluster)
 		got := ""
 		if config != nil {
 			got = config.Host
@@ -174,15 +175,15 @@ func TestAKubeconfigIsAFileWithAContextOrAFolderWithAFileForEachCluster(t *testi
 		}
 	}
 
-	r := &reach{kubeconfig: folder}
+	r := New(Config{Kubeconfig: folder})
 	writeKubeconfig(t, filepath.Join(folder, "a.example.com"), "moved", "moved")
-	if config, err := r.kubeconfigOf("a.example.com"); err != nil || config.Host != "https://moved" {
+	if config, err := r.loadKubeconfig("a.example.com"); err != nil || config.Host != "https://moved" {
 		t.Errorf("a secret that changed: %v, %v", config, err)
 	}
 	if err := os.WriteFile(filepath.Join(folder, "d.example.com"), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.kubeconfigOf("d.example.com"); err == nil {
+	if _, err := r.loadKubeconfig("d.example.com"); err == nil {
 		t.Error("a broken file counts as no file")
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package leader
 
 import (
 	"fmt"
@@ -16,8 +16,8 @@ func TestAStandbyForwardsWhatTheLeaderIsAsked(t *testing.T) {
 			fmt.Fprintf(w, "%s hears %s %s %s", name, r.Host, r.URL.Path, body)
 		})
 	}
-	var first, second front
-	first.show(named("first"))
+	var first, second Proxy
+	first.SetHandler(named("first"))
 	leader, other := httptest.NewServer(&first), httptest.NewServer(&second)
 	defer leader.Close()
 	defer other.Close()
@@ -39,9 +39,9 @@ func TestAStandbyForwardsWhatTheLeaderIsAsked(t *testing.T) {
 	if got := ask("/platform"); got != "This service is the standby." {
 		t.Errorf("before anybody leads: %s", got)
 	}
-	second.show(named("second"))
-	second.follow(strings.TrimPrefix(leader.URL, "http://"), "")
-	first.follow(strings.TrimPrefix(other.URL, "http://"), "") // each takes the other for the leader, for a moment
+	second.SetHandler(named("second"))
+	second.forwardTo(strings.TrimPrefix(leader.URL, "http://"), "")
+	first.forwardTo(strings.TrimPrefix(other.URL, "http://"), "") // each takes the other for the leader, for a moment
 	for path, want := range map[string]string{"/platform": "second hears hooks.example.com /platform a push", "/healthz": "second hears hooks.example.com /healthz a push"} {
 		if path == "/platform" {
 			want = strings.Replace(want, "second", "first", 1)
@@ -50,7 +50,7 @@ func TestAStandbyForwardsWhatTheLeaderIsAsked(t *testing.T) {
 			t.Errorf("%s: %s", path, got)
 		}
 	}
-	second.follow("", "")
+	second.forwardTo("", "")
 	if got := ask("/platform"); !strings.HasPrefix(got, "second hears") {
 		t.Errorf("the new leader does not answer itself: %s", got)
 	}
@@ -58,9 +58,9 @@ func TestAStandbyForwardsWhatTheLeaderIsAsked(t *testing.T) {
 
 // TestAStandbyVouchesForItsOwnHost has a leader that shows something to its own host only, which others ask.
 func TestAStandbyVouchesForItsOwnHost(t *testing.T) {
-	var standby front
-	leader := front{secret: "secret"}
-	leader.show(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.RemoteAddr) }))
+	var standby Proxy
+	leader := Proxy{secret: "secret"}
+	leader.SetHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.RemoteAddr) }))
 	remote := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.RemoteAddr = "10.0.0.7:4711"
 		leader.ServeHTTP(w, r)
@@ -72,7 +72,7 @@ func TestAStandbyVouchesForItsOwnHost(t *testing.T) {
 		{"127.0.0.1:4711", "", "10.0.0.7:4711"},
 		{"10.0.0.8:4711", "secret", "10.0.0.7:4711"},
 	} {
-		standby.follow(strings.TrimPrefix(remote.URL, "http://"), c.secret)
+		standby.forwardTo(strings.TrimPrefix(remote.URL, "http://"), c.secret)
 		r, w := httptest.NewRequest(http.MethodGet, "/", nil), httptest.NewRecorder()
 		r.RemoteAddr = c.from
 		standby.ServeHTTP(w, r)
@@ -84,11 +84,11 @@ func TestAStandbyVouchesForItsOwnHost(t *testing.T) {
 
 func TestOnlyWhatOthersCanReachIsToldThem(t *testing.T) {
 	for listen, want := range map[string]string{"127.0.0.1:8081": "", "localhost:8081": "", "": "", ":0": "", "10.0.0.7:8081": "10.0.0.7:8081"} {
-		if got := reachable(t.Context(), listen); got != want {
+		if got := advertisedAddress(t.Context(), listen); got != want {
 			t.Errorf("%s is told as %q", listen, got)
 		}
 	}
-	if got := reachable(t.Context(), ":8081"); strings.HasPrefix(got, "127.") || got != "" && !strings.HasSuffix(got, ":8081") {
+	if got := advertisedAddress(t.Context(), ":8081"); strings.HasPrefix(got, "127.") || got != "" && !strings.HasSuffix(got, ":8081") {
 		t.Errorf("an instance is told as %q", got)
 	}
 }

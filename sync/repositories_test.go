@@ -1,4 +1,4 @@
-package main
+package sync
 
 import (
 	"context"
@@ -12,20 +12,19 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/schedule"
 )
 
-func servingList(t *testing.T, text string) serving {
+func servingList(t *testing.T, text string) *Service {
 	t.Helper()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "repositories.yaml")
 	if err := os.WriteFile(file, []byte("apiVersion: quorate.dev/v1\nkind: Repositories\nrepositories:\n"+text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return serving{list: file, state: filepath.Join(dir, "state"), log: slog.New(slog.DiscardHandler), reach: &reach{calls: &awsapi.Calls{}}}
+	return newService(t, Config{RepositoriesFile: file})
 }
 
 func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
@@ -38,18 +37,18 @@ func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
 - {name: green, url: https://github.com/acme/green.git, webhookSecretFile: `+secret+`}
 - {name: quiet, url: /srv/git/quiet}
 `)
-	s.listen = "127.0.0.1:0"
-	if err := os.MkdirAll(s.state, 0o700); err != nil {
+	s.cfg.WebhookAddress = "127.0.0.1:0"
+	if err := os.MkdirAll(s.cfg.StateDir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	rooms, err := s.open()
+	repos, err := s.openRepositories()
 	if err != nil {
 		t.Fatal(err)
 	}
 	var got []string
-	for _, w := range rooms {
-		for _, part := range w.parts() {
-			got = append(got, part.title()+" in "+strings.TrimPrefix(part.Git.Dir, s.state))
+	for _, w := range repos {
+		for _, part := range w.refs() {
+			got = append(got, part.title()+" in "+strings.TrimPrefix(part.Git.Dir, s.cfg.StateDir))
 		}
 	}
 	want := []string{
@@ -58,10 +57,10 @@ func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if main, tag := rooms[0], rooms[0].elsewhere[0]; main.own("x.example.com") || !main.own("y.example.com") || !tag.own("x.example.com") || tag.own("y.example.com") {
+	if main, tag := repos[0], repos[0].pinned[0]; main.owns("x.example.com") || !main.owns("y.example.com") || !tag.owns("x.example.com") || tag.owns("y.example.com") {
 		t.Error("a cluster is run from where it is not followed")
 	}
-	hooks, err := s.hooks(rooms)
+	hooks, err := s.webhookHandler(repos)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,54 +80,54 @@ func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
 
 func TestAListThatIsWrongIsToldAndNothingIsServed(t *testing.T) {
 	s := servingList(t, "- {name: a}\n- {name: b, url: /b, brunch: main}\n")
-	err := s.run(t.Context())
+	err := s.Run(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "repositories.yaml:5:") {
 		t.Errorf("%v", err)
 	}
-	s.list = filepath.Join(t.TempDir(), "none")
-	if err := s.run(t.Context()); err == nil {
+	s.cfg.RepositoriesFile = filepath.Join(t.TempDir(), "none")
+	if err := s.Run(t.Context()); err == nil {
 		t.Error("it serves what is not there")
 	}
 }
 
 func TestAPushWakesOnlyWhoFollowsWhatMoved(t *testing.T) {
-	part := func(tag, commit string) *watched {
-		w := &watched{log: slog.New(slog.DiscardHandler)}
+	part := func(tag, commit string) *repository {
+		w := &repository{log: slog.New(slog.DiscardHandler)}
 		w.Git.Tag, w.Git.Commit = tag, commit
 		var err error
-		if w.stream, err = schedule.New(schedule.Config{Poll: time.Hour, Drift: "0 0 1 1 *"}); err != nil {
+		if w.schedule, err = schedule.New(schedule.Config{Poll: time.Hour, Drift: "0 0 1 1 *"}); err != nil {
 			t.Fatal(err)
 		}
 		return w
 	}
 	main := part("", "")
-	main.elsewhere = []*watched{part("v1", ""), part("", strings.Repeat("a", 40))}
+	main.pinned = []*repository{part("v1", ""), part("", strings.Repeat("a", 40))}
 	for _, e := range []host.Heard{
 		{Ref: "refs/heads/topic"}, {Ref: "refs/heads/v1"}, {Ref: ""}, {Ref: "main"},
 		{Number: 1},
 	} {
-		main.hear(e)
+		main.handleWebhook(e)
 	}
 	if got := woken(t, main); got != "..." {
 		t.Errorf("woken by what nobody follows: %s", got)
 	}
-	main.hear(host.Heard{Ref: "refs/heads/main"})
+	main.handleWebhook(host.Heard{Ref: "refs/heads/main"})
 	if got := woken(t, main); got != "w.." {
 		t.Errorf("the branch: %s", got)
 	}
-	main.hear(host.Heard{Ref: "refs/tags/v1"})
+	main.handleWebhook(host.Heard{Ref: "refs/tags/v1"})
 	if got := woken(t, main); got != ".w." {
 		t.Errorf("the tag: %s", got)
 	}
 }
 
 // woken draws who has a webhook to act on.
-func woken(t *testing.T, w *watched) string {
+func woken(t *testing.T, w *repository) string {
 	t.Helper()
 	drawn := ""
-	for _, part := range w.parts() {
+	for _, part := range w.refs() {
 		next := "."
-		for trigger := range part.stream.Triggers(t.Context()) {
+		for trigger := range part.schedule.Triggers(t.Context()) {
 			if trigger.Reason == schedule.Webhook {
 				next = "w"
 				continue
@@ -155,7 +154,7 @@ func TestGitSpeaksAsTheHostIsSpokenToUnlessToldOtherwise(t *testing.T) {
 		"no credential":      {at("https://github.com/a/b", host.Config{}), ""},
 		"a token of its own": {repositories.Repository{Git: at("https://github.com/a/b", host.Config{}).Git, TokenFile: other, Host: host.Config{TokenFile: token}}, ":git-token"},
 	} {
-		if err := credentials(&c.r); err != nil {
+		if err := configureGitAuth(&c.r); err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
@@ -179,18 +178,18 @@ func at(url string, cfg host.Config) repositories.Repository {
 }
 
 func TestAPinnedCommitNeedsNoTrustedCommit(t *testing.T) {
-	s := serving{state: t.TempDir(), log: slog.New(slog.DiscardHandler), reach: &reach{calls: &awsapi.Calls{}}}
+	s := newService(t, Config{})
 	pin := repositories.Pin{Commit: strings.Repeat("a", 40), Clusters: []string{"x.example.com"}}
 	r := repositories.Repository{Name: "blue", TrustedCommit: strings.Repeat("b", 40), Pins: []repositories.Pin{pin}}
 	r.Git.URL = "/srv/git/blue"
-	w, err := s.watch(r, nil)
+	w, err := s.openRepository(r, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got := w.signatures.Anchor.Commit; got != r.TrustedCommit {
 		t.Errorf("the branch trusts %q", got)
 	}
-	if got := w.elsewhere[0].signatures.Anchor.Commit; got != "" {
+	if got := w.pinned[0].signatures.Anchor.Commit; got != "" {
 		t.Errorf("the pin trusts %q", got)
 	}
 }

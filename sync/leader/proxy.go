@@ -1,4 +1,4 @@
-package main
+package leader
 
 import (
 	"context"
@@ -14,9 +14,9 @@ import (
 	"time"
 )
 
-// front is what this service shows or hears at one address. While another one leads, it is passed on to that, so that
-// no client has to know which service leads.
-type front struct {
+// A Proxy serves one listening address. On a standby it forwards requests to the leader, so that no client has to know
+// which service leads.
+type Proxy struct {
 	mu  sync.RWMutex
 	own http.Handler
 	// leader is the address of the one that leads; empty if it is this service, or cannot be reached.
@@ -25,33 +25,34 @@ type front struct {
 	secret, leaderSecret string
 }
 
-func (f *front) show(own http.Handler) {
+// SetHandler sets what this service answers itself.
+func (f *Proxy) SetHandler(own http.Handler) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.own = own
 }
 
-func (f *front) follow(leader, secret string) {
+func (f *Proxy) forwardTo(leader, secret string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.leader, f.leaderSecret = leader, secret
 }
 
-// aboutProcess are the pages that are about this process, leader or not.
-var aboutProcess = []string{"/healthz", "/readyz", "/metrics"}
+// localPaths are the pages that are about this process, leader or not.
+var localPaths = []string{"/healthz", "/readyz", "/metrics"}
 
-// passedOn marks what another service has forwarded, so that it is not forwarded again. With the leader's secret, it was asked from
+// forwardedHeader marks what another service has forwarded, so that it is not forwarded again. With the leader's secret, it was asked from
 // that service's own host, and counts as asked from the leader's.
-const passedOn = "X-Quorate-Passed-On"
+const forwardedHeader = "X-Quorate-Forwarded"
 
-func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (f *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.RLock()
 	own, leader, mark := f.own, f.leader, "yes"
 	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && from.Addr().Unmap().IsLoopback() && f.leaderSecret != "" {
 		mark = f.leaderSecret
 	}
 	f.mu.RUnlock()
-	if f.secret != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get(passedOn)), []byte(f.secret)) == 1 {
+	if f.secret != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get(forwardedHeader)), []byte(f.secret)) == 1 {
 		r.RemoteAddr = "127.0.0.1:0"
 	}
 	if r.Method == http.MethodGet && r.ContentLength == 0 && r.Header.Get("Accept") == "text/event-stream" { // it is told for as long as it listens
@@ -59,11 +60,11 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = errors.Join(conn.SetReadDeadline(time.Time{}), conn.SetWriteDeadline(time.Time{})) // or it has to ask again
 	}
 	switch {
-	case leader != "" && r.Header.Get(passedOn) == "" && !slices.Contains(aboutProcess, r.URL.Path):
+	case leader != "" && r.Header.Get(forwardedHeader) == "" && !slices.Contains(localPaths, r.URL.Path):
 		(&httputil.ReverseProxy{Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(&url.URL{Scheme: "http", Host: leader})
 			p.Out.Host = p.In.Host
-			p.Out.Header.Set(passedOn, mark)
+			p.Out.Header.Set(forwardedHeader, mark)
 		}}).ServeHTTP(w, r)
 	case own != nil:
 		own.ServeHTTP(w, r)
@@ -72,8 +73,8 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// reachable is where other hosts find what is listened to at an address; empty if they cannot.
-func reachable(ctx context.Context, listen string) string {
+// advertisedAddress is where other hosts find what is listened to at an address; empty if they cannot.
+func advertisedAddress(ctx context.Context, listen string) string {
 	host, port, err := net.SplitHostPort(listen)
 	if err != nil || port == "0" {
 		return ""

@@ -1,0 +1,232 @@
+// Package access answers: how does Quorate reach a cluster's AWS account, state store, etcd and Kubernetes API?
+//
+// A [Provider] opens and caches the clients. It builds the read-only [reconcile.Planner] and [checkup.Sources] that all
+// commands share, and the [apply.Applier], whose clients work only under the cluster's lease. Start with [New].
+package access
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/net/proxy"
+
+	"github.com/quorate/quorate/actual/history"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/lease"
+)
+
+// Dialer opens connections to instances by their private addresses.
+type Dialer = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// Config holds the credentials and routes that an operator gives on the command line.
+type Config struct {
+	// Role is the ARN of the IAM role to assume; empty for the default credential chain. Roles overrides it by cluster name.
+	Role  string
+	Roles map[string]string
+	// Proxy is the URL of a SOCKS5 proxy in front of the instances; empty to connect directly.
+	Proxy string
+	// Kubeconfig is a file with a context for each cluster, or a directory with a file for each.
+	Kubeconfig string
+	// UseKeys allows signing client certificates with the CA keys in the state store. If the role may not read them, that
+	// is an error only with RequireKeys.
+	UseKeys, RequireKeys bool
+	// ReadOnly makes every client reject mutating calls.
+	ReadOnly bool
+	// OnAnswer, if set, is called after every AWS request, from many goroutines.
+	OnAnswer func(awsapi.Answer)
+	// Environment is the outside world. Its zero value is the real one.
+	Environment Environment
+}
+
+// Environment lets the demo and tests replace parts of the outside world. It cannot switch a safeguard off.
+type Environment struct {
+	// Dial replaces the network between Quorate and the instances.
+	Dial Dialer
+	// Renderer replaces the quorate-kops program beside this binary.
+	Renderer *rendering.Renderer
+}
+
+// A Provider opens the clients of clusters. It is safe for concurrent use.
+type Provider struct {
+	cfg   Config
+	calls *awsapi.Calls
+	cache sync.Map // values read from state stores; see cached
+
+	mu       sync.Mutex
+	clusters map[string]*clients
+	// renderer and registries are nil until kops is first needed.
+	renderer   *rendering.Renderer
+	registries rendering.Registries
+}
+
+// New makes a Provider. It makes no network call.
+func New(cfg Config) *Provider {
+	return &Provider{cfg: cfg, calls: &awsapi.Calls{}, clusters: map[string]*clients{}, renderer: cfg.Environment.Renderer}
+}
+
+// Calls counts the AWS requests that were sent so far, retries included.
+func (p *Provider) Calls() int { return p.calls.Total() }
+
+// Trim drops all cached clients if there are limit or more: a pull request can name any number of clusters.
+func (p *Provider) Trim(limit int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.clusters) >= limit {
+		clear(p.clusters)
+		p.cache.Clear()
+	}
+}
+
+func (p *Provider) options(cluster, region string) awsapi.Options {
+	return awsapi.Options{Region: region, RoleARN: cmp.Or(p.cfg.Roles[cluster], p.cfg.Role), SessionName: "quorate", Calls: p.calls, OnAnswer: p.cfg.OnAnswer}
+}
+
+// clients are the SDK clients of one cluster. They are reused with their credentials, because a waiting cluster is
+// reconciled every few seconds.
+type clients struct {
+	reader, writer awsapi.Clients
+	// stores reads the kops state store; notes also writes Quorate's own objects beside it.
+	stores, notes *kopsstore.Buckets
+	// lease is that of the running reconcile; nil before the first.
+	lease atomic.Pointer[lease.Lease]
+}
+
+// guard rejects a mutating call unless the cluster's lease is held.
+func (c *clients) guard(ctx context.Context, operation string) error {
+	held := c.lease.Load()
+	if held == nil {
+		return fmt.Errorf("%s was not sent: the lease is not held", operation)
+	}
+	return held.Guard(ctx, operation)
+}
+
+// deadline is when mutating calls must have finished.
+func (c *clients) deadline() time.Time {
+	if held := c.lease.Load(); held != nil {
+		return held.Until()
+	}
+	return time.Time{}
+}
+
+func (p *Provider) clients(ctx context.Context, cluster desired.Cluster) (*clients, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	key := cluster.Region + "/" + cluster.Name
+	if c := p.clusters[key]; c != nil {
+		return c, nil
+	}
+	c, o := &clients{stores: p.Buckets(cluster), notes: p.WritableBuckets(cluster)}, p.options(cluster.Name, cluster.Region)
+	var err error
+	if c.reader, err = awsapi.Load(ctx, o); err != nil {
+		return nil, err
+	}
+	if !p.cfg.ReadOnly {
+		o.Guard, o.Until = c.guard, c.deadline
+	}
+	if c.writer, err = awsapi.Load(ctx, o); err != nil {
+		return nil, err
+	}
+	p.clusters[key] = c
+	return c, nil
+}
+
+// Buckets opens state stores for reading, with the role of the cluster.
+func (p *Provider) Buckets(cluster desired.Cluster) *kopsstore.Buckets {
+	return kopsstore.NewBuckets(cluster.Region, func(ctx context.Context, region string) (awsapi.Clients, error) {
+		return awsapi.Load(ctx, p.options(cluster.Name, region))
+	})
+}
+
+// WritableBuckets opens state stores with clients that can put and delete objects without a lease, and do nothing else.
+func (p *Provider) WritableBuckets(cluster desired.Cluster) *kopsstore.Buckets {
+	return kopsstore.NewBuckets(cluster.Region, func(ctx context.Context, region string) (awsapi.Clients, error) {
+		o := p.options(cluster.Name, region)
+		o.MaxAttempts, o.MaxBackoff = 3, min(cmp.Or(o.MaxBackoff, time.Second), time.Second)
+		if !p.cfg.ReadOnly {
+			o.Guard = allowObjectWrites
+		}
+		return awsapi.Load(ctx, o)
+	})
+}
+
+func allowObjectWrites(_ context.Context, operation string) error {
+	if operation != "PutObject" && operation != "DeleteObject" {
+		return fmt.Errorf("%s was not sent: these clients only write S3 objects", operation)
+	}
+	return nil
+}
+
+// Notes opens the .quorate folder beside the cluster's folder in its state store.
+func (p *Provider) Notes(ctx context.Context, cluster desired.Cluster) (kopsstore.Notes, error) {
+	c, err := p.clients(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	return c.notes.Notes(ctx, cluster.ConfigBase)
+}
+
+// Events looks up in CloudTrail who changed a resource of the cluster.
+func (p *Provider) Events(ctx context.Context, cluster desired.Cluster) (drift.Events, error) {
+	c, err := p.clients(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	past := history.FromClients(c.reader)
+	return func(ctx context.Context, id string, since time.Time) ([]drift.Event, error) {
+		changes, err := past.Changes(ctx, id, since)
+		var events []drift.Event
+		for _, c := range changes {
+			events = append(events, drift.Event(c))
+		}
+		return events, err
+	}, nil
+}
+
+// dialer reaches instances directly, or through the SOCKS5 proxy.
+func (p *Provider) dialer() (Dialer, error) {
+	if dial := p.cfg.Environment.Dial; dial != nil {
+		return dial, nil
+	}
+	if p.cfg.Proxy == "" {
+		return (&net.Dialer{}).DialContext, nil
+	}
+	u, err := url.Parse(p.cfg.Proxy)
+	if err != nil {
+		return nil, fmt.Errorf("--proxy: %w", err)
+	}
+	d, err := proxy.FromURL(u, proxy.Direct)
+	if err != nil {
+		return nil, fmt.Errorf("--proxy: %w", err)
+	}
+	return d.(proxy.ContextDialer).DialContext, nil
+}
+
+type cacheEntry struct {
+	value   any
+	expires time.Time
+}
+
+// cacheTTL is shorter than the rollout between two steps of a key rotation.
+const cacheTTL = 5 * time.Minute
+
+// cached returns the value under the key, and reads it if it is missing or expired. Errors are not cached.
+func cached[T any](p *Provider, key string, read func() (T, error)) (T, error) {
+	if entry, ok := p.cache.Load(key); ok && time.Now().Before(entry.(cacheEntry).expires) {
+		return entry.(cacheEntry).value.(T), nil
+	}
+	value, err := read()
+	if err == nil {
+		p.cache.Store(key, cacheEntry{value, time.Now().Add(cacheTTL)})
+	}
+	return value, err
+}

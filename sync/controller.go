@@ -1,0 +1,251 @@
+package sync
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/git/signature"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/view/audit"
+)
+
+// Repository is where the manifests come from; gitrepo.Repo is one.
+type Repository interface {
+	Head(ctx context.Context) (gitrepo.Commit, error)
+	Units(commit, dir string) (gitrepo.Listing, error)
+	Landings(older, newer string, touches func(path string) bool) ([]gitrepo.Landing, error)
+}
+
+// controllerConfig is what a controller works with.
+type controllerConfig struct {
+	Repository Repository
+	// Path is the folder of the repository that holds the clusters; empty for all of it.
+	Path string
+	// Own, if set, says which clusters are run from this branch; the others are not its business.
+	Own func(cluster string) bool
+	// Claimant, if set, is this repository among others of the same service.
+	Claimant *Claimant
+	Poster   commitstatus.Poster
+	// Pending are the statuses that were posted and never ended, of all commits.
+	Pending func() []commitstatus.Status
+	// Auditor, if set, is told what every reconcile came to.
+	Auditor audit.Recorder
+	// Signatures, if set, decide which commits are applied at all.
+	Signatures *signature.Verifier
+	// Promotion knows the rules of the repository; Run asks it for approval.
+	Promotion *promotion.Promotion
+	Schedule  *schedule.Schedule
+	// Run does one reconcile; [reconcile.Reconciler.Run] does.
+	Run func(ctx context.Context, c desired.Cluster, commit string) reconcile.Result
+	// Judge, if set, says what else is wrong with manifests that have an error.
+	Judge desired.Judge
+	// Plan plans for a cluster without changing anything; [reconcile.Planner.Plan] does.
+	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
+	// Slots bound the clusters at work at once, and may be shared.
+	Slots Slots
+	Log   *slog.Logger
+	// OnResult hears the end of every reconcile with what brought it about. It
+	// may be called from several goroutines.
+	OnResult func(reason schedule.Reason, c desired.Cluster, r reconcile.Result)
+	// OnTurn hears of each turn of the loop, and OnPoll how each poll of the repository ended.
+	OnTurn func()
+	OnPoll func(error)
+	// OnHead hears which commit counts from now on, with the manifests in it by path.
+	OnHead func(gitrepo.Commit, map[string]manifests.Unit)
+	// Leads is asked before each poll of the repository. Nothing is checked and nothing said while it is false.
+	Leads func(context.Context) bool
+}
+
+// Slots are places for clusters at work.
+type Slots chan struct{}
+
+// NewSlots makes n places.
+func NewSlots(n int) Slots { return make(Slots, max(n, 1)) }
+
+// A controller is the loop around the reconciles of one ref. It keeps in memory only what a restart finds
+// again: which manifests were read at which commit.
+type controller struct {
+	cfg       controllerConfig
+	manifests *manifests.Reader
+	tasks     sync.WaitGroup
+
+	mu       sync.Mutex
+	head     gitrepo.Commit
+	refused  string                    // the head of the branch, if it is not applied
+	units    map[string]manifests.Unit // by path
+	clusters map[string]*member        // by name
+}
+
+// member is a cluster that the head of the branch asks for.
+type member struct {
+	want desired.Cluster
+	unit string
+	// lastValid, if set, is the commit that want is from. Reconciles are about it, and not about the head.
+	lastValid string
+	running   bool
+	// again is the reason for another reconcile right after the one that runs.
+	again schedule.Reason
+	// wait is what its last reconcile waited for; only the reconcile that runs has it in hand.
+	wait wait
+	// calmOf is the commit at which it was said last, at calmAt, that there is no drift; empty if something
+	// else was said since. Only the reconcile at work touches the two.
+	calmOf string
+	calmAt time.Time
+	// changes is what the trail said last of the commit changesOf. Only the reconcile at work touches the two.
+	changesOf, changes string
+	// observed says that a reconcile was made since the service started. Only the reconcile at work touches it.
+	observed bool
+}
+
+func newController(cfg controllerConfig) *controller {
+	return &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge}, clusters: map[string]*member{}}
+}
+
+// Run polls and reconciles until ctx ends. Then it lets the calls in progress finish, posts what it knows, and returns.
+func (s *controller) Run(ctx context.Context) {
+	for trigger := range s.cfg.Schedule.Triggers(ctx) {
+		s.cfg.OnTurn()
+		switch trigger.Reason {
+		case schedule.Poll, schedule.Webhook:
+			s.flushTrail(ctx)
+			for _, name := range s.poll(ctx) {
+				s.start(ctx, name, trigger.Reason)
+			}
+		default:
+			for _, name := range s.named(trigger) {
+				s.start(ctx, name, trigger.Reason)
+			}
+		}
+	}
+	s.tasks.Wait()
+}
+
+// named are the clusters that a trigger is about. Those that have a drift schedule of their own are not
+// checked with all others.
+func (s *controller) named(trigger schedule.Trigger) []string {
+	if trigger.Cluster != "" {
+		return []string{trigger.Cluster}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.clusters)), func(name string) bool {
+		return trigger.Reason == schedule.Drift && s.clusters[name].want.Policy.DriftSchedule != ""
+	})
+}
+
+// start runs a reconcile for the cluster, or another one right after the one that runs.
+func (s *controller) start(ctx context.Context, name string, reason schedule.Reason) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m, known := s.clusters[name]
+	switch {
+	case !known:
+	case m.running:
+		m.again = reason
+	default:
+		m.running = true
+		s.tasks.Go(func() { s.work(ctx, m, reason) })
+	}
+}
+
+// work reconciles one cluster until no further reconcile is due at once.
+func (s *controller) work(ctx context.Context, m *member, reason schedule.Reason) {
+	for reason != "" {
+		s.cfg.Slots <- struct{}{}
+		s.reconcile(ctx, m, reason)
+		<-s.cfg.Slots
+
+		s.mu.Lock()
+		reason, m.again = m.again, ""
+		if ctx.Err() != nil {
+			reason = ""
+		}
+		m.running = reason != ""
+		s.mu.Unlock()
+	}
+}
+
+func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.Reason) {
+	s.mu.Lock()
+	want, head, began := m.want, s.head, time.Now()
+	valid := m.lastValid == ""
+	if !valid {
+		want.Policy.Paused = fmt.Sprintf("until a commit corrects the invalid manifests of %.10s", head.Hash)
+		head = gitrepo.Commit{Hash: m.lastValid}
+	}
+	commit, gone := head.Hash, s.clusters[want.Name] != m
+	s.mu.Unlock()
+	if gone {
+		return // its manifest went while it waited for its turn, and that is told
+	}
+	if valid && reason != schedule.Drift && reason != schedule.Retry {
+		s.say(ctx, commitstatus.Status{Commit: commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.observed})
+	}
+	m.observed = true
+	result := s.guarded(ctx, want, commit)
+	m.wait = m.wait.after(result, time.Now())
+	state, text := result.Status(time.Since(m.wait.since))
+	if ctx.Err() != nil && errors.Is(result.Err, context.Canceled) {
+		state, text = commitstatus.Pending, commitstatus.Describe(condition.Of(condition.ServiceStopping))
+	}
+	s.mu.Lock()
+	gone = s.clusters[want.Name] != m
+	s.mu.Unlock()
+	if state == commitstatus.Pending && gone {
+		state, text = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
+	}
+	if state != commitstatus.Success || m.changesOf != commit || m.changes == "" { // a success that stands costs no request
+		m.changesOf, m.changes = commit, s.changes(ctx, want, state, commit)
+	}
+	if valid { // a pause must not overwrite what an earlier commit was told: it may have been refused
+		s.post(ctx, commit, want.Name, state, m.changes+text)
+		s.endPending(ctx, commit, want, state, text)
+		s.tellDrift(ctx, m, commit, want, result)
+	}
+	s.audit(ctx, head, reason, want, result, began)
+	s.plan(want.Name, result)
+	s.learn(ctx, head, want, result)
+	if state == commitstatus.Error { // a status may have no room for all of it
+		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
+	}
+	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", commit, "trigger", reason, "state", state,
+		"changes", len(result.Planned.Plan.Changes), "text", m.changes+text, "code", result.Why().Code)
+	s.cfg.OnResult(reason, want, result)
+}
+
+// guarded keeps a bug in one cluster's reconcile from ending the whole service.
+func (s *controller) guarded(ctx context.Context, want desired.Cluster, commit string) (result reconcile.Result) {
+	defer condition.Recover(&result.Err)
+	return s.cfg.Run(ctx, want, commit)
+}
+
+// plan says when the cluster is run next, by how this reconcile ended. What a person must
+// repair first is left to the next commit, or the next check for drift.
+func (s *controller) plan(cluster string, r reconcile.Result) {
+	switch {
+	case r.Idle():
+		s.cfg.Schedule.Settles(cluster)
+	case errors.Is(r.Err, lease.ErrHeld), r.InProgress():
+		s.cfg.Schedule.Waits(cluster)
+	case r.Failed():
+		s.cfg.Schedule.Fails(cluster)
+	case r.Decision.Until.IsZero(): // the rules answer otherwise when another cluster's reconcile changes what they go by
+		s.cfg.Schedule.Settles(cluster)
+	default:
+		s.cfg.Schedule.At(cluster, r.Decision.Until)
+	}
+}

@@ -1,0 +1,114 @@
+package sync
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/view/notify"
+)
+
+// awaitLeadership blocks until this service leads. A plan-only service disturbs no other, and takes no part.
+func (s *Service) awaitLeadership(ctx context.Context, repos []*repository) (term context.Context, resign func(), err error) {
+	if s.cfg.PlanOnly {
+		return ctx, func() {}, nil
+	}
+	var sources []string
+	for _, r := range repos {
+		sources = append(sources, r.source())
+	}
+	slices.Sort(sources)
+	return s.elector.Await(ctx, leader.Candidacy{
+		Source:    strings.Join(sources, "\n"),
+		Locations: func(ctx context.Context) (map[string]leader.Location, error) { return s.locations(ctx, repos) },
+	})
+}
+
+// active reports whether this service may poll and post.
+func (s *Service) active(ctx context.Context) bool {
+	if s.cfg.PlanOnly {
+		return ctx.Err() == nil
+	}
+	return s.elector.Active(ctx)
+}
+
+// source identifies where the manifests of this ref come from. Replicas may pin their clusters differently.
+func (r *repository) source() string { return r.git.String() + " " + r.Git.Follows() + " " + r.Path }
+
+func locationOf(c desired.Cluster) leader.Location {
+	return leader.Location{Cluster: c.Name, Region: c.Region, ConfigBase: c.ConfigBase}
+}
+
+// locations are the state stores of all clusters, by URL.
+func (s *Service) locations(ctx context.Context, repos []*repository) (map[string]leader.Location, error) {
+	found := map[string]leader.Location{}
+	var failed error
+	for _, r := range repos {
+		clusters, err := r.trustedClusters(ctx)
+		failed = errors.Join(failed, err)
+		for _, c := range clusters {
+			found[locationOf(c).Store()] = locationOf(c)
+		}
+	}
+	return found, failed
+}
+
+// trustedClusters are those of the last trusted commit where commits must be signed, and else of the newest.
+func (r *repository) trustedClusters(ctx context.Context) ([]desired.Cluster, error) {
+	commit, err := r.git.Peek(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if anchor := r.signatures.Anchor; anchor.InForce {
+		commit = anchor.Commit
+	}
+	data, _ := r.git.File(commit, rules.File) // without one, each manifest names its store
+	book, _ := rules.Read(data)               // the commit's status reports its problems
+	units, err := (&manifests.Reader{Repository: r.git, Path: r.Path}).At(commit, book.StateStore)
+	var all []desired.Cluster
+	for _, name := range slices.Sorted(maps.Keys(units)) {
+		all = append(all, units[name].Clusters...)
+	}
+	return all, err
+}
+
+// leaderHost is a Git host to which a deposed leader posts nothing.
+type leaderHost struct {
+	host.Host
+	elector *leader.Elector
+}
+
+func (h leaderHost) Post(ctx context.Context, s commitstatus.Status) error {
+	if h.elector.Deposed(ctx) {
+		return nil
+	}
+	return h.Host.Post(ctx, s)
+}
+
+func (h leaderHost) Keep(ctx context.Context, number int, c host.StickyComment) error {
+	if h.elector.Deposed(ctx) {
+		return nil
+	}
+	return h.Host.Keep(ctx, number, c)
+}
+
+// leaderReceiver is a receiver that a deposed leader does not notify.
+type leaderReceiver struct {
+	notify.Receiver
+	elector *leader.Elector
+}
+
+func (r leaderReceiver) Send(ctx context.Context, n notify.Notice) error {
+	if r.elector.Deposed(ctx) {
+		return nil
+	}
+	return r.Receiver.Send(ctx, n)
+}

@@ -1,0 +1,36 @@
+package sync
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/quorate/quorate/sync/view/notify"
+	"github.com/quorate/quorate/sync/view/web"
+)
+
+// startNotifier reads the receivers, whose addresses are secrets. The returned function sends what is left, and stops.
+func (s *Service) startNotifier() (stop func(), err error) {
+	var receivers []notify.Receiver
+	if s.cfg.NotifyFile != "" {
+		receivers, err = notify.ReadReceivers(s.cfg.NotifyFile)
+	} else {
+		receivers, err = notify.ParseReceivers(os.Getenv("QUORATE_NOTIFY"))
+	}
+	if err != nil || len(receivers) == 0 {
+		return func() {}, err
+	}
+	for i, r := range receivers {
+		receivers[i] = leaderReceiver{r, s.elector}
+	}
+	cfg := notify.Config{Receivers: receivers, File: filepath.Join(s.cfg.StateDir, "notified.json"), Told: s.metrics.Notified, Log: s.log}
+	if public := s.cfg.Web.PublicURL; public != nil {
+		cfg.Page = func(cluster, commit string) string { return web.Page(public, cluster, commit) }
+	}
+	s.notifier = notify.New(cfg)
+	ctx, cancel := context.WithCancel(context.Background()) // until the last reconcile has finished
+	var task sync.WaitGroup
+	task.Go(func() { s.notifier.Run(ctx) })
+	return func() { cancel(); task.Wait() }, nil
+}

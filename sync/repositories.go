@@ -1,0 +1,105 @@
+package sync
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/quorate/quorate/sync/git/repositories"
+)
+
+// openRepositories opens every repository that is to be watched, or none.
+func (s *Service) openRepositories() ([]*repository, error) {
+	all := []repositories.Repository{s.cfg.Repository}
+	if s.cfg.RepositoriesFile != "" {
+		var err error
+		if all, err = readRepositoriesFile(s.cfg.RepositoriesFile); err != nil {
+			return nil, err
+		}
+	}
+	var repos []*repository
+	slots := NewSlots(s.cfg.Parallel)
+	for _, r := range all {
+		repo, err := s.openRepository(r, slots)
+		if err != nil {
+			return nil, fmt.Errorf("%s%repo", prefix(r.Name), err)
+		}
+		repos = append(repos, repo)
+	}
+	return repos, s.openClaims(repos)
+}
+
+func prefix(name string) string {
+	if name == "" {
+		return ""
+	}
+	return "repository " + name + ": "
+}
+
+// readRepositoriesFile reads the file that names the repositories.
+func readRepositoriesFile(file string) ([]repositories.Repository, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("--repositories: %repo", err)
+	}
+	found, problems := repositories.Read(file, data)
+	if len(problems) > 0 {
+		var lines []string
+		for _, p := range problems {
+			lines = append(lines, p.String())
+		}
+		return nil, errors.New(strings.Join(lines, "\n"))
+	}
+	return found, nil
+}
+
+// openClaims lets several repositories know of each other's clusters; the only one needs no claims.
+func (s *Service) openClaims(repos []*repository) error {
+	if s.cfg.RepositoriesFile == "" {
+		return nil
+	}
+	var names []string
+	for _, repo := range repos {
+		for _, ref := range repo.refs() {
+			names = append(names, ref.title())
+		}
+	}
+	claims, err := OpenClaims(filepath.Join(s.cfg.StateDir, "claims.json"), names)
+	if err != nil {
+		return err
+	}
+	for _, repo := range repos {
+		for _, ref := range repo.refs() {
+			ref.claimant = claims.Claimant(ref.title(), func() { ref.schedule.Wake("") })
+		}
+	}
+	return nil
+}
+
+// webhookHandler is where the Git hosts tell that something happened, if the service listens: anywhere for the only
+// repository, and at its name for each of several that says how its webhooks are signed.
+func (s *Service) webhookHandler(repos []*repository) (http.Handler, error) {
+	mux := http.NewServeMux()
+	if s.cfg.WebhookAddress == "" {
+		return mux, nil
+	}
+	handlers := 0
+	for _, repo := range repos {
+		if repo.Name != "" && repo.WebhookSecretFile == "" {
+			continue // it is polled
+		}
+		handler, err := newWebhookHandler(repo.Repository, repo.handleWebhook, repo.log)
+		if err != nil {
+			return nil, fmt.Errorf("%s%repo", prefix(repo.Name), err)
+		}
+		mux.Handle("/"+repo.Name, handler)
+		handlers++
+	}
+	if handlers == 0 {
+		return nil, errors.New("--webhook-listen: no repository has a webhookSecretFile, and what is not signed is not taken")
+	}
+	return mux, nil
+}

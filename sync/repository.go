@@ -1,0 +1,256 @@
+package sync
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/git/repositories"
+	"github.com/quorate/quorate/sync/git/signature"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/review"
+)
+
+// A repository is one watched ref of a Git repository, with everything that the service has once for it.
+type repository struct {
+	repositories.Repository
+	service *Service
+	// dir holds its mirrors and caches.
+	dir   string
+	log   *slog.Logger
+	slots Slots
+
+	git        *gitrepo.Repo
+	host       host.Host
+	spool      *commitstatus.Spool
+	auditLog   *audit.Log
+	signatures *signature.Verifier
+	schedule   *schedule.Schedule
+	claimant   *Claimant // nil for the only repository
+	// owns says which clusters follow this ref; nil for all. pinned are the refs that the others follow: each has its own
+	// mirror, signatures, rules and schedule, and shares the rest.
+	owns      func(cluster string) bool
+	pinned    []*repository
+	promotion *promotion.Promotion
+
+	reviews  *review.Service
+	commands *review.Orders
+	blocked  *sync.Map // of blockedPlan, by cluster name
+}
+
+// openRepository opens a repository without any network call.
+func (s *Service) openRepository(of repositories.Repository, slots Slots) (*repository, error) {
+	r := &repository{Repository: of, service: s, dir: s.cfg.StateDir, log: s.log, slots: slots, blocked: &sync.Map{}}
+	if r.Name != "" {
+		r.dir, r.log = filepath.Join(r.dir, "repositories", r.Name), s.log.With("repository", r.Name)
+	}
+	r.Git.Dir = filepath.Join(r.dir, "git")
+	if err := configureGitAuth(&r.Repository); err != nil {
+		return nil, err
+	}
+	if err := r.openRef(); err != nil {
+		return nil, err
+	}
+	if err := r.openOutputs(); err != nil {
+		return nil, err
+	}
+	r.promotion = r.openPromotion("promotion.json")
+	for i, p := range r.Pins {
+		ref := *r
+		ref.Git, ref.owns, ref.pinned = p.At(r.Git), p.Holds, nil
+		if err := ref.openRef(); err != nil {
+			return nil, err
+		}
+		ref.promotion = ref.openPromotion(fmt.Sprintf("promotion-%d.json", i+1))
+		r.pinned = append(r.pinned, &ref)
+	}
+	if len(r.Pins) > 0 {
+		r.owns = func(cluster string) bool {
+			return !slices.ContainsFunc(r.Pins, func(p repositories.Pin) bool { return p.Holds(cluster) })
+		}
+	}
+	return r, nil
+}
+
+// configureGitAuth picks the credential for Git over https: the operator's token, or else that of the Git host's API.
+func configureGitAuth(r *repositories.Repository) error {
+	auth := &r.Git.Auth
+	switch {
+	case r.TokenFile != "":
+		auth.Ask = func(context.Context) (string, string, error) {
+			token, err := host.ReadSecret(r.TokenFile)
+			return "", token, err
+		}
+	case auth.Token == "" && strings.HasPrefix(strings.ToLower(r.Git.URL), "https://"):
+		cfg := r.Host
+		cfg.Repository = r.Git.URL
+		login, err := host.GitLogin(cfg)
+		auth.Ask = login
+		return err
+	}
+	return nil
+}
+
+// openRef opens the mirror of the followed ref, and what depends on its position.
+func (r *repository) openRef() (err error) {
+	if r.git, err = gitrepo.Open(r.Git); err != nil {
+		return err
+	}
+	if r.signatures, err = r.openSignatures(); err != nil {
+		return err
+	}
+	r.schedule, err = schedule.New(r.service.cfg.Schedule)
+	return err
+}
+
+// openOutputs opens where statuses, comments and audit records are written.
+func (r *repository) openOutputs() (err error) {
+	if r.host, err = openHost(r.Repository, commitstatus.NewNotes(r.git), r.log); err != nil {
+		return err
+	}
+	if r.spool, err = commitstatus.NewSpool(filepath.Join(r.dir, "said"), leaderHost{r.host, r.service.elector}); err != nil {
+		return err
+	}
+	if r.auditLog, err = r.openAuditLog(); err != nil {
+		return err
+	}
+	r.reviews, err = r.openReviews()
+	return err
+}
+
+func (r *repository) openAuditLog() (*audit.Log, error) {
+	by := access.Identity("quorate run")
+	return audit.Open(audit.Config{
+		Dir: filepath.Join(r.dir, "audit"), Version: r.service.cfg.Version, Holder: fmt.Sprintf("%s/%d", by.Host, by.Process),
+		Write: func(ctx context.Context, change func(audit.Tree) error) error {
+			return r.git.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
+		},
+		Tampered: func(f audit.Finding) {
+			r.log.Error("the audit trail was tampered with", "cluster", f.Cluster, "finding", f.Text)
+		},
+	})
+}
+
+// openSignatures opens what decides which commits may be applied.
+func (r *repository) openSignatures() (*signature.Verifier, error) {
+	follows, trusted := cmp.Or(r.Git.Branch, "main"), r.TrustedCommit
+	if r.Git.Tag != "" || r.Git.Commit != "" {
+		follows = r.Git.Follows()
+	}
+	if r.Git.Commit != "" {
+		trusted = "" // an operator who pins a commit trusts it
+	}
+	sum := sha256.Sum256([]byte(r.git.String() + "\x00" + follows))
+	anchor, err := signature.OpenAnchor(filepath.Join(r.dir, fmt.Sprintf("applied-%x.json", sum[:6])))
+	if err != nil {
+		return nil, err
+	}
+	return &signature.Verifier{Histories: r.git, Anchor: anchor, Now: time.Now}, anchor.Pin(trusted)
+}
+
+// openPromotion opens what evaluates quorate.yaml, with the approvals on the Git host and in comments.
+func (r *repository) openPromotion(file string) *promotion.Promotion {
+	cfg := promotion.Config{History: r.git, Branch: cmp.Or(r.Git.Branch, "main"), File: filepath.Join(r.dir, file), Log: r.log}
+	cfg.Reviews, _ = r.host.(promotion.Reviews) // plain Git has none
+	cfg.Approvals = func(cluster, digest string) (given []promotion.Approval) {
+		for _, a := range r.commands.Approvals(cluster, digest) {
+			given = append(given, promotion.Approval{By: a.By, Author: a.Author})
+		}
+		return given
+	}
+	return promotion.New(cfg)
+}
+
+// refs are the repository's own ref and its pinned ones.
+func (r *repository) refs() []*repository { return append([]*repository{r}, r.pinned...) }
+
+// title is unique among all refs of the service.
+func (r *repository) title() string {
+	if r.owns == nil || len(r.pinned) > 0 {
+		return r.Name
+	}
+	return r.Name + " at " + r.Git.Follows()
+}
+
+// run reconciles the repository's clusters and plans its pull requests until ctx ends.
+func (r *repository) run(ctx context.Context) {
+	var tasks sync.WaitGroup
+	tasks.Go(func() { flushStatuses(ctx, r.spool, cmp.Or(r.service.cfg.Schedule.Poll, 30*time.Second), r.log) })
+	tasks.Go(func() { r.reviews.Run(ctx) })
+	for _, ref := range r.refs() {
+		tasks.Go(func() { ref.runController(ctx) })
+	}
+	tasks.Wait()
+}
+
+func (r *repository) runController(ctx context.Context) {
+	r.log.Info("watching", "host", r.host.String(), "repository", r.git.String(), "follows", r.Git.Follows(), "path", r.Path)
+	s := r.service
+	newController(controllerConfig{
+		Repository: r.git, Path: r.Path, Own: r.owns, Claimant: r.claimant, Pending: r.spool.Pending, Auditor: r.auditor(), Signatures: r.signatures, Promotion: r.promotion,
+		Poster:   notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
+		Schedule: r.schedule, Judge: r.validateWithKops, Run: r.reconcile, Plan: r.plan, Slots: r.slots, Log: r.log, OnResult: r.resultHandler(),
+		OnTurn: func() { s.health.Turn(r.title()) },
+		OnPoll: func(err error) {
+			if !errors.Is(err, context.Canceled) {
+				s.health.Read(r.title(), err)
+			}
+		},
+		OnHead: func(commit gitrepo.Commit, units map[string]manifests.Unit) {
+			s.board.Follow(r.title(), r.describeCommit(commit.Hash), units)
+		},
+		Leads: s.active,
+	}).Run(ctx)
+}
+
+// handleWebhook gives an event to the pull request planner, and polls at once if a followed ref was pushed.
+func (r *repository) handleWebhook(e host.Heard) {
+	if r.reviews != nil {
+		r.reviews.Hear(e)
+	}
+	for _, ref := range r.refs() {
+		if e.Ref == ref.Git.Ref() && e.Ref != "" {
+			r.log.Info("heard of a push", "follows", ref.Git.Follows(), "commit", printable.Shorten(e.After, 40))
+			ref.schedule.Wake("")
+		}
+	}
+}
+
+// validateWithKops adds kops's objections to manifests that have an error already.
+func (r *repository) validateWithKops(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
+	ctx := context.Background() // kops has its own timeout
+	kops, err := r.service.access.Renderer()
+	if err != nil {
+		return c, nil
+	}
+	return bootfiles.Judge(ctx, kops, false, nil)(c, refused)
+}
+
+// notifyingPoster tells a listener of each status that it posts.
+type notifyingPoster struct {
+	commitstatus.Poster
+	listener func(commitstatus.Status)
+}
+
+func (p notifyingPoster) Post(ctx context.Context, s commitstatus.Status) error {
+	p.listener(s)
+	return p.Poster.Post(ctx, s)
+}

@@ -1,0 +1,177 @@
+package sync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/explain"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/signature"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/review"
+)
+
+// PullRequestConfig says how pull requests are planned.
+type PullRequestConfig struct {
+	// PlanForks plans pull requests from forks without waiting for a /quorate plan comment.
+	PlanForks bool
+	// Role and Roles replace those of [Config.Access] for these plans.
+	Role  string
+	Roles map[string]string
+	// MaxAge is how old a plan may get while nothing is known to have changed.
+	MaxAge time.Duration
+	// MaxClusters is how many clusters one pull request may touch.
+	MaxClusters int
+}
+
+// openReviews opens the pull request planner. Pull requests are fetched into a mirror of their own, from which nothing is
+// applied.
+func (r *repository) openReviews() (*review.Service, error) {
+	s, at := r.service, r.Git
+	at.Dir = filepath.Join(r.dir, "proposals")
+	mirror, err := gitrepo.Open(at)
+	if err != nil {
+		return nil, err
+	}
+	if r.commands, err = review.OpenOrders(filepath.Join(r.dir, "orders.json")); err != nil {
+		return nil, err
+	}
+	provider, cfg := s.pullRequestAccess(), s.cfg.PullRequests
+	return review.New(review.Config{
+		Host: leaderHost{r.host, s.elector}, Repository: mirror, Path: r.Path, Branch: cmp.Or(r.Git.Branch, "main"), Poster: r.spool,
+		Plan: func(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
+			return s.planPullRequest(ctx, provider, r.commands.Obey(c), trustedStore)
+		},
+		Orders: r.commands, Ordered: func(cluster string) { r.schedule.Waits(cluster) }, Explain: r.explain,
+		Record: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending,
+		Judge:    r.validateWithKops,
+		Rules:    func(commit string) []desired.Problem { return validateRules(mirror, commit) },
+		PlanOnly: s.cfg.PlanOnly, Forks: cfg.PlanForks, MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
+	})
+}
+
+// pullRequestAccess is read-only, and has no access to Kubernetes: a manifest names the address of its API and the store
+// of its CA, and a pull request can name any.
+func (s *Service) pullRequestAccess() *access.Provider {
+	own := s.cfg.Access
+	roles := maps.Collect(maps.All(own.Roles))
+	maps.Copy(roles, s.cfg.PullRequests.Roles)
+	return access.New(access.Config{Role: cmp.Or(s.cfg.PullRequests.Role, own.Role), Roles: roles, Proxy: own.Proxy, Environment: own.Environment, ReadOnly: true})
+}
+
+// maxPullRequestClients bounds the clusters whose clients are cached for pull requests.
+const maxPullRequestClients = 100
+
+// planPullRequest reads the cluster's state store only if the branch names it, too.
+func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
+	provider.Trim(maxPullRequestClients)
+	planner, err := provider.Planner(ctx, c)
+	if err != nil {
+		return reconcile.Planned{}, err
+	}
+	planner.Prices = s.cfg.Prices
+	if !trustedStore {
+		planner.Kops, planner.Home = untrustedStore{planner.Kops}, nil
+	}
+	return planner.Plan(ctx, c)
+}
+
+// untrustedStore is kops for a state store that only a pull request names.
+type untrustedStore struct{ reconcile.Kops }
+
+func (untrustedStore) Complete(_ context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error) {
+	if len(c.Elsewhere()) > 0 {
+		return c, state, fmt.Errorf("no merged manifest names all of the configBase, keyStore and secretStore of %s, so none is read; plan it with quorate plan", c.Name)
+	}
+	return c, state, fmt.Errorf("no merged manifest names the state store of %s, so it is not read; merge its address into %s first: stateStore: %s",
+		c.Name, rules.File, strings.TrimSuffix(c.ConfigBase, "/"+c.Name))
+}
+
+// validateRules finds the problems of quorate.yaml at a commit.
+func validateRules(repo *gitrepo.Repo, commit string) []desired.Problem {
+	data, err := repo.File(commit, rules.File)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return []desired.Problem{{File: rules.File, Severity: desired.Error, Message: err.Error()}}
+	}
+	_, problems := rules.Read(data)
+	_, more := signature.Read(data, func(path string) ([]byte, error) { return repo.File(commit, path) })
+	return append(problems, more...)
+}
+
+// auditCommand records a comment command at the commit of the branch: that of the pull request may be deleted.
+func (r *repository) auditCommand(ctx context.Context, o review.Order) error {
+	now := time.Now()
+	record := audit.Record{
+		Cluster: o.Cluster, Commit: o.Commit, PullRequest: o.Pull, Author: o.By, Trigger: "comment",
+		Result: audit.Ordered, Reason: strings.TrimSpace(o.Verb + " " + o.Argument), Began: now, Ended: now,
+	}
+	if o.Verb == "approve" {
+		record.Approver, record.Reason = o.By, "approve commit "+o.Head
+	}
+	err := r.auditLog.Tell(ctx, record)
+	if errors.Is(err, audit.ErrDeferred) {
+		r.log.Warn("audit trail not pushed yet", "cluster", o.Cluster, "error", err)
+		return nil
+	}
+	return err
+}
+
+// blockedPlan is why the last reconcile did not apply the manifests with that digest.
+type blockedPlan struct {
+	digest string
+	by     []condition.Condition
+}
+
+// explain says what a cluster of the branch waits for.
+func (r *repository) explain(ctx context.Context, c desired.Cluster) (string, error) {
+	facts, err := r.service.access.Facts(ctx, r.commands.Obey(c))
+	if err != nil {
+		return "", err
+	}
+	if last, is := r.blocked.Load(c.Name); is && last.(blockedPlan).digest == c.Digest {
+		facts.Blockers = last.(blockedPlan).by
+	}
+	var text strings.Builder
+	err = explain.Text(&text, explain.Of(facts), explain.Plain)
+	return text.String(), err
+}
+
+// resultHandler has open pull requests planned again when a cluster has settled after a change.
+func (r *repository) resultHandler() func(schedule.Reason, desired.Cluster, reconcile.Result) {
+	var mu sync.Mutex
+	changed := map[string]bool{}
+	return func(reason schedule.Reason, c desired.Cluster, result reconcile.Result) {
+		mu.Lock()
+		changed[c.Name] = changed[c.Name] || result.Report.Acted()
+		settled := changed[c.Name] && (result.Converged() || result.Report.Stopped())
+		if settled {
+			delete(changed, c.Name)
+		}
+		mu.Unlock()
+		if settled {
+			r.reviews.Moved(c.Name)
+		}
+		if reason == schedule.Drift && result.Err == nil && r.service.cfg.Web.Address != "" {
+			r.service.collectExpiryMetrics(c, result.Planned)
+		}
+		r.service.cfg.Listeners.OnResult(reason, c, result)
+	}
+}
