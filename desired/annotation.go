@@ -1,7 +1,6 @@
 package desired
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -27,7 +26,6 @@ type annotation struct {
 // may have, without the prefix.
 var (
 	clusterAnnotations = map[string]annotation{
-		"bootstrap": {isKops, "`kops`", "nothing; older manifests may still have it"},
 		"deletion":  {isOwnName, "the cluster's name", "the cluster and all that it owns is deleted"},
 		"paused":    {isSentence, "the reason", "nothing more is begun; what is in progress goes on to its next safe point"},
 		"prune":     {isBool, "`true` (default), `false`", "whether resources of the cluster that are no longer wanted are removed"},
@@ -43,11 +41,11 @@ var (
 
 		rollAt: {isMoment, "a time: `\"2026-11-21T22:00:00Z\"`", "from then on, all instances launched before it are replaced"},
 		maxInstanceAge: {isAge, "a time of at least 24 hours: `\"720h\"`",
-			"older instances are replaced, one after another as in every roll. Its former name, `max-machine-age`, still works"},
+			"older instances are replaced, one after another as in every roll"},
 		readyWithin: {isRecoveryTime, "a time of at least five minutes: `\"20m\"`",
-			"how long a new instance may take to become ready before its roll halts; without it 15 minutes, as with kops. Its former name, `back-within`, still works"},
+			"how long a new instance may take to become ready before its roll halts; without it 15 minutes, as with kops"},
 		upgradeStepVersions: {isUpgradeSteps, "versions: `\"1.32.9,1.33.5\"`",
-			"the versions on the way of an upgrade over several minor versions of Kubernetes, instead of the newest patches that Quorate knows. Its former name, `hop-versions`, still works"},
+			"the versions on the way of an upgrade over several minor versions of Kubernetes, instead of the newest patches that Quorate knows"},
 		lost: {isLost, "ids: `\"vol-0a1b2c3d\"`",
 			"what is gone for good and may be made again: an etcd volume, or the VPC of a cluster that is to be built again. The status that refuses to make it names the id ([restoring](restoring.md))"},
 
@@ -73,20 +71,6 @@ var (
 		allowDowntime:   {isBool, "as on the Cluster", "the same, on the instance group of the only control-plane node"},
 	}
 )
-
-// renamed maps the former names of annotations, which manifests may still use, to the current ones.
-var renamed = map[string]string{"max-machine-age": maxInstanceAge, "hop-versions": upgradeStepVersions, "back-within": readyWithin}
-
-// annotated returns the value of an annotation, under its current name or its former one.
-func annotated(annotations map[string]string, name string) string {
-	value := annotations[annotationPrefix+name]
-	for former, current := range renamed {
-		if current == name && value == "" {
-			value = annotations[annotationPrefix+former]
-		}
-	}
-	return value
-}
 
 // Policy is how a cluster is to be managed, as the annotations of its Cluster document say.
 type Policy struct {
@@ -215,13 +199,11 @@ func checkAnnotations(m manifest, s kopsspec.Source, written map[string]string, 
 			continue
 		}
 		path := annotationPath(ours)
-		a, found := known[cmp.Or(renamed[ours], ours)]
+		a, found := known[ours]
 		if !found {
 			r.errorf(s, path, "%s", unknownAnnotation(ours, known))
 		} else if complaint := a.check(m, written[name]); complaint != "" {
 			r.errorf(s, path, "%s", complaint)
-		} else if now, both := written[annotationPrefix+renamed[ours]]; both && renamed[ours] != "" && now != written[name] {
-			r.errorf(s, path, "this is the former name of %s, which says %q; remove one of them", annotationPrefix+renamed[ours], now)
 		}
 	}
 }
@@ -237,12 +219,4 @@ func unknownAnnotation(name string, known map[string]annotation) string {
 	}
 	names := slices.Sorted(maps.Keys(known))
 	return "there is no such annotation; write one of " + annotationPrefix + strings.Join(names, ", "+annotationPrefix)
-}
-
-// isKops takes an annotation that manifests have from a time when there was something to choose.
-func isKops(_ manifest, value string) string {
-	if value == "kops" {
-		return ""
-	}
-	return "instances boot as kops has them boot, and there is nothing else to choose; remove the annotation"
 }

@@ -55,7 +55,7 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 
 // duration reads an annotation that the rules have found to be well-formed; zero if there is none.
 func duration(annotations map[string]string, name string) time.Duration {
-	d, _ := time.ParseDuration(annotated(annotations, name))
+	d, _ := time.ParseDuration(annotations[annotationPrefix+name])
 	return d
 }
 

@@ -39,7 +39,6 @@ var cases = map[string][]ruleCase{
 		everywhere("k.example.com", strings.Repeat("k", 60)+"."+strings.Repeat("k", 50), `metadata.name: the name has 111 characters, and the tag kubernetes.io/cluster/NAME, by which everything of the cluster is found again, has room for 106`),
 	},
 	"annotations for Quorate are known and well-formed": {
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/bootstrap: quorate}\n", `metadata.annotations["quorate.dev/bootstrap"]: instances boot as kops has them boot`),
 		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {other.dev/x: y, quorate.dev/zzzzzzzz: y}\n", `metadata.annotations["quorate.dev/zzzzzzzz"]: there is no such annotation; write one of quorate.dev/`),
 		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/prunes: \"true\"}\n", `metadata.annotations["quorate.dev/prunes"]: there is no such annotation; did you mean quorate.dev/prune?`),
 		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/deletion: \"true\"}\n", `metadata.annotations["quorate.dev/deletion"]: "true" is not the name of this cluster; to delete the cluster and all that it owns write "k.example.com", to keep it remove the annotation`),
@@ -53,8 +52,7 @@ var cases = map[string][]ruleCase{
 		upgradeSteps("1.33.1, v1.33.2", `1.33.1 and v1.33.2 are of one minor version, and an upgrade step has one; remove one of them`),
 		upgradeSteps("1.32.9,1.34.1", `1.34.1 is not on the way to v1.34.2; write versions of older minor versions only`),
 		onGroup("nodes", `quorate.dev/max-instance-age: "23h"`, `metadata.annotations["quorate.dev/max-instance-age"]: "23h" is no time of at least 24 hours`),
-		onGroup("nodes", `quorate.dev/back-within: "4m"`, `metadata.annotations["quorate.dev/back-within"]: "4m" is no time of at least 5 minutes`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/back-within: 5m, quorate.dev/ready-within: 6m}\n", `metadata.annotations["quorate.dev/back-within"]: this is the former name of quorate.dev/ready-within, which says "6m"; remove one of them`),
+		onGroup("nodes", `quorate.dev/ready-within: "4m"`, `metadata.annotations["quorate.dev/ready-within"]: "4m" is no time of at least 5 minutes`),
 		onGroup("nodes", `quorate.dev/ready-within: "4m"`, `metadata.annotations["quorate.dev/ready-within"]: "4m" is no time of at least 5 minutes`),
 		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/prune: \"no\"}\n", `metadata.annotations["quorate.dev/prune"]: "no" is neither "true" nor "false"`),
 		alarmsTo("alarms", `"alarms" is not the ARN of an SNS topic; write arn:aws:sns:REGION:ACCOUNT:NAME`),

@@ -27,7 +27,7 @@ const upgradeStepVersions = "upgrade-steps"
 // upgradeSteps are the versions below the wanted minor version.
 func (m manifest) upgradeSteps() map[int]string {
 	upgradeSteps := maps.Clone(newestPatches)
-	written, _ := parseUpgradeSteps(annotated(m.Metadata.Annotations, upgradeStepVersions))
+	written, _ := parseUpgradeSteps(m.Metadata.Annotations[annotationPrefix+upgradeStepVersions])
 	maps.Copy(upgradeSteps, written)
 	wanted, _ := topology.Minor(m.Spec.KubernetesVersion)
 	maps.DeleteFunc(upgradeSteps, func(minor int, _ string) bool { return minor >= wanted })

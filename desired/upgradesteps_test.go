@@ -20,21 +20,6 @@ func TestTheManifestNamesTheVersionsOnTheWay(t *testing.T) {
 	}
 }
 
-func TestRenamedAnnotationsWorkUnderTheirFormerNames(t *testing.T) {
-	with := func(annotations string) Cluster {
-		return buildOne(t, edit{"  name: k.example.com\n", "  name: k.example.com\n  annotations: {" + annotations + "}\n"})
-	}
-	const current = "quorate.dev/upgrade-steps: v1.33.5, quorate.dev/max-instance-age: 48h, quorate.dev/ready-within: 7m"
-	const former = "quorate.dev/hop-versions: v1.33.5, quorate.dev/max-machine-age: 48h, quorate.dev/back-within: 7m"
-	want := with(current)
-	for _, annotations := range []string{former, former + ", " + current} {
-		got := with(annotations)
-		if diff := cmp.Diff(want.UpgradeSteps, got.UpgradeSteps) + cmp.Diff(want.Rolling, got.Rolling); diff != "" {
-			t.Errorf("%s:\n%s", annotations, diff)
-		}
-	}
-}
-
 // At an upgrade step everything is as if the manifest said that version, but for what the manifest is.
 func TestAnUpgradeStepIsTheManifestAtAnotherVersion(t *testing.T) {
 	c := buildOne(t, edit{"  name: k.example.com\n", stepsWritten})

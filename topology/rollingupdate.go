@@ -27,7 +27,7 @@ type RollingUpdate struct {
 	MaxAge time.Duration `json:"maxAge,omitzero"`
 	// ReadyWithin is how long an instance made anew may take until it does its part of the work; a roll halts
 	// after that. Zero is [DefaultReadyWithin].
-	ReadyWithin time.Duration `json:"backWithin,omitzero"` // as earlier builds stored it
+	ReadyWithin time.Duration `json:"readyWithin,omitzero"`
 	// AllowDowntime lets the instance of the only control-plane node be replaced: the API and etcd are away meanwhile.
 	AllowDowntime bool `json:"allowDowntime,omitzero"`
 	// SnapshotMaxAge is how old a snapshot of etcd may be when a control-plane node goes. Zero is [DefaultSnapshotMaxAge].

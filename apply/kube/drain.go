@@ -140,7 +140,7 @@ func (c Cluster) Release(ctx context.Context, node Node) error {
 }
 
 func (c Cluster) giveBack(ctx context.Context, node Node, setAside any) error {
-	annotations := map[string]any{drainingSince: nil, scaleDownDisabled: nil, drainingSetAside: setAside, formerSince: nil, formerSetAside: nil}
+	annotations := map[string]any{drainingSince: nil, scaleDownDisabled: nil, drainingSetAside: setAside}
 	if err := c.patch(ctx, node.Name, annotations, nil, false); err != nil {
 		return fmt.Errorf("uncordon node %s: %w", node.Name, err)
 	}

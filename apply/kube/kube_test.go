@@ -137,7 +137,6 @@ func TestKubernetesNodesAreDrained(t *testing.T) {
 		"pods of daemon sets stay":                                   daemonSets,
 		"a control-plane node keeps its static pods":                 staticPods,
 		"a node that is to stay is given back":                       release,
-		"what an earlier build wrote on a node is read and removed":  formerNames,
 		"two budgets over one pod are found in the rehearsal":        twoBudgets,
 		"no pod is evicted after the lease is lost":                  leaseLost,
 		"a silent kubelet is not ready":                              silence,
@@ -293,20 +292,6 @@ func release(t *testing.T, k8s *kubetest.ControlPlane) {
 	s.must(s.cluster.Release(t.Context(), s.node("b")))
 	if s.node("b").Schedulable {
 		t.Error("a node that somebody else cordoned was given back")
-	}
-}
-
-func formerNames(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 1)
-	patch := `{"metadata": {"annotations": {"quorate.dev/emptying-since": "2026-08-01T11:00:00Z", "quorate.dev/emptying-set-aside": "2026-08-01T10:00:00Z"}}, "spec": {"unschedulable": true}}`
-	_, err := k8s.Client.CoreV1().Nodes().Patch(t.Context(), s.namespace+"-a", types.MergePatchType, []byte(patch), metav1.PatchOptions{})
-	s.must(err)
-	if n := s.node("a"); !n.Draining.Equal(s.now.Add(-time.Hour)) || !n.SetAside {
-		t.Errorf("node a is read as %+v", n)
-	}
-	s.must(s.cluster.Release(t.Context(), s.node("a")))
-	if n := s.node("a"); !n.Schedulable || !n.Draining.IsZero() || n.SetAside {
-		t.Errorf("node a was given back and is %+v", n)
 	}
 }
 

@@ -1,7 +1,6 @@
 package kube
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -83,12 +82,12 @@ type Node struct {
 	Marked bool
 }
 
-// annotations of nodes. The first two are ours, each with the name that earlier builds wrote; the next is the cluster autoscaler's; the last is kops's.
+// annotations of nodes. The first two are ours; the next is the cluster autoscaler's; the last is kops's.
 const (
-	drainingSince, formerSince       = "quorate.dev/draining-since", "quorate.dev/emptying-since"
-	drainingSetAside, formerSetAside = "quorate.dev/drain-set-aside", "quorate.dev/emptying-set-aside"
-	scaleDownDisabled                = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
-	needsUpdate                      = "kops.k8s.io/needs-update"
+	drainingSince     = "quorate.dev/draining-since"
+	drainingSetAside  = "quorate.dev/drain-set-aside"
+	scaleDownDisabled = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
+	needsUpdate       = "kops.k8s.io/needs-update"
 )
 
 // nodePage bounds the answers of the API server; it is kubectl's default.
@@ -132,8 +131,8 @@ func nodeOf(n corev1.Node) Node {
 			node.Reason, node.Since = notReady(condition), condition.LastTransitionTime.Time
 		}
 	}
-	node.Draining, _ = time.Parse(time.RFC3339, cmp.Or(n.Annotations[drainingSince], n.Annotations[formerSince]))
-	node.SetAside = n.Annotations[drainingSetAside]+n.Annotations[formerSetAside] != ""
+	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSince])
+	node.SetAside = n.Annotations[drainingSetAside] != ""
 	_, node.Marked = n.Annotations[needsUpdate]
 	return node
 }

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kopsstore"
@@ -46,9 +45,6 @@ Exits 1 if the manifests need a correction; the files are written all the same.`
 	f.StringVar(&i.dir, "dir", ".", "folder to make the cluster's folder in")
 	f.StringVar(&i.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"), "region to ask first where the bucket is")
 	f.BoolVar(&i.force, "force", false, "write over files that differ")
-	f.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		return pflag.NormalizedName(cmp.Or(map[string]string{"state": "state-store", "name": "cluster"}[name], name))
-	})
 	f.StringVar(&i.role, "role-arn", "", "IAM role to assume for the state store's account")
 	return c
 }

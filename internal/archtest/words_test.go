@@ -25,13 +25,8 @@ var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	{regexp.MustCompile(`^sync/(access/|leader/|reconcile/lease/|[a-z]+\.go$)`), regexp.MustCompile(`\bheld\b`)},
 	// Keys of what Quorate has stored in its state folder, in leases and beside the state store.
 	{regexp.MustCompile(`^sync/(approval/promotion|reconcile/(drift|lease))/`), regexp.MustCompile(`json:"(standing|deed|pass)\b`)},
-	{regexp.MustCompile(`^topology/rollingupdate\.go$`), regexp.MustCompile(`json:"backWithin,`)},
-	// Former names of marks and annotations, which are still read.
-	{regexp.MustCompile(`^apply/controlplane/repair/mark\.go$`), regexp.MustCompile(`"machine": &`)},
-	{regexp.MustCompile(`^apply/kube/node\.go$`), regexp.MustCompile(`", "quorate\.dev/emptying-(since|set-aside)"$`)},
-	{regexp.MustCompile(`^(desired|docs)/annotation`), regexp.MustCompile(`max-machine-age|hop-versions|back-within`)},
-	// These pages quote the words to say what replaces them.
-	{regexp.MustCompile(`^(CHANGELOG|docs/glossary)\.md$`), backquoted},
+	// The glossary quotes the words to say what replaces them.
+	{regexp.MustCompile(`^docs/glossary\.md$`), backquoted},
 	// The test suite that boots virtual machines.
 	{anyPath, regexp.MustCompile(`real-machines`)},
 }

@@ -63,10 +63,10 @@ func (m Mark) String() string {
 	return strings.Join(words, " ")
 }
 
-// parse reads what String wrote, also under the former key for the instance. Any other value is not a mark.
+// parse reads what String wrote. Any other value is not a mark.
 func parse(value string) Mark {
 	var m Mark
-	fields := map[string]*string{"for": &m.Digest, "instance": &m.Instance, "machine": &m.Instance, "version": &m.Version, "good": &m.Good, "image": &m.Image}
+	fields := map[string]*string{"for": &m.Digest, "instance": &m.Instance, "version": &m.Version, "good": &m.Good, "image": &m.Image}
 	for word := range strings.FieldsSeq(value) {
 		key, text, _ := strings.Cut(word, "=")
 		switch field := fields[key]; {

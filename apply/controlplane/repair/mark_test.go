@@ -24,9 +24,6 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 		if d := cmp.Diff(mark, parse(text+" field=of-a-later-version")); d != "" {
 			t.Errorf("%q is read as (-want +got):\n%s", text, d)
 		}
-		if former := strings.Replace(text, "instance=", "machine=", 1); !cmp.Equal(mark, parse(former)) {
-			t.Errorf("%q of an earlier build is read as %+v", former, parse(former))
-		}
 	}
 }
 
