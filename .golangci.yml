@@ -144,11 +144,11 @@ linters:
         linters: [revive]
         text: "var-naming: struct field \\w+Ids? should be"
       # cobra hands each command its context when it runs, not where it is made.
-      - path: ^cmd/
+      - path: (^|/)cmd/
         linters: [contextcheck]
       # main owns the process: it exits and it prints.
       # So does a test binary that plays another process.
-      - path: (^cmd/.*|^internal/instancetypes/main|^sim/chaos/(member|mutate)/main|^internal/image/build/main|^sim/realmachines/standin/main|desired/kops/main|sim/alerttest/firing/main|_test)\.go$
+      - path: ((^|/)cmd/.*|^internal/instancetypes/main|^sim/chaos/(member|mutate)/main|^internal/image/build/main|^sim/realmachines/standin/main|desired/kops/main|sim/alerttest/firing/main|_test)\.go$
         linters: [forbidigo]
         text: os\.Exit|fmt\.Print
       # synctest gives tests a clock of their own, in which sleeping costs nothing.

@@ -44,6 +44,9 @@ tool = $(ALONE) run -C $(1) -exec 'sh -c "mkdir -p $(CURDIR)/$(@D) && install $$
 # memory for a package. The linters would take 12 GB.
 export GOGC ?= 400
 
+# The end-to-end tests run go build with the same flags, and so test the very files that make build leaves in bin.
+export QUORATE_LDFLAGS := -s -w -X main.version=$(VERSION)
+
 # Packages that hold tests of a certain sort, found by how those tests are written, so that
 # nobody has to remember to list them here.
 with = $(shell grep -rlE --include='*_test.go' $(1) . | xargs -r -n1 dirname | sort -u)
@@ -53,11 +56,11 @@ help: ## Say what there is to make
 	@awk 'BEGIN {FS = ":.*## "} /^[a-z][a-z-]*:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: build
-build: bin/quorate ## Build bin/quorate, and bin/quorate-kops, which it asks what kops makes of a cluster
+build: bin/quorate ## Build bin/quorate, bin/quorate-kops (the kops that it runs) and bin/quorate-sim (simulator and demo)
 
 .PHONY: bin/quorate
 bin/quorate: $(RENDERER) # go knows what changed
-	go build -ldflags '-s -w -X main.version=$(VERSION)' -o $@ ./cmd/quorate
+	go build -ldflags '$(QUORATE_LDFLAGS)' -o bin/ ./cmd/quorate $(if $(filter linux,$(shell go env GOOS)),./sim/cmd/quorate-sim)
 
 $(RENDERER): $(wildcard desired/kops/* desired/rendering/*.go)
 	@echo "building kops, which says what a cluster is (once: 3 to 8 minutes on 2 cores); then quorate (1 to 3)"
@@ -195,7 +198,7 @@ PROGRAMS := $(PLATFORMS:%=dist/programs/%)
 $(PROGRAMS): dist/programs/%:
 	rm -rf $@
 	export GOOS=$(*D) GOARCH=$(*F) GOAMD64=v1 GOARM64=v8.0; \
-	go build -buildvcs=false -ldflags '-s -w -buildid= -X main.version=$(VERSION)' -o $@/quorate ./cmd/quorate; \
+	go build -buildvcs=false -ldflags '-s -w -buildid= -X main.version=$(VERSION)' -o $@/ ./cmd/quorate $(if $(filter linux,$(*D)),./sim/cmd/quorate-sim); \
 	$(ALONE) build -C desired/kops -buildvcs=false -ldflags '-s -w -buildid=' -o $(CURDIR)/$@/$(notdir $(RENDERER)) .; \
 	$(ALONE) build -C desired/kops $(OLDER_FLAGS) -buildvcs=false -ldflags '-s -w -buildid=' -o $(CURDIR)/$@/$(notdir $(OLDER)) .
 

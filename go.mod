@@ -2,7 +2,7 @@ module github.com/quorate/quorate
 
 go 1.26.0
 
-// The simulated region, for the demo and the tests.
+// The simulated region, for the tests.
 require github.com/quorate/quorate/sim v0.0.0
 
 replace github.com/quorate/quorate/sim => ./sim

@@ -39,6 +39,9 @@ for program in "${programs[@]}"; do
 	grep -q CycloneDX "$program"_*_linux_"$arch".cdx.json || fail "$program has no SBOM"
 done
 
+inside quorate sim --help >/dev/null
+! grep -qxF "$(sha256sum <"$root/usr/bin/quorate-sim")" "$work/layers" || fail "the image has the simulator"
+
 inside quorate validate /usr/share/doc/quorate/examples
 gzip --test "$root"/usr/share/man/man1/quorate{,-plan}.1.gz
 sed -n 's/^LoadCredential=.*://p' "$root/usr/lib/systemd/system/quorate.service" | while read -r secret; do

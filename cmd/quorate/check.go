@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/checkup"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync/access"
 )
 
@@ -37,9 +38,9 @@ command line or the manifest is wrong. With --wait it asks until all is well.`,
 	f.DurationVar(&x.every, "every", 10*time.Second, "time between two checks of --wait")
 	f.StringSliceVar(&x.without, "without", nil, "checks to leave out: "+strings.Join(checkup.Checks(), ", "))
 	x.clusterFlags(c)
-	outputFlag(c, &x.output, "text", "json")
+	cli.AddOutputFlag(c, &x.output, "text", "json")
 	x.judge(c, x.run)
-	refuse(c, func() error {
+	cli.AddCheck(c, func() error {
 		for _, name := range x.without {
 			if !slices.Contains(checkup.Checks(), name) {
 				return fmt.Errorf("--without %s: there is no such check; there are %s", name, strings.Join(checkup.Checks(), ", "))

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/explain"
+	"github.com/quorate/quorate/internal/cli"
 )
 
 func explainCommand() *cobra.Command {
@@ -27,7 +28,7 @@ Exits 0 whatever it waits for, 1 if the cluster or a part of it could not be
 observed, and 2 if the command line or the manifest is wrong.`,
 	}
 	x.clusterFlags(c)
-	outputFlag(c, &output, "text", "json")
+	cli.AddOutputFlag(c, &output, "text", "json")
 	x.judge(c, func(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
 		facts, err := x.access().Facts(ctx, cluster)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/repositories"
@@ -98,7 +99,7 @@ func (s *webFlags) register(c *cobra.Command) {
 	f.StringSliceVar(&s.signIn.Viewers, "viewers", nil, "groups that may see the pages; \"*\" is all who can sign in")
 	f.StringSliceVar(&s.signIn.Operators, "operators", nil, "groups that may also press Check now")
 	f.StringSliceVar(&s.names, "listen-name", nil, "further name that browsers may ask --listen by, besides localhost, addresses and that of --public-url")
-	refuse(c, func() (wrong error) {
+	cli.AddCheck(c, func() (wrong error) {
 		s.base, wrong = publicURL(s.public)
 		for _, name := range []string{"public-url", "oidc-issuer", "oidc-client-id", "oidc-client-secret-file", "oidc-groups-claim", "viewers", "operators", "listen-name"} {
 			if s.listen == "" && f.Changed(name) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -57,7 +58,7 @@ whether the trail can be trusted, run quorate audit verify.`,
 	c.Flags().StringVar(&repo, "repo", ".", cloneFlag)
 	c.Flags().StringVar(&since, "since", "", "only what began since then: a duration such as 36h, or a date or time (2006-01-02, RFC 3339)")
 	c.Flags().BoolVar(&steps, "steps", false, "show the steps, too, with the ids of their AWS requests")
-	outputFlag(c, &output, "text", "json")
+	cli.AddOutputFlag(c, &output, "text", "json")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		from, err := moment(since, time.Now())
 		if err != nil {
@@ -175,7 +176,7 @@ Prints each finding and exits 1 if there is any. docs/audit.md has its limits.`,
 		Args: cobra.NoArgs,
 	}
 	c.Flags().StringVar(&repo, "repo", ".", cloneFlag)
-	outputFlag(c, &output, "text", "json")
+	cli.AddOutputFlag(c, &output, "text", "json")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		trail, archive, err := readTrail(repo)
 		if err != nil {

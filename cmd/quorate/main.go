@@ -8,33 +8,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
-	"os/signal"
-	"syscall"
 
-	"k8s.io/klog/v2"
-
-	"github.com/quorate/quorate/sim/kopsnode"
+	"github.com/quorate/quorate/internal/cli"
 )
 
-func main() {
-	if code, simulated := kopsnode.Main(); simulated {
-		os.Exit(code)
-	}
-	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // client-go logs the errors that it returns, too
-	terminated := make(chan os.Signal, 1)
-	signal.Notify(terminated, syscall.SIGTERM)
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	stop := func() { cancel(); signal.Stop(terminated) }
-	context.AfterFunc(ctx, stop) // the second signal ends the process, whatever it is doing
-	code := run(ctx, os.Args[1:])
-	stop()
-	if code == codeInterrupted && len(terminated) > 0 {
-		code = codeTerminated
-	}
-	os.Exit(code)
-}
+func main() { os.Exit(cli.Main(run)) }
 
 // Exit codes. CI knows 2 as "there are changes" from other planners.
 const (
@@ -43,8 +22,6 @@ const (
 	codeChanges = 2
 	// codeUsage is of commands whose 1 says something of a cluster.
 	codeUsage = 2
-	// Shells report a program that SIGINT or SIGTERM ended as 128 plus the signal.
-	codeInterrupted, codeTerminated = 130, 143
 )
 
 // errStopped is what an interrupted command says that has changed something.
@@ -79,7 +56,7 @@ func run(ctx context.Context, args []string) int {
 			err = errors.New("interrupted")
 		}
 		fmt.Fprintln(os.Stderr, "quorate:", err)
-		return codeInterrupted
+		return cli.ExitInterrupted
 	}
 	code, told := errors.AsType[exitError](err)
 	if !told {

@@ -2,11 +2,8 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
-	"slices"
-	"strings"
 
 	"github.com/fatih/color"
 	"github.com/spf13/cobra"
@@ -15,19 +12,6 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/render"
 )
-
-// outputFlag adds --output with its choices, the first being the default.
-func outputFlag(c *cobra.Command, value *string, choices ...string) {
-	c.Flags().StringVarP(value, "output", "o", choices[0], "how to print: "+strings.Join(choices, ", "))
-	complete := cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp)
-	cobra.CheckErr(c.RegisterFlagCompletionFunc("output", complete))
-	refuse(c, func() error {
-		if slices.Contains(choices, *value) {
-			return nil
-		}
-		return fmt.Errorf("--output %q: use one of %s", *value, strings.Join(choices, ", "))
-	})
-}
 
 func writeJSON(w io.Writer, v any) error {
 	encoder := json.NewEncoder(w)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/access"
@@ -30,7 +31,7 @@ AWS_ENDPOINT_URL for another endpoint.`,
 	p.selection.flags(c)
 	c.Flags().BoolVar(&p.bill, "cost", false, "list in text what each resource costs a month, now and after")
 	accessConfig := accessFlags(c, false)
-	outputFlag(c, &p.output, "text", "json", "markdown")
+	cli.AddOutputFlag(c, &p.output, "text", "json", "markdown")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		known, err := priceTable()
 		if err != nil {

@@ -2,14 +2,12 @@ package main
 
 import (
 	"fmt"
-	"log/slog"
 	"runtime/debug"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 
-	"github.com/quorate/quorate/sim/standalone"
+	"github.com/quorate/quorate/internal/cli"
 )
 
 // version is set by the linker (see the Makefile); a `go install` has it from the
@@ -23,14 +21,9 @@ func rootCommand() *cobra.Command {
 		Long: `Quorate reads kops v1alpha2 manifests, works out the AWS resources each cluster
 should have, compares them with what AWS has, and applies ordered changes: one
 control-plane zone at a time, never losing etcd quorum.`,
-		SilenceUsage:  true,
-		SilenceErrors: true,
 	}
-	root.PersistentFlags().String("color", "auto", "colour the text output: auto (on a terminal), always, never")
-	root.PersistentFlags().String("log-level", "info", "minimum level of the log on standard error: debug, info, warn, error")
 	root.Version = versionText()
 	root.SetVersionTemplate("quorate {{.Version}}\n")
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "FlagUsages ", "FlagUsagesWrapped 80 "))
 	for _, g := range []struct {
 		title    string
 		commands []*cobra.Command
@@ -39,7 +32,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 		{"Run the service, and read its audit trail:", []*cobra.Command{runCommand(), historyCommand(), auditCommand()}},
 		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), explainCommand()}},
 		{"Edit keys and secrets:", []*cobra.Command{secretCommand(), rotateCommand()}},
-		{"Get started:", []*cobra.Command{demoCommand(), standalone.Command(), iamPolicyCommand()}},
+		{"Get started:", []*cobra.Command{demoCommand(), simCommand(), iamPolicyCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
 		for _, c := range g.commands {
@@ -49,7 +42,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 	}
 	root.AddCommand(versionCommand(), manCommand())
 	root.InitDefaultCompletionCmd()
-	refuseAlike(root)
+	cli.Setup(root)
 	return root
 }
 
@@ -77,7 +70,7 @@ func versionCommand() *cobra.Command {
 			return err
 		},
 	}
-	outputFlag(c, &output, "text", "json")
+	cli.AddOutputFlag(c, &output, "text", "json")
 	return c
 }
 
@@ -89,14 +82,4 @@ func versionText() string {
 		return info.Main.Version
 	}
 	return "development"
-}
-
-// logger writes to standard error, so that the output of a command stays clean.
-func logger(c *cobra.Command) (*slog.Logger, error) {
-	text := c.Flag("log-level").Value.String()
-	var level slog.Level
-	if err := level.UnmarshalText([]byte(text)); err != nil {
-		return nil, fmt.Errorf("--log-level %q: use debug, info, warn or error", text)
-	}
-	return slog.New(slog.NewTextHandler(c.ErrOrStderr(), &slog.HandlerOptions{Level: level})), nil
 }

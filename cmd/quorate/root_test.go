@@ -4,12 +4,16 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/sim/testprocess"
 )
 
 // runnable are the commands at or below c that help lists and that do something. Cobra documents its completion itself.
@@ -30,7 +34,11 @@ func TestEveryCommandHasAnExampleWithFlagsThatItKnows(t *testing.T) {
 	for _, c := range runnable(rootCommand()) {
 		for line := range strings.SplitSeq(c.Example, "\n") {
 			args, own := strings.CutPrefix(line, "  "+c.CommandPath())
-			if err := c.ParseFlags(strings.Fields(args)); !own || err != nil {
+			err := c.ParseFlags(strings.Fields(args))
+			if c.DisableFlagParsing {
+				err = exec.Command(filepath.Join(testprocess.BuildQuorate(t), simProgram), strings.Fields(c.Name()+args+" --help")...).Run()
+			}
+			if !own || err != nil {
 				t.Errorf("%s has the example %q: %v", c.CommandPath(), line, err)
 			}
 		}
@@ -72,6 +80,15 @@ func TestThePageOfCommandsIsTheirHelp(t *testing.T) {
 	fmt.Fprintf(&page, "# Commands\n\n`make golden` writes this page from `quorate --help`. A command that a signal interrupts exits 130 (SIGINT) or 143 (SIGTERM).\n"+
 		"All commands take these flags:\n\n```text\n%s```\n", root.PersistentFlags().FlagUsagesWrapped(120))
 	for _, c := range runnable(root) {
+		if c.DisableFlagParsing { // quorate-sim has the flags
+			help, err := exec.Command(filepath.Join(testprocess.BuildQuorate(t), "quorate"), c.Name(), "--help").Output()
+			if err != nil {
+				t.Fatal(err)
+			}
+			own, _, _ := strings.Cut(string(help), "\nGlobal Flags:")
+			fmt.Fprintf(&page, "\n## %s\n\n%s. This runs the program `%s`.\n\n```text\n%s```\n", c.CommandPath(), c.Short, simProgram, own)
+			continue
+		}
 		fmt.Fprintf(&page, "\n## %s\n\n%s.\n\n```text\n%s\n\nExamples:\n%s\n\nFlags:\n%s```\n",
 			c.CommandPath(), c.Short, strings.TrimSpace(c.UseLine()+"\n\n"+c.Long), c.Example, c.LocalFlags().FlagUsagesWrapped(120))
 	}

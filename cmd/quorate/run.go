@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync"
 )
 
@@ -48,21 +49,21 @@ repositories are listed in a file, each with its own credentials.`,
 	f.StringVar(&cfg.NotifyFile, "notify-file", "", "file that lists who is notified, a line for each: slack, teams, webhook or email, a space, and the address (default the lines in $QUORATE_NOTIFY)")
 	f.StringVar(&cfg.WebhookAddress, "webhook-listen", "", "address for the Git host's webhooks, such as :8080 (default none)")
 	accessConfig := accessFlags(c, true)
-	refuse(c, func() error {
+	cli.AddCheck(c, func() error {
 		if (cfg.Repository.Git.URL == "") == (cfg.RepositoriesFile == "") {
 			return errors.New("give either --repo or --repositories")
 		}
 		return nil
 	})
-	refuse(c, func() error {
+	cli.AddCheck(c, func() error {
 		if cfg.WebhookAddress != "" && cfg.RepositoriesFile == "" && cfg.Repository.WebhookSecretFile == "" {
 			return errors.New("--webhook-listen needs --webhook-secret-file: what is not signed is not taken")
 		}
 		return nil
 	})
-	refuse(c, func() error { return checkPlanRoles(accessConfig().Roles, cfg.PullRequests) })
+	cli.AddCheck(c, func() error { return checkPlanRoles(accessConfig().Roles, cfg.PullRequests) })
 	c.RunE = func(c *cobra.Command, _ []string) (err error) {
-		if cfg.Log, err = logger(c); err != nil {
+		if cfg.Log, err = cli.NewLogger(c); err != nil {
 			return err
 		}
 		cfg.Repository.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -9,17 +10,13 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sync/access"
 )
 
-// TestMain lets this binary be quorate itself: scripts run it by that name, and it runs
-// itself again as the instances of a simulated region.
+// TestMain lets this binary be the helper programs of scripts. quorate itself is the built program: see buildBinaries.
 func TestMain(m *testing.M) {
-	if code, simulated := kopsnode.Main(); simulated {
-		os.Exit(code)
-	}
-	testscript.Main(m, map[string]func(){"quorate": main, "get": getMain, "receive": receiveMain,
+	flag.DurationVar(&patience, "patience", patience, "how long a script waits for a condition before it fails")
+	testscript.Main(m, map[string]func(){"get": getMain, "receive": receiveMain,
 		"api": apiMain, "statuses": statusesMain, "comments": commentsMain, "largest": largestMain, "region": regionMain, "write": writeMain, "alone": aloneMain})
 }
 

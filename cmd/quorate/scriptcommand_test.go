@@ -22,9 +22,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files in the scripts")
 
-// patience is when a script gives up waiting: far above what anything here needs, on a
-// computer that is busy with something else.
-const patience = 3 * time.Minute
+// patience is when a script gives up waiting. The default is far above what anything here needs on a busy computer.
+var patience = 3 * time.Minute
 
 // process is a program that a script started and left running.
 type process struct {

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"strings"
@@ -109,9 +108,10 @@ func installed(t *testing.T, others map[string]string, made string) string {
 	if err := os.WriteFile(filepath.Join(bin, "quorate-kops"), []byte(renderer), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	quorate, err := exec.LookPath("quorate")
-	if err := errors.Join(err, os.Link(quorate, filepath.Join(bin, "quorate"))); err != nil {
-		t.Fatal(err)
+	for _, name := range []string{"quorate", simProgram} {
+		if err := linkOrCopy(filepath.Join(testprocess.BuildQuorate(t), name), filepath.Join(bin, name)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	return bin
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/explain"
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -43,7 +44,7 @@ running service, and changes nothing. quorate explain says more. Exits 1 if a
 cluster could not be observed, or is not ready after --wait.`,
 	}
 	x.clusterFlags(c)
-	outputFlag(c, &output, "text", "json")
+	cli.AddOutputFlag(c, &output, "text", "json")
 	c.Flags().DurationVar(&patience, "wait", 0, "wait until all clusters are ready, at most so long; what they wait for is told on standard error")
 	c.Flags().StringVar(&service.url, "server", "", "ask the service at this `URL`; needs no manifests and no access to AWS")
 	c.Flags().StringVar(&service.tokenFile, "token-file", "", "file with an ID token, if --server has sign-in (default $QUORATE_TOKEN)")

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/topology"
@@ -55,7 +56,7 @@ kops update cluster --target terraform.`,
 		},
 	}
 	chosen.flags(c)
-	outputFlag(c, &output, "text", "json", "terraform")
+	cli.AddOutputFlag(c, &output, "text", "json", "terraform")
 	return c
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/cli"
 )
 
 func validateCommand() *cobra.Command {
@@ -36,7 +37,7 @@ line, column and YAML path. Exits 1 on an error; warnings alone exit 0.`,
 		},
 	}
 	chosen.pathFlags(c)
-	outputFlag(c, &output, "text", "json")
+	cli.AddOutputFlag(c, &output, "text", "json")
 	return c
 }
 

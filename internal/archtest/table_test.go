@@ -142,6 +142,7 @@ var table = map[string]row{
 
 	"internal/awsapi":   {[]string{"condition", "internal/printable"}, "it knows AWS and no kind"},
 	"internal/archtest": {nil, "it only looks"},
+	"internal/cli":      {nil, "both programs import it, and it knows the commands of neither"},
 	"internal/durable":  {nil, "it keeps bytes and does not know what they mean"},
 
 	"sim/awssim": {[]string{"desired/instancetype", "sim/simnet", "internal/prices"}, "the simulator must not learn from the product what AWS would do; the lists of types and prices are AWS's"},
@@ -197,6 +198,10 @@ var table = map[string]row{
 		[]string{"desired/rendering", "topology", "sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks"},
 		"it puts a region, its instances and the proxy together, and plans nothing",
 	},
+	"sim/cmd/quorate-sim": {
+		[]string{"desired/...", "examples", "internal/cli", "sim/demo", "sim/kopsnode", "sim/standalone", "sync/..."},
+		"it gives the demo the same service as quorate run",
+	},
 	"sim/demo": {
 		[]string{
 			"apply/...", "desired/...", "diff", "render", "sync/...", "topology",
@@ -211,8 +216,8 @@ var table = map[string]row{
 
 	"cmd/quorate": {
 		[]string{
-			"apply/...", "checkup", "condition", "desired/...", "diff", "examples", "explain", "render", "sync/...", "topology",
-			"internal/awsapi", "sim/kopsnode", "sim/standalone", "sim/demo", "internal/durable", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/pricelist", "internal/prices", "internal/printable",
+			"apply/...", "checkup", "condition", "desired/...", "diff", "explain", "render", "sync/...", "topology",
+			"internal/awsapi", "internal/cli", "internal/durable", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/pricelist", "internal/prices", "internal/printable",
 		},
 		"it has flags, output and exit codes, and nobody imports it",
 	},
@@ -261,7 +266,7 @@ var outsiders = []struct {
 	},
 	{
 		"k8s.io/",
-		[]string{"apply/kube", "cmd/quorate", "sync/access", "sim/kopsnode", "sim/standalone", "internal/kopskeys", "sim/kubetest"},
+		[]string{"apply/kube", "internal/cli", "sync/access", "sim/kopsnode", "sim/standalone", "internal/kopskeys", "sim/kubetest"},
 		"Kubernetes types stay at the edge: an instance is ready or not, empty or not, with a sentence",
 	},
 	{

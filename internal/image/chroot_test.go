@@ -156,6 +156,11 @@ func TestTheProgramRunsInItsImage(t *testing.T) {
 			t.Error("scanners cannot tell which modules are in it")
 		}
 	})
+	t.Run("it has no simulator", func(t *testing.T) {
+		if out, err := c.command(t, Program, "sim", "--help").CombinedOutput(); err == nil || !strings.Contains(string(out), "quorate-sim is neither in") {
+			t.Errorf("%v\n%s", err, out)
+		}
+	})
 	t.Run("it knows time zones", func(t *testing.T) {
 		if out, err := c.command(t, Program, "validate", "/clusters").CombinedOutput(); err != nil || !strings.Contains(string(out), "small.example.com: ok") {
 			t.Errorf("%v\n%s", err, out)

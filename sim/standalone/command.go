@@ -7,7 +7,7 @@ func Command() *cobra.Command {
 	var s Simulation
 	c := &cobra.Command{
 		Use:     "sim",
-		Short:   "Serve a simulated AWS region over HTTP, alone",
+		Short:   "Serve a simulated AWS region over HTTP",
 		Example: "  quorate sim --speed 50 --latency 30ms",
 		Long: `Serve a simulated AWS region in AWS's own wire protocols, for the SDKs, the aws
 command and any other client:

@@ -55,7 +55,9 @@ func (o order) run(ctx context.Context) error {
 		}
 		binaries[platform] = image.Binaries{}
 		for _, program := range programs {
-			binaries[platform]["/"+program.Name()] = filepath.Join(folder, program.Name())
+			if program.Name() != "quorate-sim" { // archives and packages have the simulator; production does not
+				binaries[platform]["/"+program.Name()] = filepath.Join(folder, program.Name())
+			}
 		}
 	}
 	if len(binaries) == 0 {

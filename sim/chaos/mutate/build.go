@@ -25,19 +25,24 @@ var missingRule = os.Getenv("` + mutantVariable + `")
 func withoutRule(rule string) bool { return missingRule == rule }
 `
 
-// build makes the tests of each package that is played, with all switches, as dir/NAME.test.
-func build(ctx context.Context, dir string, all []mutant) error {
+// build makes the tests of each package that is played, with all switches, as dir/NAME.test, and beside them the
+// programs that scripts run.
+func build(ctx context.Context, dir string, all []mutant, only *regexp.Regexp) error {
 	plan, err := overlay(dir, all)
 	if err != nil {
 		return err
 	}
-	args := []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", plan, "-o", dir + "/"}
+	tests := []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", plan, "-o", dir + "/"}
 	for _, m := range all {
-		args = append(args, "./"+m.by[0])
+		if only.MatchString(m.name) {
+			tests = append(tests, "./"+m.by[0])
+		}
 	}
-	compile := exec.CommandContext(ctx, "go", args...)
-	if output, err := compile.CombinedOutput(); err != nil {
-		return fmt.Errorf("build the suite: %w\n%s", err, output)
+	programs := []string{"build", "-ldflags=-s -w", "-overlay", plan, "-o", dir + "/", "./cmd/quorate", "./sim/cmd/quorate-sim"}
+	for _, args := range [][]string{tests, programs} {
+		if output, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
+			return fmt.Errorf("build the suite: %w\n%s", err, output)
+		}
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func run(ctx context.Context, out io.Writer, only *regexp.Regexp) error {
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // a temporary folder
 	all := mutants()
-	if err := build(ctx, dir, all); err != nil {
+	if err := build(ctx, dir, all, only); err != nil {
 		return err
 	}
 	s := suite{dir: dir, out: out, sound: map[string]bool{}}
@@ -96,12 +96,19 @@ func (s suite) try(ctx context.Context, m mutant) (noticed bool, err error) {
 // playLimit is far above what anything that is played here takes.
 const playLimit = 10 * time.Minute
 
+// scriptPatience is how long a script waits for what a mutant never does. The run without the mutant has the same limit, so
+// a computer that is too slow for it gives an error, not a mutant that seems to be caught.
+const scriptPatience = 45 * time.Second
+
 func (s suite) play(ctx context.Context, mutant string, by []string) (red bool, text string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, playLimit)
 	defer cancel()
 	test := exec.CommandContext(ctx, filepath.Join(s.dir, filepath.Base(by[0])+".test"), by[1:]...)
+	if by[0] == scriptPackage {
+		test.Args = append(test.Args, "-patience", scriptPatience.String())
+	}
 	test.Dir = by[0]
-	test.Env = append(os.Environ(), mutantVariable+"="+mutant)
+	test.Env = append(os.Environ(), mutantVariable+"="+mutant, "QUORATE_BINARIES="+s.dir)
 	output, err := test.CombinedOutput()
 	if ctx.Err() != nil {
 		return false, string(output), fmt.Errorf("%s did not end: %w", strings.Join(by, " "), ctx.Err())

@@ -30,8 +30,10 @@ func day(name string) []string {
 // test runs one of another package, for a rule that no day of chaos touches.
 func test(pkg, name string) []string { return []string{pkg, "-test.run", name} }
 
-// script plays a conversation with the real program.
-func script(name string) []string { return test("cmd/quorate", "^TestScript$/^"+name+"$") }
+const scriptPackage = "cmd/quorate"
+
+// script runs an end-to-end script against the built programs.
+func script(name string) []string { return test(scriptPackage, "^TestScript$/^"+name+"$") }
 
 // ring asks the gate in front of real members.
 var ring = []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "gate", "-seeds", "40", "-at-once", "8", "-stop"}

@@ -2,14 +2,18 @@ package main
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"log/slog"
 	"os"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sim/demo"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sync"
@@ -24,20 +28,21 @@ func demoCommand() *cobra.Command {
 	var output string
 	c := &cobra.Command{
 		Use:     "demo",
-		Short:   "Play the whole story on a simulated AWS region with real etcd members",
+		Short:   "Build, roll and repair a cluster on a simulated AWS region",
 		Example: "  quorate demo --exit",
 		Long: `Start a simulated AWS region, a Git repository and the service. Then commit a
 cluster and build it, roll its control plane while a client writes to etcd, and
 correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`,
 		Args: cobra.NoArgs,
 	}
-	c.Flags().BoolVar(&exit, "exit", false, "end with the story; exit 0 only if every check succeeded")
-	outputFlag(c, &output, "text", "json")
+	c.Flags().BoolVar(&exit, "exit", false, "exit at the end, with 0 only if every check succeeded")
+	cli.AddOutputFlag(c, &output, "text", "json")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		out := c.OutOrStdout()
 		if output == "json" {
 			out = c.ErrOrStderr() // the story goes beside the summary
 		}
+		isTerminal := term.IsTerminal(int(os.Stdout.Fd()))
 		log := slog.New(slog.DiscardHandler)
 		made, err := os.MkdirTemp("", "quorate-demo-kops-")
 		if err != nil {
@@ -49,7 +54,7 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 			return err
 		}
 		summary, err := demo.Run(c.Context(), demo.Config{
-			Out: out, Live: terminal(c), Manifest: examples.HA, Stay: !exit,
+			Out: out, Live: isTerminal, Manifest: examples.HA, Stay: !exit,
 			Serve: func(ctx context.Context, s demo.Serving) error {
 				return serveDemo(ctx, s, kops, log)
 			},
@@ -65,12 +70,14 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 			return err
 		}
 		if output == "json" {
-			if err := writeJSON(c.OutOrStdout(), summary); err != nil {
+			encoder := json.NewEncoder(c.OutOrStdout())
+			encoder.SetIndent("", "  ")
+			if err := encoder.Encode(summary); err != nil {
 				return err
 			}
 		}
 		if !summary.OK {
-			return exitError(codeError)
+			return errors.New("a check of the demo failed")
 		}
 		return nil
 	}
@@ -81,7 +88,7 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 func serveDemo(ctx context.Context, s demo.Serving, kops *rendering.Renderer, log *slog.Logger) error {
 	service, err := sync.New(sync.Config{
 		Repository: repositories.Repository{Git: gitrepo.Config{URL: s.Repository, Branch: "main"}, Path: s.Path},
-		Schedule:   s.Pace, StateDir: s.State, Version: versionText(), Log: log,
+		Schedule:   s.Pace, StateDir: s.State, Version: version, Log: log,
 		Access:    access.Config{UseKeys: true, RequireKeys: true, Environment: access.Environment{Dial: s.Dial, Renderer: kops}},
 		Web:       sync.WebConfig{Address: "127.0.0.1:0"},
 		Listeners: sync.Listeners{OnPlan: s.OnPlan, OnStep: s.Progress, OnResult: s.OnResult, OnStatus: s.OnStatus, OnListen: s.OnPages},

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+
+	"github.com/spf13/cobra"
+)
+
+// simProgram has the simulator and the demo, so that this program contains neither.
+const simProgram = "quorate-sim"
+
+func simCommand() *cobra.Command {
+	return delegateToSim(&cobra.Command{
+		Use:     "sim",
+		Short:   "Serve a simulated AWS region over HTTP",
+		Example: "  quorate sim --speed 50 --latency 30ms",
+		Long:    "Serve a simulated AWS region whose control-plane nodes run real etcd members.",
+	})
+}
+
+func demoCommand() *cobra.Command {
+	return delegateToSim(&cobra.Command{
+		Use:     "demo",
+		Short:   "Build, roll and repair a cluster on a simulated AWS region",
+		Example: "  quorate demo --exit",
+		Long:    "Build a cluster on a simulated AWS region, roll it, and correct drift.",
+	})
+}
+
+// delegateToSim makes c replace this process with the same command of quorate-sim. The process id stays, so signals
+// and exit codes need no forwarding.
+func delegateToSim(c *cobra.Command) *cobra.Command {
+	c.Long += fmt.Sprintf("\n\nThis runs the program %s, which must be in the folder of quorate or on\nthe PATH. To list the flags: quorate %s --help", simProgram, c.Name())
+	c.DisableFlagParsing = true
+	c.RunE = func(c *cobra.Command, args []string) error {
+		program, err := findSim()
+		if err != nil {
+			return err
+		}
+		return fmt.Errorf("run %s: %w", program, syscall.Exec(program, append([]string{program, c.Name()}, args...), os.Environ()))
+	}
+	return c
+}
+
+// findSim prefers the program beside this one, which is of the same build.
+func findSim() (string, error) {
+	self, err := os.Executable()
+	if err == nil {
+		self, err = filepath.EvalSymlinks(self)
+	}
+	if err != nil {
+		return "", err
+	}
+	folder := filepath.Dir(self)
+	for _, candidate := range []string{filepath.Join(folder, simProgram), simProgram} {
+		if program, err := exec.LookPath(candidate); err == nil {
+			return program, nil
+		}
+	}
+	return "", fmt.Errorf("%s is neither in %s nor on the PATH; build it with make build, or take it from a release for Linux", simProgram, folder)
+}

@@ -1,0 +1,48 @@
+// Command quorate-sim answers: how does a user try Quorate without an AWS account?
+//
+// It has the commands sim and demo, which quorate sim and quorate demo run. It is a program of its own so that quorate
+// contains no simulator and no etcd server.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/sim/kopsnode"
+	"github.com/quorate/quorate/sim/standalone"
+)
+
+// version is set by the linker (see the Makefile).
+var version = "development"
+
+func main() {
+	// Simulated control-plane nodes start this program again as their etcd members.
+	if code, isMember := kopsnode.Main(); isMember {
+		os.Exit(code)
+	}
+	os.Exit(cli.Main(run))
+}
+
+func run(ctx context.Context, args []string) int {
+	root := &cobra.Command{
+		Use: "quorate-sim", Short: "Try Quorate without an AWS account", Version: version,
+		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
+	}
+	root.AddCommand(standalone.Command(), demoCommand())
+	cli.Setup(root)
+	root.SetArgs(args)
+	switch err := root.ExecuteContext(ctx); {
+	case err == nil:
+		return 0
+	case ctx.Err() != nil:
+		fmt.Fprintln(os.Stderr, "quorate: interrupted")
+		return cli.ExitInterrupted
+	default:
+		fmt.Fprintln(os.Stderr, "quorate:", err)
+		return 1
+	}
+}
