@@ -13,10 +13,11 @@ import (
 	"github.com/quorate/quorate/sync/access"
 )
 
-// TestMain lets this binary be the helper programs of scripts. quorate itself is the built program: see buildBinaries.
+// TestMain lets this binary be the helper programs of scripts. quorate itself is the built program: see testprocess.BuildQuorate.
 func TestMain(m *testing.M) {
 	flag.DurationVar(&patience, "patience", patience, "how long a script waits for a condition before it fails")
 	testscript.Main(m, map[string]func(){"get": getMain, "receive": receiveMain,
+		"awscall": awscallMain, "request": requestMain, "show": showMain,
 		"api": apiMain, "statuses": statusesMain, "comments": commentsMain, "largest": largestMain, "region": regionMain, "write": writeMain, "alone": aloneMain})
 }
 
@@ -51,6 +52,11 @@ func conversations(dir string, setup func(*testscript.Env) error) testscript.Par
 			"outlast":                outlastCommand,
 			"eventually":             eventuallyCommand,
 			"learn":                  learnCommand,
+			"annotate":               annotateCommand,
+			"await":                  awaitCommand,
+			"capture":                captureCommand,
+			"reconciles":             reconcilesCommand,
+			"alerts":                 alertsCommand,
 			"browse":                 browseCommand,
 			"see":                    seeCommand,
 			"shoot":                  shootCommand,

@@ -11,7 +11,6 @@ import (
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
@@ -23,6 +22,27 @@ import (
 // api answers what is asked of Kubernetes about instances. Whoever has a certificate of the cluster may do
 // everything, and nobody else anything: anonymous access is off, also to its health.
 func (n *node) api() http.Handler {
+	routes := n.routes()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if len(r.TLS.PeerCertificates) == 0 {
+			refuse(w, apierrors.NewUnauthorized("Unauthorized"))
+			return
+		}
+		routes.ServeHTTP(w, r)
+	})
+}
+
+// API is the Kubernetes API of a cluster without authentication. It answers 503 while no API server of the cluster works.
+func (all *Nodes) API(cluster string) http.Handler {
+	if servers := all.cluster(cluster).controllers(); len(servers) > 0 {
+		return servers[0].routes()
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		refuse(w, apierrors.NewServiceUnavailable("no API server of "+cluster+" works"))
+	})
+}
+
+func (n *node) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /readyz", n.healthcheck)
 	mux.HandleFunc("GET /livez", n.healthcheck)
@@ -38,19 +58,15 @@ func (n *node) api() http.Handler {
 	mux.HandleFunc("GET /api/v1/namespaces/{namespace}/pods/{name}", n.getPod)
 	mux.HandleFunc("/api/v1/namespaces/{namespace}/pods/{name}/portforward", n.forwardPort)
 	mux.HandleFunc("GET /api/v1/namespaces/{namespace}/pods/{name}/proxy/{path...}", n.proxy)
-	mux.HandleFunc("GET /apis/policy/v1/poddisruptionbudgets", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, policyv1.PodDisruptionBudgetList{TypeMeta: metav1.TypeMeta{APIVersion: "policy/v1", Kind: "PodDisruptionBudgetList"}})
-	})
+	mux.HandleFunc("POST /api/v1/namespaces/{namespace}/pods", n.createPod)
+	mux.HandleFunc("DELETE /api/v1/namespaces/{namespace}/pods/{name}", n.deletePod)
+	mux.HandleFunc("POST /api/v1/namespaces/{namespace}/pods/{name}/eviction", n.evictPod)
+	mux.HandleFunc("POST /apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets", n.createBudget)
+	mux.HandleFunc("GET /apis/policy/v1/poddisruptionbudgets", n.listBudgets)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		refuse(w, apierrors.NewGenericServerResponse(http.StatusNotFound, r.Method, schema.GroupResource{}, "", "the simulated region does not have "+r.URL.Path, 0, true))
 	})
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if len(r.TLS.PeerCertificates) == 0 {
-			refuse(w, apierrors.NewUnauthorized("Unauthorized"))
-			return
-		}
-		mux.ServeHTTP(w, r)
-	})
+	return mux
 }
 
 func answer(w http.ResponseWriter, object any) {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 )
 
 // cluster is what its nodes have in common: the objects of Kubernetes that are about them. A real API server
@@ -16,6 +17,9 @@ type cluster struct {
 	mu      sync.Mutex
 	nodes   map[string]*node        // by name, which is the instance's id
 	objects map[string]*corev1.Node // what clients may have changed
+
+	workloads map[string]corev1.Pod // by NAMESPACE/NAME
+	budgets   []policyv1.PodDisruptionBudget
 }
 
 func (all *Nodes) cluster(name string) *cluster {
@@ -23,7 +27,7 @@ func (all *Nodes) cluster(name string) *cluster {
 	defer all.mu.Unlock()
 	c := all.clusters[name]
 	if c == nil {
-		c = &cluster{nodes: map[string]*node{}, objects: map[string]*corev1.Node{}}
+		c = &cluster{nodes: map[string]*node{}, objects: map[string]*corev1.Node{}, workloads: map[string]corev1.Pod{}}
 		all.clusters[name] = c
 	}
 	return c

@@ -47,10 +47,10 @@ func (n *node) current() corev1.Node {
 	return object
 }
 
-// pods are the static ones that matter to others. Those of etcd-manager have no probe: that they are ready
+// pods are those that users created, and the static ones that matter to others. Those of etcd-manager have no probe: that they are ready
 // says nothing of etcd.
 func (n *node) pods() []corev1.Pod {
-	var list []corev1.Pod
+	list := n.listWorkloads()
 	for _, name := range n.nodeup.EtcdClusters {
 		list = append(list, n.pod("etcd-manager-"+name, true))
 	}

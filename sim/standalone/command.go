@@ -42,6 +42,7 @@ it does not name comes up again:
 	f.Uint64Var(&s.Seed, "seed", 0, "number that ids are made from, so that they are the same again (default others each time)")
 	f.StringSliceVar(&s.Policies, "iam-policy", nil, "enforce the IAM policies in this file, as iam-policy prints them, and those of assumed roles; may be repeated (default: every caller may do everything)")
 	f.StringSliceVar(&s.Buckets, "bucket", []string{"state.example.com"}, "bucket that the account has, for the state of clusters; may be repeated")
+	f.StringSliceVar(&s.Users, "user", nil, "IAM user whose access key is its name, as CloudTrail shows it; may be repeated (default: all keys are of the user simulated)")
 	c.RunE = func(c *cobra.Command, _ []string) error { return s.Run(c.Context(), c.OutOrStdout()) }
 	return c
 }
@@ -55,6 +56,7 @@ func faultFlags(c *cobra.Command, f *Faults) {
 	set.BoolVar(&f.RefuseKeys, "refuse-keys", false, "refuse all credentials")
 	set.StringSliceVar(&f.ZonesDown, "zone-down", nil, "zones that are down")
 	set.StringSliceVar(&f.Unoffered, "unoffered", nil, "instance types that a zone does not have, e.g. m5.large@us-east-1b")
+	set.StringSliceVar(&f.Unbootable, "unbootable", nil, "instance types whose new instances run, but never boot")
 	set.StringToInt64Var(&f.Quotas, "quota", nil, "quotas of the account by their `codes`, e.g. L-F678F1CE=1 for one VPC")
 	set.DurationVar(&f.Stale.Duration, "stale", 0, "answer reads with the world of so long ago, at AWS's own pace")
 }

@@ -26,7 +26,8 @@ type Faults struct {
 	LoseAnswers  int      `json:"loseAnswers"`  // every n-th changing call takes effect and is not answered
 	RefuseKeys   bool     `json:"refuseKeys"`   // no credentials are accepted
 	ZonesDown    []string `json:"zonesDown"`
-	Unoffered    []string `json:"unoffered"` // types that a zone does not have, such as m5.large@us-east-1b
+	Unoffered    []string `json:"unoffered"`  // types that a zone does not have, such as m5.large@us-east-1b
+	Unbootable   []string `json:"unbootable"` // types whose new instances run, but never boot
 	// Quotas are the account's, by the codes of Service Quotas; AWS's defaults where none is said.
 	Quotas map[string]int64 `json:"quotas"`
 	Stale  metav1.Duration  `json:"stale"` // how old reads are, at AWS's own pace
@@ -111,6 +112,7 @@ func (s *switchboard) set(f Faults) error {
 	}
 	s.region.SetQuotas(quotas)
 	s.region.SetUnoffered(f.offers()...)
+	s.region.SetBoots(func(l awssim.Launch) bool { return !slices.Contains(f.Unbootable, l.Type) })
 	for _, zone := range s.zones {
 		if slices.Contains(f.ZonesDown, zone) {
 			s.region.ZoneDown(zone)

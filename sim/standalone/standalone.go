@@ -4,6 +4,7 @@
 package standalone
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -34,6 +35,8 @@ type Simulation struct {
 	Dir string
 	// Zones are the region's a, b and c if there are none. Domains are public hosted zones, and Policies files of IAM policies to enforce.
 	Zones, Domains, Buckets, Policies []string
+	// Users are IAM users, each with its name as its access key.
+	Users []string
 	// Network is reserved if it is zero.
 	Network simnet.Network
 	// Latency is added to every call. Speed is how many times faster than AWS the region works.
@@ -45,64 +48,93 @@ type Simulation struct {
 	Faults Faults
 }
 
+// Running is a simulation that was started.
+type Running struct {
+	Region  *awssim.Region
+	Nodes   *kopsnode.Nodes
+	Network simnet.Network
+	// URL is for AWS_ENDPOINT_URL. Proxy leads to the instances, as in socks5://127.0.0.1:4567; empty if there is none.
+	URL, Proxy string
+
+	cleanups []func()
+}
+
 // Run serves until ctx ends, and says on out where.
 func (s Simulation) Run(ctx context.Context, out io.Writer) error {
-	if s.Dir == "" {
-		temporary, err := os.MkdirTemp("", "quorate-sim-")
-		if err != nil {
-			return fmt.Errorf("make a folder for volumes: %w", err)
-		}
-		defer os.RemoveAll(temporary) //nolint:errcheck // a temporary folder
-		s.Dir = temporary
-	}
-	if len(s.Zones) == 0 {
-		s.Zones = []string{s.Region + "a", s.Region + "b", s.Region + "c"}
-	}
-	if s.Network.Octet == 0 {
-		network, release, err := simnet.ReserveUsual()
-		if err != nil {
-			return err
-		}
-		defer release()
-		s.Network = network
-	}
-	nodes, err := kopsnode.New(kopsnode.Config{Network: s.Network, Speed: s.Speed})
+	r, err := s.Start()
 	if err != nil {
 		return err
 	}
-	defer nodes.Close()
-	region := awssim.New(awssim.Config{
-		Region: s.Region, Account: s.Account, Zones: s.Zones, Speed: s.Speed, Latency: s.Latency, Seed: s.Seed,
-		Dir: filepath.Join(s.Dir, "volumes"), Network: s.Network, Boot: nodes.Boot,
-	})
-	defer region.Close()
-	for _, name := range s.Buckets {
-		region.AddBucket(name)
-	}
-	for _, domain := range s.Domains {
-		if err := region.AddHostedZone(domain); err != nil {
-			return fmt.Errorf("--hosted-zone %s: %w", domain, err)
-		}
-	}
-	if err := s.enforce(region); err != nil {
-		return err
-	}
-	url, stop, err := s.serve(region)
-	if err != nil {
-		return err
-	}
-	defer stop()
-	fmt.Fprintf(out, "region %s at %s, %g times as fast as AWS\n", s.Region, url, s.Speed)
-	if s.Socks != "" {
-		address, stopProxy, err := socks.Listen(s.Socks, byName(region, nodes, s.Network))
-		if err != nil {
-			return err
-		}
-		defer stopProxy()
-		fmt.Fprintf(out, "instances through socks5://%s\n", address)
+	defer r.Close()
+	fmt.Fprintf(out, "region %s at %s, %g times as fast as AWS\n", s.Region, r.URL, s.Speed)
+	if r.Proxy != "" {
+		fmt.Fprintf(out, "instances through %s\n", r.Proxy)
 	}
 	<-ctx.Done()
 	return nil
+}
+
+// Start serves until [Running.Close].
+func (s Simulation) Start() (*Running, error) {
+	if len(s.Zones) == 0 {
+		s.Zones = []string{s.Region + "a", s.Region + "b", s.Region + "c"}
+	}
+	r := &Running{Network: s.Network}
+	for _, step := range []func(*Running) error{s.createRegion, s.createAccount, s.serve} {
+		if err := step(r); err != nil {
+			r.Close()
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+// Close stops the servers and all instances.
+func (r *Running) Close() {
+	for _, cleanup := range slices.Backward(r.cleanups) {
+		cleanup()
+	}
+}
+
+func (s Simulation) createRegion(r *Running) (err error) {
+	if s.Dir == "" {
+		if s.Dir, err = os.MkdirTemp("", "quorate-sim-"); err != nil {
+			return fmt.Errorf("make a folder for volumes: %w", err)
+		}
+		r.cleanups = append(r.cleanups, func() { _ = os.RemoveAll(s.Dir) })
+	}
+	if r.Network.Octet == 0 {
+		var release func()
+		if r.Network, release, err = simnet.ReserveUsual(); err != nil {
+			return err
+		}
+		r.cleanups = append(r.cleanups, release)
+	}
+	if r.Nodes, err = kopsnode.New(kopsnode.Config{Network: r.Network, Speed: s.Speed}); err != nil {
+		return err
+	}
+	r.Region = awssim.New(awssim.Config{
+		Region: s.Region, Account: s.Account, Zones: s.Zones, Speed: s.Speed, Latency: s.Latency, Seed: s.Seed,
+		Dir: filepath.Join(s.Dir, "volumes"), Network: r.Network, Boot: r.Nodes.Boot,
+	})
+	r.cleanups = append(r.cleanups, r.Nodes.Close, r.Region.Close)
+	return nil
+}
+
+// createAccount adds what an account has before its first cluster.
+func (s Simulation) createAccount(r *Running) error {
+	for _, name := range s.Buckets {
+		r.Region.AddBucket(name)
+	}
+	for _, name := range s.Users {
+		r.Region.SetPrincipal(name, "arn:aws:iam::"+cmp.Or(s.Account, "123456789012")+":user/"+name)
+	}
+	for _, domain := range s.Domains {
+		if err := r.Region.AddHostedZone(domain); err != nil {
+			return fmt.Errorf("--hosted-zone %s: %w", domain, err)
+		}
+	}
+	return s.enforce(r.Region)
 }
 
 // enforce holds callers to the policies of all files together.
@@ -139,28 +171,41 @@ func byName(region *awssim.Region, nodes *kopsnode.Nodes, instances simnet.Netwo
 	}
 }
 
-// serve answers AWS's calls, and beside them the switches of the faults, and what instances download.
-func (s Simulation) serve(region *awssim.Region) (url string, stop func(), err error) {
-	switches := &switchboard{region: region, zones: s.Zones}
+// serve answers AWS's calls, and beside them the simulator's own paths and what instances download.
+func (s Simulation) serve(r *Running) error {
+	switches := &switchboard{region: r.Region, zones: s.Zones}
 	if err := switches.set(s.Faults); err != nil {
-		return "", nil, err
+		return err
 	}
 	listener, err := net.Listen("tcp", s.Listen)
 	if err != nil {
-		return "", nil, fmt.Errorf("serve the simulated region: %w", err)
+		return fmt.Errorf("serve the simulated region: %w", err)
 	}
 	// Not a ServeMux: it would tidy the paths, and those of AWS are not ours to tidy.
-	either := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case r.URL.Path == FaultsPath:
-			switches.ServeHTTP(w, r)
-		case strings.HasPrefix(r.URL.Path, rendering.Published):
-			kopsnode.Downloads(w, r)
+	route := http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		switch path := req.URL.Path; {
+		case path == FaultsPath:
+			switches.ServeHTTP(w, req)
+		case path == agePath:
+			r.serveAge(w, req)
+		case strings.HasPrefix(path, kubernetesPath):
+			r.serveKubernetes(w, req)
+		case strings.HasPrefix(path, rendering.Published):
+			kopsnode.Downloads(w, req)
 		default:
-			region.ServeHTTP(w, r)
+			r.Region.ServeHTTP(w, req)
 		}
 	})
-	server := &http.Server{Handler: either, ReadHeaderTimeout: 10 * time.Second}
+	server := &http.Server{Handler: route, ReadHeaderTimeout: 10 * time.Second}
 	go server.Serve(listener)
-	return "http://" + listener.Addr().String(), func() { server.Close() }, nil
+	r.URL, r.cleanups = "http://"+listener.Addr().String(), append(r.cleanups, func() { server.Close() })
+	if s.Socks == "" {
+		return nil
+	}
+	address, stop, err := socks.Listen(s.Socks, byName(r.Region, r.Nodes, r.Network))
+	if err != nil {
+		return err
+	}
+	r.Proxy, r.cleanups = fmt.Sprint("socks5://", address), append(r.cleanups, stop)
+	return nil
 }

@@ -1,0 +1,155 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	"github.com/aws/aws-sdk-go-v2/service/cloudtrail"
+	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+)
+
+// The programs in this file read and change the simulated region without any code of the product.
+
+// awscallMain is the program: awscall SERVICE ACTION [PARAMETER=VALUE…]
+//
+// It makes one call of AWS's query protocol (ec2, autoscaling, iam) as the IAM user alice, and prints the XML.
+func awscallMain() {
+	form := url.Values{"Action": {os.Args[2]}}
+	for _, parameter := range os.Args[3:] {
+		name, value, _ := strings.Cut(parameter, "=")
+		form.Set(name, value)
+	}
+	sendToRegion(os.Args[1], http.MethodPost, "/", "application/x-www-form-urlencoded", form.Encode())
+}
+
+// requestMain is the program: request METHOD PATH [BODY]
+//
+// It sends a request to the region: to an object (/BUCKET/KEY), to /_age, or to /_kubernetes/CLUSTER/….
+func requestMain() {
+	sendToRegion("s3", os.Args[1], os.Args[2], "application/json", strings.Join(os.Args[3:], ""))
+}
+
+func sendToRegion(service, method, path, contentType, body string) {
+	request, err := http.NewRequest(method, os.Getenv("AWS_ENDPOINT_URL")+path, strings.NewReader(body))
+	leave(err)
+	request.Header.Set("Content-Type", contentType)
+	request.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=alice/20260101/us-east-1/"+service+"/aws4_request, SignedHeaders=host, Signature=0")
+	response, err := http.DefaultClient.Do(request)
+	leave(err)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	leave(err)
+	if response.StatusCode >= 300 {
+		leave(fmt.Errorf("%s: %s", response.Status, text))
+	}
+	fmt.Printf("%s\n", bytes.TrimSpace(text))
+}
+
+// showMain is the program: show groups|instances|volumes|snapshots|alarms|events
+//
+// It prints one sorted line for each thing of that kind in the account.
+func showMain() {
+	ctx := context.Background()
+	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion("us-east-1"))
+	leave(err)
+	list := map[string]func(context.Context, aws.Config) []string{
+		"groups": listGroups, "instances": listInstances, "volumes": listVolumes, "snapshots": listSnapshots, "alarms": listAlarms, "events": listEvents,
+	}[os.Args[1]]
+	if list == nil {
+		leave(errors.New("show: unknown kind " + os.Args[1]))
+	}
+	for _, line := range slices.Sorted(slices.Values(list(ctx, cfg))) {
+		fmt.Println(line)
+	}
+}
+
+// listGroups returns: NAME MIN-MAX version=N.
+func listGroups(ctx context.Context, cfg aws.Config) (lines []string) {
+	out, err := autoscaling.NewFromConfig(cfg).DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{})
+	leave(err)
+	for _, g := range out.AutoScalingGroups {
+		lines = append(lines, fmt.Sprintf("%s %d-%d version=%s", *g.AutoScalingGroupName, *g.MinSize, *g.MaxSize, *g.LaunchTemplate.Version))
+	}
+	return lines
+}
+
+// listInstances returns, for those that are not terminated: NAME TYPE STATE ID.
+func listInstances(ctx context.Context, cfg aws.Config) (lines []string) {
+	out, err := ec2.NewFromConfig(cfg).DescribeInstances(ctx, &ec2.DescribeInstancesInput{})
+	leave(err)
+	for _, reservation := range out.Reservations {
+		for _, i := range reservation.Instances {
+			if i.State.Name != "terminated" {
+				lines = append(lines, fmt.Sprintf("%s %s %s %s", nameTag(i.Tags), i.InstanceType, i.State.Name, *i.InstanceId))
+			}
+		}
+	}
+	return lines
+}
+
+// listVolumes returns, for those of etcd: NAME ID.
+func listVolumes(ctx context.Context, cfg aws.Config) (lines []string) {
+	out, err := ec2.NewFromConfig(cfg).DescribeVolumes(ctx, &ec2.DescribeVolumesInput{})
+	leave(err)
+	for _, v := range out.Volumes {
+		if name := nameTag(v.Tags); strings.Contains(name, ".etcd-") {
+			lines = append(lines, name+" "+*v.VolumeId)
+		}
+	}
+	return lines
+}
+
+// listSnapshots returns: VOLUME STATE ID.
+func listSnapshots(ctx context.Context, cfg aws.Config) (lines []string) {
+	out, err := ec2.NewFromConfig(cfg).DescribeSnapshots(ctx, &ec2.DescribeSnapshotsInput{OwnerIds: []string{"self"}})
+	leave(err)
+	for _, s := range out.Snapshots {
+		lines = append(lines, fmt.Sprintf("%s %s %s", *s.VolumeId, s.State, *s.SnapshotId))
+	}
+	return lines
+}
+
+// listAlarms returns: NAME [ACTIONS].
+func listAlarms(ctx context.Context, cfg aws.Config) (lines []string) {
+	out, err := cloudwatch.NewFromConfig(cfg).DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{})
+	leave(err)
+	for _, a := range out.MetricAlarms {
+		lines = append(lines, fmt.Sprint(*a.AlarmName, " ", a.AlarmActions))
+	}
+	return lines
+}
+
+// listEvents returns, for the changes that CloudTrail shows by now: TIME KEY CALL.
+func listEvents(ctx context.Context, cfg aws.Config) (lines []string) {
+	for pages := cloudtrail.NewLookupEventsPaginator(cloudtrail.NewFromConfig(cfg), &cloudtrail.LookupEventsInput{}); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		leave(err)
+		for _, e := range page.Events {
+			lines = append(lines, fmt.Sprint(e.EventTime.UTC().Format("2006-01-02T15:04:05.000"), " ", aws.ToString(e.AccessKeyId), " ", *e.EventName))
+		}
+	}
+	return lines
+}
+
+func nameTag(tags []ec2types.Tag) (name string) {
+	for _, tag := range tags {
+		if *tag.Key == "Name" {
+			name = *tag.Value
+		}
+	}
+	return cmp.Or(name, "-")
+}

@@ -1,0 +1,34 @@
+package standalone
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+)
+
+// Paths beside [FaultsPath] that are no AWS calls.
+const (
+	// agePath takes a POST with the parameters id, of an instance or a snapshot, and by, a duration. It moves the launch
+	// or start time that far into the past, so that a user need not wait for a time limit.
+	agePath = "/_age"
+	// kubernetesPath, followed by a cluster's name, leads to its Kubernetes API without a certificate.
+	kubernetesPath = "/_kubernetes/"
+)
+
+func (r *Running) serveAge(w http.ResponseWriter, req *http.Request) {
+	by, err := time.ParseDuration(req.FormValue("by"))
+	switch {
+	case req.Method != http.MethodPost:
+		http.Error(w, "age: use POST", http.StatusMethodNotAllowed)
+	case err != nil:
+		http.Error(w, "age: by: "+err.Error(), http.StatusBadRequest)
+	case !r.Region.Backdate(req.FormValue("id"), by):
+		http.Error(w, fmt.Sprintf("age: there is no instance or snapshot %q", req.FormValue("id")), http.StatusNotFound)
+	}
+}
+
+func (r *Running) serveKubernetes(w http.ResponseWriter, req *http.Request) {
+	cluster, _, _ := strings.Cut(strings.TrimPrefix(req.URL.Path, kubernetesPath), "/")
+	http.StripPrefix(kubernetesPath+cluster, r.Nodes.API(cluster)).ServeHTTP(w, req)
+}
