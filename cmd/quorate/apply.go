@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync"
@@ -73,7 +74,7 @@ func (a *application) connect(reach access.Config) error {
 	if err != nil {
 		return err
 	}
-	log, err := logger(a.c)
+	log, err := cli.NewLogger(a.c)
 	if err != nil {
 		return err
 	}

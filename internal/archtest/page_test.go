@@ -24,7 +24,7 @@ const (
 )
 
 // asked is how the documentation of every package begins.
-var asked = regexp.MustCompile(`^(?:Package|Command) \w+ answers(?: one question)?: (.+?\?)`)
+var asked = regexp.MustCompile(`^(?:Package|Command) [\w-]+ answers(?: one question)?: (.+?\?)`)
 
 // questions are what the packages answer, in their own words.
 func questions(t *testing.T) map[string]string {
