@@ -112,7 +112,7 @@ func Build(files []File) ([]Cluster, []Problem) { return BuildIn("", files, nil)
 
 // BuildIn is [Build] for manifests that are kept in a kops state store, such as s3://BUCKET: a cluster without
 // configBase has its folder there. The problems are also those of the judge, if there is one, but for places that have
-// an error already.
+// an error already. The judge never sees a cluster with a location that is not allowed.
 func BuildIn(store string, files []File, judge Judge) ([]Cluster, []Problem) {
 	var r report
 	var clusters []Cluster
@@ -122,7 +122,7 @@ func BuildIn(store string, files []File, judge Judge) ([]Cluster, []Problem) {
 			rule.check(m, &r)
 		}
 		c, refused := m.cluster(), slices.ContainsFunc(r.problems[before:], isError) || m.broken
-		if judge != nil && m.Spec.CloudProvider == aws {
+		if judge != nil && m.Spec.CloudProvider == aws && m.safeForKops() {
 			var more []Problem
 			c, more = judge(c, refused)
 			r.addElsewhere(more)

@@ -2,7 +2,6 @@ package desired
 
 import (
 	"fmt"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ var clusterRules = []rule{
 	{"the cloud is AWS", cloudRule},
 	{"the Kubernetes version is supported", versionRule},
 	{"the state store is a bucket", stateStoreRule},
+	{"locations are remote", locationRule},
 	{"there is a network plugin", pluginRule},
 	{"the API's load balancer is no Classic one", loadBalancerRule},
 	{"records have names and a zone of their own", recordRule},
@@ -25,7 +25,7 @@ var clusterRules = []rule{
 
 var (
 	dnsLabel = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
-	version  = regexp.MustCompile(`^v?1\.[0-9]+\.[0-9]+([-+].+)?$`)
+	version  = regexp.MustCompile(`^v?1\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$`)
 )
 
 // maxClusterName leaves room for it in the key of a tag, behind kubernetes.io/cluster/.
@@ -85,20 +85,6 @@ func stateStoreRule(m manifest, r *report) {
 	if !isStore(base) {
 		r.errorf(m.Source, "spec.configBase", "%q is not a state store; write s3://BUCKET/%s", m.Spec.ConfigBase, m.Name())
 	}
-	for path, store := range map[string]string{
-		"spec.serviceAccountIssuerDiscovery.discoveryStore": m.Spec.ServiceAccountIssuerDiscovery.DiscoveryStore,
-		"spec.keyStore": m.Spec.KeyStore, "spec.secretStore": m.Spec.SecretStore,
-	} {
-		if store != "" && !isStore(store) {
-			r.errorf(m.Source, path, "%q is not a bucket; write s3://BUCKET/%s", store, m.Name())
-		}
-	}
-}
-
-// isStore takes s3://BUCKET/PATH. Stores in memory (memfs://) are those of kops's own examples.
-func isStore(store string) bool {
-	u, err := url.Parse(store)
-	return err == nil && u.Host != "" && (u.Scheme == "s3" || u.Scheme == "memfs")
 }
 
 func pluginRule(m manifest, r *report) {

@@ -81,9 +81,6 @@ func etcdBackupRule(m manifest, r *report) {
 			r.errorf(m.Source, etcdPath(i, "backups.backupStore"), "etcd clusters %s and %s would overwrite each other's backups; give each its own place", other, e.Name)
 		}
 		stores[store] = e.Name
-		if !isStore(store) {
-			r.errorf(m.Source, etcdPath(i, "backups.backupStore"), "%q is not a bucket; write s3://BUCKET/PATH", store)
-		}
 	}
 }
 

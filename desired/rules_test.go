@@ -77,9 +77,12 @@ var cases = map[string][]ruleCase{
 	"the state store is a bucket": {
 		one("s3://state", "gs://state", `spec.configBase: "gs://state.example.com/k.example.com" is not a state store; write s3://BUCKET/k.example.com`),
 		one("  configBase: s3://state.example.com/k.example.com\n", "", `spec.configBase: nothing says in which state store the cluster is kept`),
+	},
+	"locations are remote": {
 		in("serviceAccountIssuerDiscovery: {discoveryStore: gs://issuer/k}", `spec.serviceAccountIssuerDiscovery.discoveryStore: "gs://issuer/k" is not a bucket`),
 		in("keyStore: /etc/pki", `spec.keyStore: "/etc/pki" is not a bucket`),
 		in("secretStore: gs://secrets/k", `spec.secretStore: "gs://secrets/k" is not a bucket`),
+		one("  - name: main\n", "  - name: main\n    backups: {backupStore: /var/backups}\n", `spec.etcdClusters[0].backups.backupStore: "/var/backups" is not a bucket`),
 	},
 	"there is a network plugin": {
 		one("  networking:\n    calico: {}\n", "", `warning: spec.networking: no network plugin is chosen`),
@@ -154,7 +157,6 @@ var cases = map[string][]ruleCase{
 	"etcd clusters have buckets of their own for backups": {
 		{[]edit{{"  - name: main\n", "  - name: main\n    backups: {backupStore: s3://b/x}\n"}, {"  - name: events\n", "  - name: events\n    backups: {backupStore: s3://b/x}\n"}},
 			`spec.etcdClusters[1].backups.backupStore: etcd clusters main and events would overwrite each other's backups`},
-		one("  - name: main\n", "  - name: main\n    backups: {backupStore: /var/backups}\n", `spec.etcdClusters[0].backups.backupStore: "/var/backups" is not a bucket`),
 	},
 	"control-plane nodes are spread over zones": {
 		one("subnets: [b]", "subnets: [a]", `spec.etcdClusters[0].etcdMembers: when zone eu-west-1a fails, 2 of the 3 members of etcd cluster main fail with it, the other 1 are no majority`),

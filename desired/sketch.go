@@ -59,7 +59,11 @@ func (c Cluster) Sketch(account string) rendering.Request {
 
 // StateStore is the URL that the cluster's folder is in, as in kops's --state.
 func (c Cluster) StateStore() string {
-	return strings.TrimSuffix(strings.TrimRight(c.ConfigBase, "/"), "/"+c.Name)
+	base := strings.TrimRight(c.ConfigBase, "/")
+	if strings.HasSuffix(base, "://"+c.Name) { // a bucket of the cluster's name: kops would take "s3:/" for a local path
+		return base
+	}
+	return strings.TrimSuffix(base, "/"+c.Name)
 }
 
 // givenNetwork makes up the ranges that the manifest leaves to AWS.

@@ -7,6 +7,7 @@
 // Start at render (render.go): kops runs as for `kops update cluster`, in its dry run, on an AWS that knows
 // what the request says (cloud.go) and on a state store in memory (store.go). Whatever it asks of the outside
 // is answered from the request, or named in the answer as missing (outside.go): a rendering has no network.
+// On Linux it cannot open files either (confine_linux.go).
 //
 //	quorate-kops            render the request on standard input
 //	quorate-kops terraform  write what AWS would get, in Terraform's JSON syntax
@@ -55,6 +56,13 @@ func run(ctx context.Context, verb string, in io.Reader, out io.Writer) error {
 	do := verbs[verb]
 	if do == nil {
 		return fmt.Errorf("there is no %q; see the package's documentation", verb)
+	}
+	// digests reads certificates and Docker's configuration, and runs no code of kops. terraform needs a temporary folder,
+	// and only the CLI asks for it.
+	if verb != "digests" && verb != "terraform" {
+		if err := denyFileAccess(); err != nil {
+			return err
+		}
 	}
 	result, err := do(ctx, in)
 	if err != nil {

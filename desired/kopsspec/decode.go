@@ -108,7 +108,10 @@ func (d *decoder) kind(v *value) (string, bool) {
 		d.problem(v, "", "the document has no apiVersion or no kind; a cluster starts with apiVersion: kops.k8s.io/v1alpha2 and kind: Cluster")
 		return "", false
 	}
-	return kind.text, !isKops(version.text) && d.checkObject(version, kind) || isKops(version.text) && d.checkVersion(version) && d.checkKind(kind)
+	if !isKops(version.text) {
+		return kind.text, d.checkObject(v, version, kind)
+	}
+	return kind.text, d.checkVersion(version) && d.checkKind(kind)
 }
 
 // isKops tells whether a version is one of kops's own documents.
@@ -117,13 +120,25 @@ func isKops(version string) bool {
 	return group == "kops.k8s.io" || group == "kops"
 }
 
-// checkObject refuses what no API server could read, and what is meant for Quorate itself.
-func (d *decoder) checkObject(version, kind *value) bool {
+// checkObject refuses what no API server could read, what is meant for Quorate itself, and what is meant for kops: an
+// instance group that passed for an addon would be deleted.
+func (d *decoder) checkObject(v, version, kind *value) bool {
+	for _, f := range v.fields {
+		// Some JSON decoders ignore case, and would see another type than the one that was checked.
+		if f.value != version && f.value != kind && (strings.EqualFold(f.key, "apiVersion") || strings.EqualFold(f.key, "kind")) {
+			d.problem(f.value, Join("", f.key), "%q differs from apiVersion or kind only in case; remove it", f.key)
+			return false
+		}
+	}
 	switch group, _, _ := strings.Cut(version.text, "/"); {
 	case version.text == "" || kind.text == "":
 		d.problem(version, "apiVersion", "the document has an empty apiVersion or kind; write both, such as v1 and ConfigMap")
 	case group == "quorate.dev":
 		d.problem(version, "apiVersion", "%q is not read here; the rules stand in quorate.yaml at the root of the repository", abridge(version.text))
+	case resemblesKops(v):
+		d.problem(version, "apiVersion", "%q is not the version of a kops document; write kops.k8s.io/v1alpha2", abridge(version.text))
+	case slices.ContainsFunc(v.lookup("items").items, resemblesKops):
+		d.problem(kind, "kind", "kops documents in a list are not read; write each as a document of its own, separated by ---")
 	default:
 		return true
 	}

@@ -134,9 +134,23 @@ type RefusalError struct{ Problems []desired.Problem }
 
 func refusalOf(c desired.Cluster, made rendering.Result) (r RefusalError) {
 	for _, p := range made.Problems {
-		r.Problems = append(r.Problems, c.Problem(p.Group, p.Path, "kops "+made.KopsVersion+" does not take it: "+p.Message))
+		if blamesMachineType(p, made.Problems) {
+			continue
+		}
+		problem := c.Problem(p.Group, p.Path, "kops "+made.KopsVersion+" does not take it: "+p.Message)
+		if remedy := c.Remedy(p.Group, problem.Path); remedy != "" {
+			problem.Message += "; " + remedy
+		}
+		r.Problems = append(r.Problems, problem)
 	}
 	return r
+}
+
+// blamesMachineType recognizes kops's complaint about a correct machineType when a type of the mixedInstancesPolicy is unknown.
+func blamesMachineType(p rendering.Problem, all []rendering.Problem) bool {
+	return strings.Contains(p.Message, "type specified is invalid") && slices.ContainsFunc(all, func(other rendering.Problem) bool {
+		return other != p && other.Group == p.Group && strings.Contains(other.Message, "is not known")
+	})
 }
 
 func (r RefusalError) Error() string {

@@ -40,3 +40,24 @@ func TestWhatKopsHasAgainstGroupsStandsAtEachOfThem(t *testing.T) {
 		t.Errorf("the lines that kops does not take (-want +got):\n%s\n%v", diff, err)
 	}
 }
+
+func TestATypoThatKopsRefusesHasItsLineAndARemedy(t *testing.T) {
+	kops := rendering.New(filepath.Dir(testprocess.Built(t, "quorate-kops", "build")), "", nil)
+	for line, remedy := range map[string]string{
+		"machineType: m5.lrage":                         `did you mean "m5.large"?`,
+		"mixedInstancesPolicy: {instances: [m5.lrage]}": `did you mean "m5.large"?`,
+		"subnets: [us-east-1z]":                         "name a subnet of the cluster: us-east-1a, us-east-1b, us-east-1c",
+	} {
+		group := "apiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\nmetadata: {name: batch, labels: {kops.k8s.io/cluster: ha.example.com}}\nspec:\n  " + line + "\n  role: Node\n  image: ubuntu\n"
+		for _, usual := range []string{"machineType: t3.large", "subnets: [us-east-1a]"} {
+			if key, _, _ := strings.Cut(usual, ":"); !strings.HasPrefix(line, key) {
+				group += "  " + usual + "\n"
+			}
+		}
+		files := []desired.File{{Name: "cluster.yaml", Data: examples.HA}, {Name: "batch.yaml", Data: []byte(group)}}
+		_, problems := desired.BuildIn("", files, Judge(t.Context(), kops, true, func(err error) { t.Error(err) }))
+		if len(problems) != 1 || problems[0].File != "batch.yaml" || problems[0].Line != 5 || !strings.Contains(problems[0].Message, remedy) {
+			t.Errorf("%s: problems = %v, want one at batch.yaml:5 with %q", line, problems, remedy)
+		}
+	}
+}

@@ -27,11 +27,15 @@ func Sketch(ctx context.Context, r Renderer, c desired.Cluster, account string) 
 	if len(made.Problems) > 0 {
 		return c, refusalOf(c, made)
 	}
-	return furnished(c, made, "")
+	sketched, err := furnished(c, made, "")
+	if err != nil { // it depends on nothing but the manifests
+		return c, RefusalError{Problems: []desired.Problem{c.Problem("", "", err.Error())}}
+	}
+	return sketched, nil
 }
 
 // Judge lets [desired.BuildIn] tell at once what it finds itself and what kops has against the same manifests. Clusters without
-// an error are only asked about if all is set: others ask when they plan. What goes wrong there is told by failed.
+// an error are only asked about if all is set: others ask when they plan. failed is called if kops cannot be asked at all.
 func Judge(ctx context.Context, r Renderer, all bool, failed func(error)) desired.Judge {
 	return func(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
 		if !refused && !all {
@@ -39,8 +43,12 @@ func Judge(ctx context.Context, r Renderer, all bool, failed func(error)) desire
 		}
 		made, err := Sketch(ctx, r, c, SomeAccount)
 		refusal, is := errors.AsType[RefusalError](err)
-		if err != nil && !is && !refused {
+		switch {
+		case err == nil || is || refused:
+		case ctx.Err() != nil || errors.Is(err, rendering.ErrNoProgram):
 			failed(err)
+		default: // kops ended on these manifests, which says nothing of the other clusters
+			return c, []desired.Problem{c.Problem("", "", err.Error())}
 		}
 		return made, refusal.Problems
 	}

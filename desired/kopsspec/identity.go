@@ -1,0 +1,132 @@
+package kopsspec
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// The kinds of kops's documents.
+const (
+	KindCluster       = "Cluster"
+	KindInstanceGroup = "InstanceGroup"
+	KindSSHCredential = "SSHCredential"
+)
+
+// Identity says what a kops document describes. Fields that could not be read are empty.
+type Identity struct {
+	Kind, Name string
+	// Cluster is the name of a Cluster document, and the cluster label of any other.
+	Cluster string
+	// Line is where the document starts, counted from 1.
+	Line int
+}
+
+// Identify lists the documents of a file that are meant for kops. Unlike [Decode] it also makes what it can of
+// documents with syntax errors, with a misspelt apiVersion or kind, and in UTF-16.
+func Identify(data []byte) []Identity {
+	data = bytes.ToValidUTF8(bytes.ReplaceAll(data, []byte{0}, nil), nil)
+	var found []Identity
+	for c := range chunks(data) {
+		if len(found) > MaxDocuments {
+			break
+		}
+		if ids, ok := identifyYAML(c); ok {
+			found = append(found, ids...)
+		} else if id, ok := identifyText(c); ok {
+			found = append(found, id)
+		}
+	}
+	return found
+}
+
+// identifyYAML reports false if the text cannot be parsed.
+func identifyYAML(c chunk) (found []Identity, ok bool) {
+	for node, err := range nodes(c.text) {
+		if err != nil {
+			return nil, false
+		}
+		e := expander{before: c.before, most: MaxValues}
+		top := e.expand(node, 0)
+		if len(e.found) > 0 {
+			return nil, false
+		}
+		// kops prints several documents as a JSON array, kubectl as a List.
+		for _, v := range slices.Concat([]*value{top}, top.items, top.lookup("items").items) {
+			if resemblesKops(v) {
+				found = append(found, newIdentity(v.lookup("kind").text, v.lookup("metadata", "name").text, v.lookup("metadata", "labels", ClusterLabel).text, v.line))
+			}
+		}
+	}
+	return found, true
+}
+
+var (
+	commentLine = regexp.MustCompile(`(?m)^\s*#.*$`)
+	versionText = fieldPattern("apiVersion")
+	kindText    = fieldPattern("kind")
+	nameText    = fieldPattern("name")
+	labelText   = fieldPattern(ClusterLabel)
+)
+
+// fieldPattern matches a key and captures its value, in block style, flow style and JSON.
+func fieldPattern(key string) *regexp.Regexp {
+	return regexp.MustCompile(`(?:^|[\s{,"'\x{feff}])` + regexp.QuoteMeta(key) + `["']?[ \t]*:[ \t]*["']?([^\s"',}#]+)`)
+}
+
+func identifyText(c chunk) (Identity, bool) {
+	text := commentLine.ReplaceAll(c.text, nil)
+	first := func(pattern *regexp.Regexp, text []byte) string {
+		if match := pattern.FindSubmatch(text); match != nil {
+			return string(match[1])
+		}
+		return ""
+	}
+	_, metadata, _ := bytes.Cut(text, []byte("metadata"))
+	kind, label := first(kindText, text), first(labelText, text)
+	return newIdentity(kind, first(nameText, metadata), label, c.before+1), isKopsType(first(versionText, text), kind, label)
+}
+
+func newIdentity(kind, name, label string, line int) Identity {
+	if kind == KindCluster {
+		label = name
+	}
+	return Identity{Kind: kind, Name: name, Cluster: label, Line: line}
+}
+
+func resemblesKops(v *value) bool {
+	return isKopsType(v.lookup("apiVersion").text, v.lookup("kind").text, v.lookup("metadata", "labels", ClusterLabel).text)
+}
+
+// isKopsType reports whether a document is meant for kops, even with a typo in apiVersion or kind. Other APIs have
+// kinds of the same names, so the kind alone does not tell.
+func isKopsType(version, kind, clusterLabel string) bool {
+	group, _, _ := strings.Cut(strings.ToLower(version), "/")
+	nearVersion := strings.HasPrefix(group, "kops") || IsTypo(group, "kops.k8s.io") || group == "v1alpha2"
+	switch {
+	case isKops(version):
+		return true
+	case IsTypo(kind, KindInstanceGroup), IsTypo(kind, KindSSHCredential):
+		return nearVersion || clusterLabel != ""
+	}
+	return kind == KindCluster && nearVersion
+}
+
+// IsTypo reports whether two names differ by at most two edits.
+func IsTypo(a, b string) bool {
+	return max(len(a)-len(b), len(b)-len(a)) <= fewEdits && max(len(a), len(b)) <= longestName && distance(a, b) <= fewEdits
+}
+
+// longestName is that of DNS; it bounds the work of [IsTypo].
+const longestName = 253
+
+// lookup descends through mappings. It returns an empty value where a key is missing.
+func (v *value) lookup(keys ...string) *value {
+	for _, key := range keys {
+		if v = v.get(key); v == nil {
+			return &value{}
+		}
+	}
+	return v
+}

@@ -1,0 +1,57 @@
+package desired
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/desired/instancetype"
+	"github.com/quorate/quorate/desired/kopsspec"
+)
+
+// Remedy says how to correct the field of an instance group at a YAML path that kops has refused, where kops itself
+// does not. It is empty if there is nothing to add.
+func (c Cluster) Remedy(group, path string) string {
+	g := c.manifest.group(group)
+	switch {
+	case path == "spec.machineType":
+		return instanceTypeRemedy(strings.Split(g.Spec.MachineType, ",")...)
+	case strings.HasPrefix(path, "spec.mixedInstancesPolicy.instances") && g.Spec.MixedInstancesPolicy != nil:
+		for i, name := range g.Spec.MixedInstancesPolicy.Instances {
+			if path == item("spec.mixedInstancesPolicy.instances", i) {
+				return instanceTypeRemedy(name)
+			}
+		}
+	case strings.HasPrefix(path, "spec.subnets["):
+		var names []string
+		for _, s := range c.manifest.Spec.Subnets {
+			names = append(names, s.Name)
+		}
+		for i, name := range g.Spec.Subnets {
+			if path == item("spec.subnets", i) && !slices.Contains(names, name) && len(names) > 0 {
+				return "name a subnet of the cluster: " + strings.Join(names, ", ")
+			}
+		}
+	}
+	return ""
+}
+
+func instanceTypeRemedy(names ...string) string {
+	known := func(yield func(string) bool) {
+		for t := range instancetype.All() {
+			if !yield(t.Name) {
+				return
+			}
+		}
+	}
+	for _, name := range names {
+		if _, ok := instancetype.Find(name); ok || name == "" {
+			continue
+		}
+		if nearest, ok := kopsspec.Nearest(name, known); ok {
+			return fmt.Sprintf("did you mean %q?", nearest)
+		}
+		return "write an EC2 instance type such as m5.large, or update Quorate if the type is new"
+	}
+	return ""
+}
