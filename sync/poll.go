@@ -83,7 +83,6 @@ func (s *controller) take(ctx context.Context, commit gitrepo.Commit, book promo
 		s.keepOwn(old)
 	}
 	s.fallBack(commit.Hash, book.Rules.StateStore, units)
-	refuseTwins(units)
 	s.keepOwn(units)
 	if err := s.refuseRivals(units); err != nil {
 		s.cfg.Log.Error("nothing is taken from this commit, for it cannot be noted what it describes", "commit", commit.Hash, "error", err)
@@ -144,19 +143,6 @@ func (s *controller) lastValid(commit, store, unit string) (_ []desired.Cluster,
 		}
 	}
 	return nil, "", fmt.Errorf("its last %d versions are invalid", maxInvalid)
-}
-
-// refuseTwins refuses every unit that holds a cluster of a name that another one
-// holds too: it is unclear which of them is meant.
-func refuseTwins(units map[string]manifests.Unit) {
-	for name, paths := range manifests.Paths(units) {
-		if len(paths) < 2 {
-			continue
-		}
-		for _, path := range paths {
-			units[path] = units[path].Refuse(path, fmt.Sprintf("cluster %s is described in %s; keep one", name, strings.Join(paths, " and ")))
-		}
-	}
 }
 
 // keepOwn drops the clusters that are followed elsewhere, and the units that hold no others.

@@ -59,7 +59,6 @@ func (r *repository) openReviews() (*review.Service, error) {
 		},
 		Orders: r.commands, Ordered: func(cluster string) { r.schedule.Waits(cluster) }, Explain: r.explain,
 		Record: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending,
-		Judge:    r.validateWithKops,
 		Rules:    func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanOnly: s.cfg.PlanOnly, Forks: cfg.PlanForks, MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
 	})

@@ -89,7 +89,12 @@ func (i importing) write(c *cobra.Command, cluster kopsstore.Cluster) error {
 	if len(cluster.Untaken) > 0 {
 		fmt.Fprintf(w, "not taken, and not opened: %s\n", strings.Join(cluster.Untaken, ", "))
 	}
-	clusters, problems, err := built(c.Context(), "", files, true)
+	var clusters []desired.Cluster
+	var problems []desired.Problem
+	err := withKops(c.Context(), true, func(judge desired.Judge) error {
+		clusters, problems = desired.BuildIn("", files, judge)
+		return nil
+	})
 	if err != nil {
 		return err
 	}

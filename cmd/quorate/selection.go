@@ -52,31 +52,35 @@ func fileFlag(c *cobra.Command) *[]string {
 
 // names are those of the clusters that can be read.
 func names(paths []string) (all []string) {
-	files, _ := readManifests(paths...)
-	clusters, _ := desired.Build(files)
-	for _, c := range clusters {
+	m, _ := readManifests("", nil, paths...)
+	for _, c := range m.clusters {
 		all = append(all, c.Name)
 	}
 	return all
 }
 
+// read reads the manifests of the paths, and asks kops about them.
+func (s *selection) read(ctx context.Context) (m localManifests, err error) {
+	err = withKops(ctx, s.sketched, func(judge desired.Judge) (err error) {
+		m, err = readManifests(stateStore(s.store, s.paths[0]), judge, s.paths...)
+		return err
+	})
+	return m, err
+}
+
 // clusters are the ones that were chosen. Every problem with them is printed to w; an error comes with those that can be
 // read all the same.
 func (s *selection) clusters(ctx context.Context, w io.Writer) (found []desired.Cluster, warnings []desired.Problem, err error) {
-	files, err := readManifests(s.paths...)
+	m, err := s.read(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	files, _ = checkRules(files)
-	found, problems, err := built(ctx, stateStore(s.store, s.paths[0]), files, s.sketched)
-	if err != nil {
-		return nil, nil, err
-	}
+	found = m.clusters
 	named := func(c desired.Cluster) bool { return c.Name == s.name }
 	if i := slices.IndexFunc(found, named); i >= 0 {
 		return found[i : i+1], nil, nil
 	}
-	for _, p := range problems {
+	for _, p := range m.problems {
 		if p.Severity == desired.Warning {
 			warnings = append(warnings, p)
 			continue
@@ -88,7 +92,7 @@ func (s *selection) clusters(ctx context.Context, w io.Writer) (found []desired.
 	case s.name != "":
 		return nil, nil, fmt.Errorf("no cluster %s can be read in %s", s.name, s.where())
 	case err == nil && len(found) == 0:
-		err = noCluster(s.paths...)
+		err = noCluster(s.paths, warnings)
 	}
 	return found, warnings, err
 }

@@ -12,7 +12,7 @@ import (
 
 func validateCommand() *cobra.Command {
 	var output string
-	var chosen selection
+	chosen := selection{sketched: true}
 	c := &cobra.Command{
 		Use:     "validate [PATH…]",
 		Short:   "Check manifests, without AWS, and print every problem",
@@ -21,19 +21,14 @@ func validateCommand() *cobra.Command {
 without AWS. Print every problem at once, also those that kops finds, with file,
 line, column and YAML path. Exits 1 on an error; warnings alone exit 0.`,
 		RunE: func(c *cobra.Command, _ []string) error {
-			files, err := readManifests(chosen.paths...)
+			m, err := chosen.read(c.Context())
 			if err != nil {
 				return err
 			}
-			manifests, wrong := checkRules(files)
-			clusters, problems, err := built(c.Context(), stateStore(chosen.store, chosen.paths[0]), manifests, true)
-			if err != nil {
-				return err
+			if len(m.clusters) == 0 && len(m.rules) == 0 && !slices.ContainsFunc(m.problems, isError) {
+				return noCluster(chosen.paths, m.problems)
 			}
-			if problems = append(wrong, problems...); len(clusters) == 0 && len(problems) == 0 && len(manifests) == len(files) {
-				return noCluster(chosen.paths...)
-			}
-			return printProblems(c, output, clusters, problems)
+			return printProblems(c, output, m.clusters, append(checkRules(m.rules), m.problems...))
 		},
 	}
 	chosen.pathFlags(c)
@@ -59,8 +54,10 @@ func printProblems(c *cobra.Command, output string, clusters []desired.Cluster, 
 			fmt.Fprintf(w, "%s: ok, %d resources in %s besides the files of its state store\n", cluster.Name, cluster.Topology.Len(), cluster.Region)
 		}
 	}
-	if slices.ContainsFunc(problems, func(p desired.Problem) bool { return p.Severity == desired.Error }) {
+	if slices.ContainsFunc(problems, isError) {
 		return exitError(codeError)
 	}
 	return nil
 }
+
+func isError(p desired.Problem) bool { return p.Severity == desired.Error }

@@ -87,7 +87,7 @@ var table = map[string]row{
 	"sync/reconcile/lease": {nil, "who may work on a cluster is decided without knowing what the work is, or where the lease is kept"},
 
 	"sync/git/gitrepo":      {[]string{"internal/printable"}, "it knows Git and files, not what the files mean"},
-	"sync/git/manifests":    {[]string{"condition", "desired", "sync/git/gitrepo"}, "it reads what a commit says, and does not know who asks"},
+	"sync/git/manifests":    {[]string{"condition", "desired", "desired/kopsspec", "sync/git/gitrepo"}, "it reads what a commit says, and does not know who asks"},
 	"sync/git/repositories": {[]string{"desired", "desired/kopsspec", "sync/git/gitrepo", "sync/hosts/host"}, "it reads what an operator wrote, and opens nothing"},
 	"sync/git/signature": {
 		[]string{"condition", "desired", "desired/kopsspec", "internal/durable", "internal/pathpattern", "sync/git/gitrepo"},

@@ -7,6 +7,7 @@ import (
 	"unicode"
 
 	"github.com/go-git/go-git/v5"
+	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/storage/memory"
@@ -33,13 +34,15 @@ func FuzzUnits(f *testing.F) {
 		o := &origin{t: t, repo: repo}
 		kind := modes[int(mode)%len(modes)]
 		inner := o.entries(object.TreeEntry{Name: name, Mode: kind, Hash: o.blob(data)})
-		w := walk{store: repo.Storer, limits: Limits{}.withDefaults()}
-		err = w.from(o.entries(object.TreeEntry{Name: folder, Mode: filemode.Dir, Hash: inner}), "")
+		root := o.entries(object.TreeEntry{Name: folder, Mode: filemode.Dir, Hash: inner})
+		listing, err := listTree(commitTree{repo.Storer, root}, "", Limits{}.withDefaults(), map[plumbing.Hash]bool{})
 		if err != nil && !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrTooLarge) {
 			t.Errorf("an error of no class: %v", err)
 		}
-		listing := group(w.manifests, w.refused)
 		var told []string
+		for _, f := range listing.Skipped {
+			told = append(told, f.Path)
+		}
 		for _, r := range listing.Refused {
 			told = append(told, r.Path)
 		}
@@ -74,9 +77,9 @@ func TestAFolderWithTwoFilesOfOneNameIsNotRead(t *testing.T) {
 	o := &origin{t: t, repo: repo}
 	seen := object.TreeEntry{Name: "cluster.yaml", Mode: filemode.Regular, Hash: o.blob(clusterText)}
 	hidden := object.TreeEntry{Name: "cluster.yaml", Mode: filemode.Regular, Hash: o.blob(clusterText + "# another")}
-	w := walk{store: repo.Storer, limits: Limits{}.withDefaults()}
-	if err := w.from(o.entries(seen, hidden), ""); !errors.Is(err, ErrTooLarge) {
-		t.Errorf("both were read: %v, %v", w.manifests, err)
+	tree := commitTree{repo.Storer, o.entries(seen, hidden)}
+	if listing, err := listTree(tree, "", Limits{}.withDefaults(), map[plumbing.Hash]bool{}); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("both were read: %v, %v", listing.Units, err)
 	}
 	c := comparison{store: repo.Storer, left: maxCompared}
 	if all, err := c.changes(o.entries(seen), o.entries(seen, hidden)); !errors.Is(err, ErrTooLarge) {

@@ -67,6 +67,8 @@ type Repo struct {
 	store   *filesystem.Storage
 	before  plumbing.Hash // the head as of a mirror that had to be renewed
 	corrupt bool          // a read failed: renew the mirror at the next poll
+	// unrelated are the blobs and trees that [Repo.Units] has searched for kops documents in vain.
+	unrelated map[plumbing.Hash]bool
 }
 
 // Open prepares the mirror without contacting the remote. A mirror that cannot be opened is

@@ -56,122 +56,42 @@ type Refused struct {
 
 func (r Refused) String() string { return r.Path + ": " + r.Reason }
 
-// manifest is a YAML file of the tree; data is nil if it was refused.
-type manifest struct {
-	path    string
-	hash    plumbing.Hash
-	data    []byte
-	content content
-	refused string
-	// leadsOut marks a submodule or a link to a folder, which may hold instance groups.
-	leadsOut bool
+// commitTree is the [source] of one commit.
+type commitTree struct {
+	store storer.EncodedObjectStorer
+	root  plumbing.Hash
 }
 
-// walk collects the manifests below one folder.
-type walk struct {
-	store     storer.EncodedObjectStorer
-	root      plumbing.Hash
-	limits    Limits
-	entries   int
-	bytes     int64
-	manifests []manifest
-	refused   []Refused
-}
-
-// from descends to the path, which is a folder or one file, and reads everything below it.
-func (w *walk) from(root plumbing.Hash, dir string) (err error) {
-	w.root = root
-	at := object.TreeEntry{Mode: filemode.Dir, Hash: root}
-	if dir = strings.Trim(path.Clean("/"+dir), "/"); dir != "" {
-		if at, err = find(w.store, root, dir); err != nil {
-			return fmt.Errorf("%w: %s", err, dir)
-		}
+func (t commitTree) find(at string) (entry, error) {
+	if at == "." {
+		return entry{path: at, mode: filemode.Dir, hash: t.root}, nil
 	}
-	if at.Mode == filemode.Dir {
-		return w.folder(at.Hash, dir, 0)
-	}
-	return w.entry(at, dir, 0)
-}
-
-func (w *walk) folder(hash plumbing.Hash, dir string, depth int) error {
-	if depth > w.limits.Depth {
-		return fmt.Errorf("%w: folders nested deeper than %d at %s", ErrTooLarge, w.limits.Depth, dir)
-	}
-	entries, err := entriesOf(w.store, hash)
+	e, err := find(t.store, t.root, at)
 	if err != nil {
-		return err
+		return entry{}, fmt.Errorf("%w: %s", err, at)
 	}
-	for _, e := range entries {
-		if w.entries++; w.entries > w.limits.Entries {
-			return fmt.Errorf("%w: more than %d files and folders", ErrTooLarge, w.limits.Entries)
-		}
-		if !plainName(e.Name) {
-			w.setAside(e, path.Join(dir, quoted(e.Name)), "its name is not one a file can have here")
-			continue
-		}
-		if err := w.entry(e, path.Join(dir, e.Name), depth); err != nil {
-			return err
-		}
-	}
-	return nil
+	return entry{name: e.Name, path: at, mode: e.Mode, hash: e.Hash}, nil
 }
 
-// setAside refuses an entry. What may hold instance groups stays part of its cluster, which must not be planned without.
-func (w *walk) setAside(e object.TreeEntry, at, reason string) {
-	if e.Mode == filemode.Dir || IsYAML(e.Name) {
-		w.manifests = append(w.manifests, manifest{path: at, hash: e.Hash, refused: reason})
-		return
+func (t commitTree) list(dir entry) ([]entry, error) {
+	entries, err := entriesOf(t.store, dir.hash)
+	children := make([]entry, len(entries))
+	for i, e := range entries {
+		children[i] = dir.child(e.Name, e.Mode)
+		children[i].hash = e.Hash
 	}
-	w.refuse(at, reason)
+	return children, err
 }
 
-// rulesFile holds the rules of the repository, from its root. It is read on its own, and belongs to no cluster.
-const rulesFile = "quorate.yaml"
-
-// entry never follows a link and never enters a submodule: both lead out of the commit.
-func (w *walk) entry(e object.TreeEntry, at string, depth int) error {
-	if at == rulesFile {
-		return nil
-	}
-	switch e.Mode {
-	case filemode.Dir:
-		return w.folder(e.Hash, at, depth+1)
-	case filemode.Submodule:
-		w.manifests = append(w.manifests, manifest{path: at, hash: e.Hash, refused: "submodules are not read", leadsOut: true})
-		return nil
-	case filemode.Symlink:
-		const reason = "symbolic links are not followed"
-		target, _ := readObject(w.store, plumbing.BlobObject, e.Hash, w.limits.FileBytes) // what cannot be read is no folder
-		if to, err := find(w.store, w.root, path.Join(path.Dir(at), string(target))); err == nil && len(target) > 0 && to.Mode != filemode.Regular && to.Mode != filemode.Executable && !IsYAML(at) {
-			w.manifests = append(w.manifests, manifest{path: at, hash: e.Hash, refused: reason, leadsOut: true})
-		} else {
-			w.setAside(e, at, reason)
-		}
-		return nil
-	}
-	if !IsYAML(at) {
-		return nil
-	}
-	return w.file(e.Hash, at)
+func (t commitTree) read(file entry, limit int64) ([]byte, error) {
+	return readObject(t.store, plumbing.BlobObject, file.hash, limit)
 }
 
-func (w *walk) file(hash plumbing.Hash, at string) error {
-	data, err := readObject(w.store, plumbing.BlobObject, hash, w.limits.FileBytes)
-	m := manifest{path: at, hash: hash, data: data, content: contents(data)}
-	if errors.Is(err, ErrTooLarge) {
-		m.refused = fmt.Sprintf("the file is larger than %d bytes", w.limits.FileBytes)
-	} else if err != nil {
-		return fmt.Errorf("read %s: %w", at, err)
-	}
-	if w.bytes += int64(len(data)); w.bytes > w.limits.TotalBytes {
-		return fmt.Errorf("%w: manifests of more than %d bytes", ErrTooLarge, w.limits.TotalBytes)
-	}
-	w.manifests = append(w.manifests, m)
-	return nil
-}
-
-func (w *walk) refuse(at, reason string) {
-	w.refused = append(w.refused, Refused{at, reason})
+func (t commitTree) linksToFolder(link entry) bool {
+	const longestPath = 4096
+	target, _ := t.read(link, longestPath) // what cannot be read is no folder
+	to, err := find(t.store, t.root, path.Join(path.Dir(link.path), string(target)))
+	return err == nil && len(target) > 0 && to.Mode != filemode.Regular && to.Mode != filemode.Executable
 }
 
 // entriesOf are what a folder holds, nothing if there is none. It asks for the size before it decodes. Git never writes a

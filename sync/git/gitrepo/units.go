@@ -25,6 +25,7 @@ import (
 //   - If several files belong together and each one holds a Cluster, they are one unit each: that
 //     is a folder of one-file clusters, and a mistake in one must not stop the others.
 //   - kops documents without any Cluster above them are a unit too, so that the author is told.
+//   - Hidden files and folders, and files that do not end in .yaml or .yml, belong to no unit.
 type Unit struct {
 	Path string // of the folder, or of the file for a one-file cluster, from the repository root
 	// TreeHash changes if and only if a file of the unit was added, removed, renamed or edited.
@@ -41,11 +42,25 @@ type File struct {
 	Data []byte
 }
 
-// Listing is what a commit has below the path.
+// A SkippedFile is not read as a manifest, and may hold kops documents all the same.
+type SkippedFile struct {
+	File
+	Reason string // why it is not read, as a clause: "it is hidden"
+}
+
+// Listing is what a commit or a working copy has below the path.
 type Listing struct {
 	Units   []Unit    // sorted by path
-	Refused []Refused // what was skipped and belongs to no unit
+	Refused []Refused // what could not be read and belongs to no unit
+	// Skipped are from anywhere in the repository, sorted by path. They tell a file that was moved or renamed from
+	// one that was deleted.
+	Skipped []SkippedFile
+	// LocalName translates a path of the listing to the name that the user knows; nil for a commit.
+	LocalName func(path string) string
 }
+
+// maxUnrelated bounds Repo.unrelated.
+const maxUnrelated = 200_000
 
 // Units lists the cluster manifests of a commit below a folder (or in one file) of the
 // repository; "" is its root. It only reads the mirror. Its errors wrap ErrPathMissing,
@@ -56,29 +71,30 @@ func (r *Repo) Units(commit, dir string) (Listing, error) {
 		if err != nil {
 			return Listing{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
-		w := walk{store: r.store, limits: r.cfg.Limits}
-		err = w.from(c.TreeHash, dir)
-		return group(w.manifests, w.refused), err
+		if r.unrelated == nil || len(r.unrelated) > maxUnrelated {
+			r.unrelated = map[plumbing.Hash]bool{}
+		}
+		return listTree(commitTree{r.store, c.TreeHash}, dir, r.cfg.Limits, r.unrelated)
 	})
 }
 
-// Manifests leaves out the files that belong to no unit, such as those of other tools. Paths are relative to where one
-// would begin to search.
-func Manifests(files []File) []File {
-	var all []manifest
-	for _, f := range files {
-		all = append(all, manifest{path: f.Path, data: f.Data, content: contents(f.Data)})
+func listTree(tree commitTree, dir string, limits Limits, unrelated map[plumbing.Hash]bool) (Listing, error) {
+	w := newWalk(tree, limits)
+	w.unrelated = unrelated
+	w.isRules = func(e entry) bool { return e.path == rulesFile }
+	top, err := tree.find(path.Clean("./" + path.Clean("/"+dir)))
+	if err == nil {
+		err = w.read(top, 0)
 	}
-	var kept []File
-	for _, u := range group(all, nil).Units {
-		kept = append(kept, u.Files...)
+	if err == nil {
+		err = w.searchAround(top.path, ".", limits.Depth)
 	}
-	return kept
+	return w.listing(), err
 }
 
 // group applies the rule written at Unit.
-func group(all []manifest, refused []Refused) Listing {
-	out := Listing{Refused: refused}
+func group(all []manifest, refused []Refused, skipped []SkippedFile) Listing {
+	out := Listing{Refused: refused, Skipped: skipped}
 	clusterDirs := map[string]bool{}
 	for _, m := range all {
 		if m.content.cluster {
@@ -92,8 +108,12 @@ func group(all []manifest, refused []Refused) Listing {
 			units[dir] = append(units[dir], m)
 		case m.refused != "":
 			out.Refused = append(out.Refused, Refused{m.path, m.refused})
+		case mentionsKops(m.data):
+			out.Skipped = append(out.Skipped, SkippedFile{File{m.path, m.data}, "it has no apiVersion: kops.k8s.io/v1alpha2 in UTF-8"})
 		}
 	}
+	slices.SortFunc(out.Skipped, func(a, b SkippedFile) int { return cmp.Compare(a.Path, b.Path) })
+	out.Skipped = slices.CompactFunc(out.Skipped, func(a, b SkippedFile) bool { return a.Path == b.Path })
 	for dir, files := range units {
 		out.Units = append(out.Units, split(dir, files)...)
 	}
@@ -108,7 +128,7 @@ func home(m manifest, clusterDirs map[string]bool) (string, bool) {
 		return dir, true
 	}
 	// A file that could not be read may well hold instance groups.
-	if !m.content.kops && m.refused == "" {
+	if !m.content.kops && m.refused == "" && !m.named {
 		return "", false
 	}
 	for up := dir; up != "."; {
@@ -117,7 +137,7 @@ func home(m manifest, clusterDirs map[string]bool) (string, bool) {
 			return up, true
 		}
 	}
-	return dir, m.refused == ""
+	return dir, m.refused == "" || m.named
 }
 
 // split makes one unit of the files, or one of each if every file is a cluster of its own.
@@ -163,7 +183,7 @@ var (
 // reaches the decoder, which can say where the error is.
 func contents(data []byte) content {
 	var c content
-	for doc := range strings.SplitSeq(separator.ReplaceAllString(string(data), "\x00"), "\x00") {
+	for doc := range strings.SplitSeq(separator.ReplaceAllString(strings.TrimPrefix(string(data), "\ufeff"), "\x00"), "\x00") {
 		doc = comment.ReplaceAllString(doc, "")
 		if !kopsVersion.MatchString(doc) {
 			continue

@@ -1,24 +1,32 @@
 // Package manifests answers: which clusters does a commit describe, and what is wrong with their manifests?
 //
-// The service and the reviews of pull requests read commits through a [Reader]. It decodes the same files only once: it
-// knows them by the hash of their Git tree. Start with [Reader.At].
+// The service, pull request plans and the CLI all get their clusters from [Reader.Read], so they agree on which files
+// make a cluster. A Reader decodes the same files only once: it knows them by their hash.
 package manifests
 
 import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
 // A Unit is the manifests that are read together, as one commit has them.
 type Unit struct {
-	Hash     string // of the files
+	Hash string // of the files, and of what files elsewhere have against them
+	// Clusters must not be planned or applied while the unit has errors: they may lack the groups of a broken file.
 	Clusters []desired.Cluster
 	Problems []desired.Problem
+	// Names are the clusters that the files describe or name in a label, sorted, as far as that can be read. They are
+	// also known for a unit with errors. Every unit that describes one of the Names of such a unit has an error too.
+	Names []string
 	// LastValid, if set, is the earlier commit that Clusters are from: the service sets it for a unit with errors.
 	LastValid string
 }
@@ -42,15 +50,12 @@ type Reader struct {
 	}
 	// Path is the folder of the repository that holds the clusters; empty for all of it.
 	Path string
-	// Judge, if set, says what else is wrong with manifests that have an error.
+	// Judge, if set, says what else is wrong with manifests. It runs kops, so it must be nil for pull requests.
 	Judge desired.Judge
 
-	mu    sync.Mutex
-	known map[string]Unit
+	units      cache[string, Unit]
+	identities cache[[sha256.Size]byte, []kopsspec.Identity]
 }
-
-// maxKnown bounds the units that are kept read.
-const maxKnown = 2000
 
 // At gives the units of a commit by their paths. Clusters whose manifests do not name their state store are in this
 // one.
@@ -59,30 +64,35 @@ func (m *Reader) At(commit, store string) (map[string]Unit, error) {
 	if err != nil {
 		return nil, err
 	}
+	return m.Read(listing, store), nil
+}
+
+// Read builds the units of a listing, by their paths. A unit also gets an error for each file elsewhere that is meant
+// for one of its clusters: such a file is never merged into the cluster, because approval rules, code owners and
+// signers go by the cluster's folder, and it is not ignored, because what it describes would be deleted.
+func (m *Reader) Read(listing gitrepo.Listing, store string) map[string]Unit {
+	name := listing.LocalName
+	if name == nil {
+		name = func(path string) string { return path }
+	}
+	index := m.newIndex(listing, name)
 	units := map[string]Unit{}
 	for _, u := range listing.Units {
-		key := u.Path + " " + u.TreeHash + " " + store
-		m.mu.Lock()
-		unit, read := m.known[key]
-		m.mu.Unlock()
-		if !read {
-			unit = m.read(u, store) // which may take a while, if the judge is asked
-			m.mu.Lock()
-			if m.known == nil || len(m.known) > maxKnown {
-				m.known = map[string]Unit{}
-			}
-			m.known[key] = unit
-			m.mu.Unlock()
+		unit := m.units.get(u.Path+" "+u.TreeHash+" "+store, func() Unit { return m.build(u, store, name) })
+		unit.Names = index.namesOf(u.Path)
+		if conflicts := index.conflictsOf(u.Path); len(conflicts) > 0 {
+			unit.Problems = slices.Concat(conflicts, unit.Problems)
+			unit.Hash = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, unit.Hash, conflicts)))
 		}
 		units[u.Path] = unit
 	}
-	return units, nil
+	return units
 }
 
-func (m *Reader) read(u gitrepo.Unit, store string) Unit {
+func (m *Reader) build(u gitrepo.Unit, store string, name func(string) string) Unit {
 	var files []desired.File
 	for _, f := range u.Files {
-		files = append(files, desired.File{Name: f.Path, Data: f.Data})
+		files = append(files, desired.File{Name: name(f.Path), Data: f.Data})
 	}
 	var clusters []desired.Cluster
 	var problems []desired.Problem
@@ -94,9 +104,48 @@ func (m *Reader) read(u gitrepo.Unit, store string) Unit {
 		u.Refused = append(u.Refused, gitrepo.Refused{Path: u.Path, Reason: bug.Error()})
 	}
 	for _, r := range u.Refused {
-		problems = append(problems, desired.Problem{File: r.Path, Severity: desired.Error, Message: r.Reason})
+		problems = append(problems, desired.Problem{File: name(r.Path), Severity: desired.Error, Message: r.Reason})
 	}
 	return Unit{Hash: u.TreeHash, Clusters: clusters, Problems: problems}
+}
+
+// cache remembers results. It forgets all of them when it has more than maxCached.
+type cache[K comparable, V any] struct {
+	mu     sync.Mutex
+	values map[K]V
+}
+
+const maxCached = 2000
+
+// get holds no lock while it computes, which takes a while if kops is asked.
+func (c *cache[K, V]) get(key K, compute func() V) V {
+	c.mu.Lock()
+	value, ok := c.values[key]
+	c.mu.Unlock()
+	if ok {
+		return value
+	}
+	value = compute()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.values == nil || len(c.values) > maxCached {
+		c.values = map[K]V{}
+	}
+	c.values[key] = value
+	return value
+}
+
+// Valid returns the clusters of the units that have no error, sorted by name, and the problems of all units.
+func Valid(units map[string]Unit) (clusters []desired.Cluster, problems []desired.Problem) {
+	for _, u := range units {
+		if len(u.Errors()) == 0 {
+			clusters = append(clusters, u.Clusters...)
+		}
+		problems = append(problems, u.Problems...)
+	}
+	slices.SortFunc(clusters, func(a, b desired.Cluster) int { return cmp.Compare(a.Name, b.Name) })
+	kopsspec.SortProblems(problems)
+	return clusters, problems
 }
 
 // Clusters are the clusters of units by their names.

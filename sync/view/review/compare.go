@@ -3,7 +3,6 @@ package review
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -71,7 +70,6 @@ func compare(fork, head, branch map[string]manifests.Unit) touched {
 			continue
 		}
 		for _, c := range u.Clusters {
-			t.problems = append(t.problems, twins(c.Name, now[c.Name])...)
 			t.changes = append(t.changes, change{
 				name: c.Name, path: path, want: c, stale: fork[path].Hash != branch[path].Hash, files: u.Hash + branch[path].Hash,
 			})
@@ -130,15 +128,6 @@ func filesOf(units map[string]manifests.Unit) map[string]string {
 	return files
 }
 
-// twins refuses a name that several units have: it is unclear which of them is meant.
-func twins(name string, paths []string) []desired.Problem {
-	if len(paths) < 2 {
-		return nil
-	}
-	return []desired.Problem{{File: paths[0], Path: "metadata.name", Severity: desired.Error,
-		Message: fmt.Sprintf("cluster %s is described in %s; keep one", name, strings.Join(paths, " and "))}}
-}
-
 // units reads what a commit has. Without the folder of clusters it has none.
 func (s *Service) units(commit string) (map[string]manifests.Unit, error) {
 	units, err := s.manifests.At(commit, s.stateStore(commit))
@@ -146,13 +135,4 @@ func (s *Service) units(commit string) (map[string]manifests.Unit, error) {
 		return nil, nil
 	}
 	return units, err
-}
-
-// judge asks about as many clusters of a pull request as are planned: strangers break as many as they like.
-func (s *Service) judge(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
-	if s.cfg.Judge == nil || !refused || s.judged == s.cfg.MaxClusters {
-		return c, nil
-	}
-	s.judged++
-	return s.cfg.Judge(c, refused)
 }

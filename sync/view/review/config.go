@@ -33,8 +33,6 @@ type Config struct {
 	// manifest names; the cluster's state store may be read only if the branch names it as well.
 	Plan   func(ctx context.Context, c desired.Cluster, store bool) (reconcile.Planned, error)
 	Poster commitstatus.Poster
-	// Judge says what else is wrong with manifests that have an error.
-	Judge desired.Judge
 	// Rules finds the problems of quorate.yaml at a commit.
 	Rules func(commit string) []desired.Problem
 	// Orders stores the commands that users give in comments.

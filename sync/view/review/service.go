@@ -27,7 +27,6 @@ type Service struct {
 	cfg       Config
 	schedule  *schedule.Schedule
 	manifests *manifests.Reader
-	judged    int // clusters of the pull request at hand
 	pulls     map[int]*pull
 
 	mu sync.Mutex
@@ -67,7 +66,8 @@ func New(cfg Config) (*Service, error) {
 		cfg: cfg, schedule: stream, pulls: map[int]*pull{},
 		moved: map[string]time.Time{}, heard: map[int]bool{},
 	}
-	s.manifests = &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: s.judge}
+	// No Judge: kops only sees the manifests of a pull request once they are valid and may be planned.
+	s.manifests = &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path}
 	return s, nil
 }
 
@@ -215,7 +215,6 @@ func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (
 // open reads what the pull request touches. What its author must repair is no error.
 func (s *Service) open(ctx context.Context, pr host.PullRequest) (*pull, error) {
 	p := &pull{at: time.Now()}
-	s.judged = 0
 	t, err := s.touch(ctx, pr)
 	switch {
 	case errors.Is(err, gitrepo.ErrTooLarge):

@@ -1,0 +1,209 @@
+package gitrepo
+
+import (
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/go-git/go-git/v5/plumbing/filemode"
+)
+
+// ListLocal is [Repo.Units] for files and folders on disk, committed or not. A file that is named is read whatever its
+// name and content. The search for skipped files covers the working copy that a path is in; outside of one, the folder
+// that is named, or the files beside the file that is named. rules are the quorate.yaml files, by their local names.
+func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
+	args, base, err := resolveArguments(paths)
+	if err != nil {
+		return Listing{}, nil, err
+	}
+	d := disk{base: base, inRepository: slices.ContainsFunc(args, func(a argument) bool { return a.inRepository })}
+	w := newWalk(d, Limits{}.withDefaults())
+	var rulesFiles []entry
+	for _, a := range args {
+		w.isRules = func(e entry) bool {
+			is := e.name == rulesFile && (!a.inRepository || e.file == a.resolved || filepath.Dir(e.file) == a.root)
+			if is {
+				w.visited[e.path], rulesFiles = true, append(rulesFiles, e)
+			}
+			return is
+		}
+		if err := d.readArgument(w, a); err != nil {
+			return Listing{}, nil, err
+		}
+	}
+	for _, a := range args {
+		depth := 0
+		if a.inRepository {
+			depth = w.limits.Depth
+		}
+		if err := w.searchAround(d.pathOf(a.resolved), d.pathOf(a.root), depth); err != nil {
+			return Listing{}, nil, err
+		}
+	}
+	// With several paths, what the search below one has skipped may have been read for another.
+	w.skipped = slices.DeleteFunc(w.skipped, func(f SkippedFile) bool {
+		return slices.ContainsFunc(w.manifests, func(m manifest) bool { return m.path == f.Path && m.refused == "" })
+	})
+	listing = w.listing()
+	listing.LocalName = func(at string) string { return localName(filepath.Join(base, filepath.FromSlash(at)), args) }
+	for _, e := range rulesFiles {
+		data, err := os.ReadFile(e.file)
+		if err != nil {
+			return Listing{}, nil, err
+		}
+		rules = append(rules, File{listing.LocalName(e.path), data})
+	}
+	return listing, rules, nil
+}
+
+// argument is a path that the user gave.
+type argument struct {
+	given    string
+	resolved string // absolute, without links
+	isDir    bool
+	// root is that of the working copy if inRepository is set, and else the folder that is named or holds the file.
+	root         string
+	inRepository bool
+}
+
+// resolveArguments also returns the folder that holds all their roots.
+func resolveArguments(paths []string) (args []argument, base string, err error) {
+	for _, given := range paths {
+		info, err := os.Stat(given)
+		if err != nil {
+			return nil, "", err
+		}
+		a := argument{given: given, isDir: info.IsDir()}
+		if a.resolved, err = filepath.Abs(given); err != nil {
+			return nil, "", err
+		}
+		if resolved, err := filepath.EvalSymlinks(a.resolved); err == nil { // a pipe, as in <(…), resolves to nothing
+			a.resolved = resolved
+		}
+		if a.root = a.resolved; !a.isDir {
+			a.root = filepath.Dir(a.resolved)
+		}
+		if root, ok := workingCopyOf(a.root); ok {
+			a.root, a.inRepository = root, true
+		}
+		if base == "" {
+			base = a.root
+		}
+		for !isBelow(a.root, base) && filepath.Dir(base) != base {
+			base = filepath.Dir(base)
+		}
+		args = append(args, a)
+	}
+	return args, base, nil
+}
+
+func workingCopyOf(dir string) (string, bool) {
+	for ; !hasGitDir(dir); dir = filepath.Dir(dir) {
+		if filepath.Dir(dir) == dir {
+			return "", false
+		}
+	}
+	return dir, true
+}
+
+func hasGitDir(dir string) bool {
+	_, err := os.Lstat(filepath.Join(dir, ".git"))
+	return err == nil
+}
+
+// isBelow is also true of dir itself.
+func isBelow(file, dir string) bool {
+	relative, err := filepath.Rel(dir, file)
+	return err == nil && filepath.IsLocal(relative)
+}
+
+// localName spells an absolute path as the user did, or else relative to the first argument.
+func localName(file string, args []argument) string {
+	a := args[max(0, slices.IndexFunc(args, func(a argument) bool { return isBelow(file, a.resolved) }))]
+	relative, err := filepath.Rel(a.resolved, file)
+	if err != nil {
+		return file
+	}
+	return filepath.Join(a.given, relative)
+}
+
+// disk is the [source] of the files below a folder.
+type disk struct {
+	base         string
+	inRepository bool // so a working copy further down is a submodule
+}
+
+func (d disk) pathOf(file string) string {
+	return path.Clean("./" + filepath.ToSlash(strings.TrimPrefix(file, d.base)))
+}
+
+func (d disk) readArgument(w *walk, a argument) error {
+	e := entry{name: filepath.Base(a.resolved), path: d.pathOf(a.resolved), mode: filemode.Dir, file: a.resolved}
+	if a.isDir {
+		return w.read(e, 0)
+	}
+	if !w.visited[e.path] && !w.isRules(e) {
+		if err := w.readFile(e); err != nil {
+			return err
+		}
+	}
+	for i, m := range w.manifests {
+		w.manifests[i].named = m.named || m.path == e.path
+	}
+	return nil
+}
+
+// find is only asked for folders.
+func (d disk) find(at string) (entry, error) {
+	return entry{name: path.Base(at), path: at, mode: filemode.Dir, file: filepath.Join(d.base, filepath.FromSlash(at))}, nil
+}
+
+func (d disk) list(dir entry) ([]entry, error) {
+	entries, err := os.ReadDir(dir.file)
+	var children []entry
+	for _, e := range entries {
+		child := dir.child(e.Name(), filemode.Regular)
+		child.file = filepath.Join(dir.file, e.Name())
+		switch {
+		case e.Name() == ".git":
+			continue
+		case e.Type()&fs.ModeSymlink != 0:
+			child.mode = filemode.Symlink
+		case e.IsDir() && d.inRepository && hasGitDir(child.file):
+			child.mode = filemode.Submodule
+		case e.IsDir():
+			child.mode = filemode.Dir
+		case !e.Type().IsRegular():
+			continue // Git has no sockets, pipes or devices
+		}
+		children = append(children, child)
+	}
+	return children, err
+}
+
+func (disk) read(e entry, limit int64) ([]byte, error) {
+	tooLarge := fmt.Errorf("%w: %s has more than %d bytes", ErrTooLarge, e.path, limit)
+	f, err := os.Open(e.file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err == nil && info.Size() > limit {
+		return nil, tooLarge
+	}
+	data, err := io.ReadAll(io.LimitReader(f, limit+1))
+	if int64(len(data)) > limit { // a pipe has no size
+		return nil, tooLarge
+	}
+	return data, err
+}
+
+func (disk) linksToFolder(link entry) bool {
+	info, err := os.Stat(link.file)
+	return err == nil && info.IsDir()
+}
