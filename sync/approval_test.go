@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -373,7 +374,7 @@ func (k *talk) serve() {
 	if err != nil {
 		k.t.Fatal(err)
 	}
-	cfg := promotion.Config{History: k, Branch: "main", Reviews: k, File: k.state, Log: slog.New(slog.DiscardHandler), Approvals: k.approvals}
+	cfg := promotion.Config{History: k, Branch: "main", Reviews: k, State: statetest.Document(k.t, k.state), Log: slog.New(slog.DiscardHandler), Approvals: k.approvals}
 	if k.plain {
 		cfg.Reviews = nil
 	}

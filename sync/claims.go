@@ -6,14 +6,14 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // Claims says which of several repositories describes which cluster. A cluster that two of them describe is reconciled
-// from neither: it is unclear which one is meant. Claims are kept in a file, so that a repository that cannot be
+// from neither: it is unclear which one is meant. Claims are saved, so that a repository that cannot be
 // reached after a restart does not lose its clusters to one that can.
 type Claims struct {
-	file string
+	doc *state.Document
 
 	mu sync.Mutex
 	of map[string][]string // clusters by repository, sorted
@@ -22,9 +22,9 @@ type Claims struct {
 }
 
 // OpenClaims reads what was claimed before by those repositories that are still watched.
-func OpenClaims(file string, repositories []string) (*Claims, error) {
-	c := &Claims{file: file, of: map[string][]string{}, wake: map[string]func(){}}
-	if err := durable.ReadJSON(file, &c.of); err != nil {
+func OpenClaims(doc *state.Document, repositories []string) (*Claims, error) {
+	c := &Claims{doc: doc, of: map[string][]string{}, wake: map[string]func(){}}
+	if err := doc.Load(&c.of); err != nil {
 		return nil, fmt.Errorf("claims of clusters: %w", err)
 	}
 	maps.DeleteFunc(c.of, func(repository string, _ []string) bool { return !slices.Contains(repositories, repository) })
@@ -47,7 +47,7 @@ func (c *Claims) Claimant(repository string, wake func()) *Claimant {
 	return &Claimant{claims: c, repository: repository}
 }
 
-// claim says which clusters the repository describes, durably, and returns who else describes them. Nothing is
+// claim says which clusters the repository describes, and returns who else describes them. Nothing is
 // given up while keep is set, as some of what the repository holds cannot be read.
 func (c *Claimant) claim(clusters []string, keep bool) (rivals map[string][]string, err error) {
 	if c == nil {
@@ -65,7 +65,7 @@ func (c *Claimant) claim(clusters []string, keep bool) (rivals map[string][]stri
 	now = slices.Compact(now)
 	if !slices.Equal(before, now) {
 		all.of[c.repository] = now
-		if err := durable.WriteJSON(all.file, all.of); err != nil {
+		if err := all.doc.Save(all.of); err != nil {
 			all.of[c.repository] = before
 			return nil, fmt.Errorf("claims of clusters: %w", err)
 		}

@@ -2,7 +2,6 @@ package sync
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/schedule"
 )
@@ -33,7 +33,7 @@ func serveAmong(t *testing.T, w *world, claims *Claims, name string, own func(st
 
 func openClaims(t *testing.T, file string, names ...string) *Claims {
 	t.Helper()
-	claims, err := OpenClaims(file, names)
+	claims, err := OpenClaims(statetest.Document(t, file), names)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,11 +137,11 @@ func TestOnlyOwnClustersAreRunFromABranch(t *testing.T) {
 }
 
 func TestDamagedClaimsAreNotTakenForNone(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "claims.json")
-	if err := os.WriteFile(file, []byte("{"), 0o600); err != nil {
+	doc := statetest.Document(t, filepath.Join(t.TempDir(), "claims.json"))
+	if err := doc.Save("no claims"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := OpenClaims(file, nil); err == nil {
+	if _, err := OpenClaims(doc, nil); err == nil {
 		t.Error("opened")
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -147,7 +148,7 @@ func (w *world) config(t *testing.T, stream *schedule.Schedule) controllerConfig
 	log := slog.New(slog.DiscardHandler)
 	return alone(controllerConfig{
 		Repository: &w.branch, Poster: &w.wall, Pending: w.wall.pending, Schedule: stream, Run: w.run, Plan: w.plan, Log: log,
-		Promotion: promotion.New(promotion.Config{History: &w.branch, Branch: "main", File: filepath.Join(t.TempDir(), "promotion.json"), Log: log}),
+		Promotion: promotion.New(promotion.Config{History: &w.branch, Branch: "main", State: statetest.Document(t, filepath.Join(t.TempDir(), "promotion.json")), Log: log}),
 	})
 }
 

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -16,20 +18,48 @@ import (
 	"github.com/quorate/quorate/sync/view/notify"
 )
 
-// awaitLeadership blocks until this service leads. A plan-only service disturbs no other, and takes no part.
-func (s *Service) awaitLeadership(ctx context.Context, repos []*repository) (term context.Context, resign func(), err error) {
-	if s.cfg.PlanOnly {
-		return ctx, func() {}, nil
-	}
+// awaitLeadership blocks until this service leads; nil if ctx ends first.
+func (s *Service) awaitLeadership(ctx context.Context, repos []*repository) *leader.Term {
 	var sources []string
 	for _, r := range repos {
 		sources = append(sources, r.source())
 	}
 	slices.Sort(sources)
+	known := map[*repository][]desired.Cluster{}
 	return s.elector.Await(ctx, leader.Candidacy{
 		Source:    strings.Join(sources, "\n"),
 		Locations: func(ctx context.Context) (map[string]leader.Location, error) { return s.locations(ctx, repos) },
+		Check: s.selfCheck(repos, func(ctx context.Context, r *repository) ([]desired.Cluster, error) {
+			clusters, err := r.trustedClusters(ctx)
+			if err == nil {
+				known[r] = clusters
+			}
+			return known[r], err
+		}),
 	})
+}
+
+// selfCheck tests what a leader needs. poll contacts a repository; it returns the known clusters even with an error.
+func (s *Service) selfCheck(repos []*repository, poll func(context.Context, *repository) ([]desired.Cluster, error)) leader.Check {
+	return func(ctx context.Context) map[string]error {
+		results := map[string]error{"the state directory": durable.WriteCache(s.cfg.StateDir, filepath.Join(s.cfg.StateDir, "writable"), []byte("ok\n"))}
+		_, results["quorate-kops"] = s.access.Renderer()
+		var all []desired.Cluster
+		for _, r := range repos {
+			clusters, err := poll(ctx, r)
+			results["repository "+r.git.String()+" "+r.Git.Follows()], all = err, append(all, clusters...)
+		}
+		for cluster, err := range s.access.Probe(ctx, all) {
+			results["AWS for "+cluster] = err
+		}
+		return results
+	}
+}
+
+// pollAsLeader is the leader's poll for [Service.selfCheck].
+func pollAsLeader(ctx context.Context, r *repository) ([]desired.Cluster, error) {
+	_, err := r.git.Peek(ctx)
+	return slices.Collect(maps.Values(r.clusters())), err
 }
 
 // active reports whether this service may poll and post.

@@ -3,15 +3,17 @@ package sync
 import (
 	"context"
 	"os"
-	"path/filepath"
 	"sync"
 
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/notify"
 	"github.com/quorate/quorate/sync/view/web"
 )
 
+const notificationsDocument = "notifications.json"
+
 // startNotifier reads the receivers, whose addresses are secrets. The returned function sends what is left, and stops.
-func (s *Service) startNotifier() (stop func(), err error) {
+func (s *Service) startNotifier(session *state.Session) (stop func(), err error) {
 	var receivers []notify.Receiver
 	if s.cfg.NotifyFile != "" {
 		receivers, err = notify.ReadReceivers(s.cfg.NotifyFile)
@@ -24,7 +26,10 @@ func (s *Service) startNotifier() (stop func(), err error) {
 	for i, r := range receivers {
 		receivers[i] = leaderReceiver{r, s.elector}
 	}
-	cfg := notify.Config{Receivers: receivers, File: filepath.Join(s.cfg.StateDir, "notified.json"), Told: s.metrics.Notified, Log: s.log}
+	cfg := notify.Config{Receivers: receivers, Told: s.metrics.Notified, Log: s.log}
+	if cfg.State, err = session.Open(notificationsDocument); err != nil {
+		return nil, err
+	}
 	if public := s.cfg.Web.PublicURL; public != nil {
 		cfg.Page = func(cluster, commit string) string { return web.Page(public, cluster, commit) }
 	}

@@ -17,7 +17,7 @@ import (
 
 // plan plans for a cluster, and changes nothing.
 func (r *repository) plan(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
-	c = r.commands.Obey(c)
+	c = r.approvals.WithRollouts(c)
 	planner, err := r.service.access.Planner(ctx, c)
 	if err != nil {
 		return reconcile.Planned{}, err
@@ -50,7 +50,7 @@ func (r *repository) reconcileUnderLease(ctx context.Context, c desired.Cluster,
 	if s.cfg.PlanOnly {
 		c.Policy.Paused, c.Policy.Drift = "", desired.DriftPolicy(desired.ReportDrift)
 	} else {
-		c = r.commands.Obey(c)
+		c = r.approvals.WithRollouts(c)
 		if held, err = r.acquireLease(ctx, c, commit); err != nil {
 			return reconcile.Result{Err: err}
 		}

@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/quorate/quorate/sync/git/repositories"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // openRepositories opens every repository that is to be watched, or none.
-func (s *Service) openRepositories() ([]*repository, error) {
+func (s *Service) openRepositories(session *state.Session) ([]*repository, error) {
 	all := []repositories.Repository{s.cfg.Repository}
 	if s.cfg.RepositoriesFile != "" {
 		var err error
@@ -23,13 +23,13 @@ func (s *Service) openRepositories() ([]*repository, error) {
 	var repos []*repository
 	slots := NewSlots(s.cfg.Parallel)
 	for _, r := range all {
-		repo, err := s.openRepository(r, slots)
+		repo, err := s.openRepository(r, slots, session)
 		if err != nil {
 			return nil, fmt.Errorf("%s%repo", prefix(r.Name), err)
 		}
 		repos = append(repos, repo)
 	}
-	return repos, s.openClaims(repos)
+	return repos, s.openClaims(repos, session)
 }
 
 func prefix(name string) string {
@@ -57,7 +57,7 @@ func readRepositoriesFile(file string) ([]repositories.Repository, error) {
 }
 
 // openClaims lets several repositories know of each other's clusters; the only one needs no claims.
-func (s *Service) openClaims(repos []*repository) error {
+func (s *Service) openClaims(repos []*repository, session *state.Session) error {
 	if s.cfg.RepositoriesFile == "" {
 		return nil
 	}
@@ -67,7 +67,11 @@ func (s *Service) openClaims(repos []*repository) error {
 			names = append(names, ref.title())
 		}
 	}
-	claims, err := OpenClaims(filepath.Join(s.cfg.StateDir, "claims.json"), names)
+	doc, err := session.Open("claims.json")
+	if err != nil {
+		return err
+	}
+	claims, err := OpenClaims(doc, names)
 	if err != nil {
 		return err
 	}

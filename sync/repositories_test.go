@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/schedule"
@@ -41,7 +42,7 @@ func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
 	if err := os.MkdirAll(s.cfg.StateDir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	repos, err := s.openRepositories()
+	repos, err := s.openRepositories(statetest.Session(t, s.cfg.StateDir))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,7 +183,7 @@ func TestAPinnedCommitNeedsNoTrustedCommit(t *testing.T) {
 	pin := repositories.Pin{Commit: strings.Repeat("a", 40), Clusters: []string{"x.example.com"}}
 	r := repositories.Repository{Name: "blue", TrustedCommit: strings.Repeat("b", 40), Pins: []repositories.Pin{pin}}
 	r.Git.URL = "/srv/git/blue"
-	w, err := s.openRepository(r, nil)
+	w, err := s.openRepository(r, nil, statetest.Session(t, s.cfg.StateDir))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,11 +11,14 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -25,6 +28,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/review"
 )
@@ -34,9 +38,10 @@ type repository struct {
 	repositories.Repository
 	service *Service
 	// dir holds its mirrors and caches.
-	dir   string
-	log   *slog.Logger
-	slots Slots
+	dir     string
+	log     *slog.Logger
+	slots   Slots
+	session *state.Session
 
 	git        *gitrepo.Repo
 	host       host.Host
@@ -50,15 +55,18 @@ type repository struct {
 	owns      func(cluster string) bool
 	pinned    []*repository
 	promotion *promotion.Promotion
+	// controller is nil until the ref runs. pauseChanged has its pauses polled at once.
+	controller   *atomic.Pointer[controller]
+	pauseChanged chan struct{}
 
-	reviews  *review.Service
-	commands *review.Orders
-	blocked  *sync.Map // of blockedPlan, by cluster name
+	reviews   *review.Service
+	approvals *approval.Store
+	blocked   *sync.Map // of blockedPlan, by cluster name
 }
 
-// openRepository opens a repository without any network call.
-func (s *Service) openRepository(of repositories.Repository, slots Slots) (*repository, error) {
-	r := &repository{Repository: of, service: s, dir: s.cfg.StateDir, log: s.log, slots: slots, blocked: &sync.Map{}}
+// openRepository opens a repository and its documents, without contacting Git.
+func (s *Service) openRepository(of repositories.Repository, slots Slots, session *state.Session) (*repository, error) {
+	r := &repository{Repository: of, service: s, dir: s.cfg.StateDir, log: s.log, slots: slots, session: session, blocked: &sync.Map{}}
 	if r.Name != "" {
 		r.dir, r.log = filepath.Join(r.dir, "repositories", r.Name), s.log.With("repository", r.Name)
 	}
@@ -66,20 +74,29 @@ func (s *Service) openRepository(of repositories.Repository, slots Slots) (*repo
 	if err := configureGitAuth(&r.Repository); err != nil {
 		return nil, err
 	}
+	for _, dir := range []string{r.Git.Dir, filepath.Join(r.dir, "proposals")} {
+		if err := durable.MakeCacheDir(s.cfg.StateDir, dir); err != nil {
+			return nil, err
+		}
+	}
 	if err := r.openRef(); err != nil {
 		return nil, err
 	}
 	if err := r.openOutputs(); err != nil {
 		return nil, err
 	}
-	r.promotion = r.openPromotion("promotion.json")
+	if err := r.openPromotion("promotion.json"); err != nil {
+		return nil, err
+	}
 	for i, p := range r.Pins {
 		ref := *r
 		ref.Git, ref.owns, ref.pinned = p.At(r.Git), p.Holds, nil
 		if err := ref.openRef(); err != nil {
 			return nil, err
 		}
-		ref.promotion = ref.openPromotion(fmt.Sprintf("promotion-%d.json", i+1))
+		if err := ref.openPromotion(fmt.Sprintf("promotion-%d.json", i+1)); err != nil {
+			return nil, err
+		}
 		r.pinned = append(r.pinned, &ref)
 	}
 	if len(r.Pins) > 0 {
@@ -88,6 +105,14 @@ func (s *Service) openRepository(of repositories.Repository, slots Slots) (*repo
 		}
 	}
 	return r, nil
+}
+
+// openDocument opens one of the repository's documents in the service's state.
+func (r *repository) openDocument(name string) (*state.Document, error) {
+	if r.Name != "" {
+		name = "repositories/" + r.Name + "/" + name
+	}
+	return r.session.Open(name)
 }
 
 // configureGitAuth picks the credential for Git over https: the operator's token, or else that of the Git host's API.
@@ -111,6 +136,7 @@ func configureGitAuth(r *repositories.Repository) error {
 
 // openRef opens the mirror of the followed ref, and what depends on its position.
 func (r *repository) openRef() (err error) {
+	r.controller, r.pauseChanged = &atomic.Pointer[controller]{}, make(chan struct{}, 1)
 	if r.git, err = gitrepo.Open(r.Git); err != nil {
 		return err
 	}
@@ -126,7 +152,11 @@ func (r *repository) openOutputs() (err error) {
 	if r.host, err = openHost(r.Repository, commitstatus.NewNotes(r.git), r.log); err != nil {
 		return err
 	}
-	if r.spool, err = commitstatus.NewSpool(filepath.Join(r.dir, "said"), leaderHost{r.host, r.service.elector}); err != nil {
+	doc, err := r.openDocument("statuses.json")
+	if err != nil {
+		return err
+	}
+	if r.spool, err = commitstatus.NewSpool(doc, leaderHost{r.host, r.service.elector}); err != nil {
 		return err
 	}
 	if r.auditLog, err = r.openAuditLog(); err != nil {
@@ -138,8 +168,12 @@ func (r *repository) openOutputs() (err error) {
 
 func (r *repository) openAuditLog() (*audit.Log, error) {
 	by := access.Identity("quorate run")
+	doc, err := r.openDocument("audit.json")
+	if err != nil {
+		return nil, err
+	}
 	return audit.Open(audit.Config{
-		Dir: filepath.Join(r.dir, "audit"), Version: r.service.cfg.Version, Holder: fmt.Sprintf("%s/%d", by.Host, by.Process),
+		State: doc, Log: r.log, Version: r.service.cfg.Version, Holder: fmt.Sprintf("%s/%d", by.Host, by.Process),
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return r.git.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
@@ -159,7 +193,11 @@ func (r *repository) openSignatures() (*signature.Verifier, error) {
 		trusted = "" // an operator who pins a commit trusts it
 	}
 	sum := sha256.Sum256([]byte(r.git.String() + "\x00" + follows))
-	anchor, err := signature.OpenAnchor(filepath.Join(r.dir, fmt.Sprintf("applied-%x.json", sum[:6])))
+	doc, err := r.openDocument(fmt.Sprintf("trusted-commit-%x.json", sum[:6]))
+	if err != nil {
+		return nil, err
+	}
+	anchor, err := signature.OpenAnchor(doc)
 	if err != nil {
 		return nil, err
 	}
@@ -167,16 +205,21 @@ func (r *repository) openSignatures() (*signature.Verifier, error) {
 }
 
 // openPromotion opens what evaluates quorate.yaml, with the approvals on the Git host and in comments.
-func (r *repository) openPromotion(file string) *promotion.Promotion {
-	cfg := promotion.Config{History: r.git, Branch: cmp.Or(r.Git.Branch, "main"), File: filepath.Join(r.dir, file), Log: r.log}
+func (r *repository) openPromotion(name string) error {
+	doc, err := r.openDocument(name)
+	if err != nil {
+		return err
+	}
+	cfg := promotion.Config{History: r.git, Branch: cmp.Or(r.Git.Branch, "main"), State: doc, Log: r.log}
 	cfg.Reviews, _ = r.host.(promotion.Reviews) // plain Git has none
 	cfg.Approvals = func(cluster, digest string) (given []promotion.Approval) {
-		for _, a := range r.commands.Approvals(cluster, digest) {
+		for _, a := range r.approvals.ForManifest(cluster, digest) {
 			given = append(given, promotion.Approval{By: a.By, Author: a.Author})
 		}
 		return given
 	}
-	return promotion.New(cfg)
+	r.promotion = promotion.New(cfg)
+	return nil
 }
 
 // refs are the repository's own ref and its pinned ones.
@@ -204,7 +247,7 @@ func (r *repository) run(ctx context.Context) {
 func (r *repository) runController(ctx context.Context) {
 	r.log.Info("watching", "host", r.host.String(), "repository", r.git.String(), "follows", r.Git.Follows(), "path", r.Path)
 	s := r.service
-	newController(controllerConfig{
+	c := newController(controllerConfig{
 		Repository: r.git, Path: r.Path, Own: r.owns, Claimant: r.claimant, Pending: r.spool.Pending, Auditor: r.auditor(), Signatures: r.signatures, Promotion: r.promotion,
 		Poster:   notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
 		Schedule: r.schedule, Judge: r.validateWithKops, Run: r.reconcile, Plan: r.plan, Slots: r.slots, Log: r.log, OnResult: r.resultHandler(),
@@ -218,7 +261,10 @@ func (r *repository) runController(ctx context.Context) {
 			s.board.Follow(r.title(), r.describeCommit(commit.Hash), units)
 		},
 		Leads: s.active,
-	}).Run(ctx)
+	})
+	r.controller.Store(c)
+	c.tasks.Go(func() { r.watchPauses(ctx, c) })
+	c.Run(ctx)
 }
 
 // handleWebhook gives an event to the pull request planner, and polls at once if a followed ref was pushed.

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/explain"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/signature"
@@ -48,17 +49,24 @@ func (r *repository) openReviews() (*review.Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.commands, err = review.OpenOrders(filepath.Join(r.dir, "orders.json")); err != nil {
+	doc, err := r.openDocument("approvals.json")
+	if err != nil {
+		return nil, err
+	}
+	if r.approvals, err = approval.Open(doc); err != nil {
+		return nil, err
+	}
+	if doc, err = r.openDocument("pull-requests.json"); err != nil {
 		return nil, err
 	}
 	provider, cfg := s.pullRequestAccess(), s.cfg.PullRequests
 	return review.New(review.Config{
 		Host: leaderHost{r.host, s.elector}, Repository: mirror, Path: r.Path, Branch: cmp.Or(r.Git.Branch, "main"), Poster: r.spool,
 		Plan: func(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
-			return s.planPullRequest(ctx, provider, r.commands.Obey(c), trustedStore)
+			return s.planPullRequest(ctx, provider, r.approvals.WithRollouts(c), trustedStore)
 		},
-		Orders: r.commands, Ordered: func(cluster string) { r.schedule.Waits(cluster) }, Explain: r.explain,
-		Record: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending,
+		State: doc, Approvals: r.approvals, ClusterStore: s.clusterStore, OnCommand: s.onCommand, Explain: r.explain,
+		Audit: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending,
 		Rules:    func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanOnly: s.cfg.PlanOnly, Forks: cfg.PlanForks, MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
 	})
@@ -116,16 +124,19 @@ func validateRules(repo *gitrepo.Repo, commit string) []desired.Problem {
 }
 
 // auditCommand records a comment command at the commit of the branch: that of the pull request may be deleted.
-func (r *repository) auditCommand(ctx context.Context, o review.Order) error {
+func (r *repository) auditCommand(ctx context.Context, o review.Command) error {
 	now := time.Now()
 	record := audit.Record{
 		Cluster: o.Cluster, Commit: o.Commit, PullRequest: o.Pull, Author: o.By, Trigger: "comment",
-		Result: audit.Ordered, Reason: strings.TrimSpace(o.Verb + " " + o.Argument), Began: now, Ended: now,
+		Result: audit.Command, Reason: strings.TrimSpace(o.Verb + " " + o.Argument), Began: now, Ended: now,
 	}
 	if o.Verb == "approve" {
 		record.Approver, record.Reason = o.By, "approve commit "+o.Head
 	}
-	err := r.auditLog.Tell(ctx, record)
+	if err := r.auditLog.Append(record); err != nil {
+		return err
+	}
+	err := r.auditLog.Flush(ctx)
 	if errors.Is(err, audit.ErrDeferred) {
 		r.log.Warn("audit trail not pushed yet", "cluster", o.Cluster, "error", err)
 		return nil
@@ -141,7 +152,7 @@ type blockedPlan struct {
 
 // explain says what a cluster of the branch waits for.
 func (r *repository) explain(ctx context.Context, c desired.Cluster) (string, error) {
-	facts, err := r.service.access.Facts(ctx, r.commands.Obey(c))
+	facts, err := r.service.access.Facts(ctx, r.approvals.WithRollouts(c))
 	if err != nil {
 		return "", err
 	}

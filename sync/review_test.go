@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -34,7 +35,7 @@ func TestTheServiceExplainsWhatBlockedItsLastReconcile(t *testing.T) {
 	}
 	kops := rendering.New(filepath.Dir(testprocess.Built(t, "quorate-kops", "build")), "", kopsnode.Checksum)
 	s := newService(t, Config{PlanOnly: true, Access: access.Config{Environment: access.Environment{Renderer: kops}}})
-	w, err := s.openRepository(repositories.Repository{Git: gitrepo.Config{URL: t.TempDir()}}, nil)
+	w, err := s.openRepository(repositories.Repository{Git: gitrepo.Config{URL: t.TempDir()}}, nil, statetest.Session(t, s.cfg.StateDir))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/signature"
 	"github.com/quorate/quorate/sync/schedule"
@@ -41,7 +42,7 @@ func TestARewriteWhileNoServiceWatchedIsSaidAndRecordedOnce(t *testing.T) {
 			w.branch.mu.Lock()
 			w.branch.head.Previous = ""
 			w.branch.mu.Unlock()
-			anchor, err := signature.OpenAnchor(anchorFile)
+			anchor, err := signature.OpenAnchor(statetest.Document(t, anchorFile))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/metrics"
 	"github.com/quorate/quorate/sync/view/notify"
 	"github.com/quorate/quorate/sync/view/web"
@@ -167,28 +168,42 @@ func (s *Service) Run(ctx context.Context) error {
 
 // runTerm waits until this service leads, and works until it leads no more.
 func (s *Service) runTerm(ctx context.Context) error {
-	repos, err := s.openRepositories()
+	cache := state.NewSession(ctx, state.SessionConfig{CacheDir: s.cfg.StateDir, Log: s.log})
+	defer cache.Close()
+	repos, err := s.openRepositories(cache)
 	if err != nil {
 		return err
 	}
-	ctx, resign, err := s.awaitLeadership(ctx, repos)
-	defer resign()
-	if err != nil || ctx.Err() != nil {
-		return err
+	if s.cfg.PlanOnly { // it disturbs no other service and may not write to S3, so it takes no part in the election
+		return s.work(ctx, repos, cache)
 	}
+	term := s.awaitLeadership(ctx, repos)
+	if term == nil {
+		return nil
+	}
+	defer term.End(ctx)
+	if repos, err = s.openRepositories(term.State); err == nil { // with the last leader's state
+		_, err = term.State.Open(notificationsDocument)
+	}
+	if err != nil {
+		term.Resign(err)
+		return nil
+	}
+	term.Monitor(s.selfCheck(repos, pollAsLeader))
+	return s.work(term.Context, repos, term.State)
+}
+
+// work runs the repositories until ctx ends.
+func (s *Service) work(ctx context.Context, repos []*repository, session *state.Session) error {
 	defer s.leases.releaseAll(ctx)
-	stopNotifier, err := s.startNotifier()
+	stopNotifier, err := s.startNotifier(session)
 	if err != nil {
 		return err
 	}
 	defer stopNotifier()
-	if repos, err = s.openRepositories(); err != nil { // with the last leader's state
-		return err
-	}
 	s.repos.Store(&repos)
-	if err := s.showLeading(repos); err != nil {
-		return err
-	}
+	defer s.repos.Store(nil)
+	s.showLeading(repos)
 	hooks, err := s.webhookHandler(repos)
 	if err != nil {
 		return err
@@ -206,7 +221,7 @@ func (s *Service) runTerm(ctx context.Context) error {
 // has stopped.
 func (s *Service) lockStateDir(ctx context.Context) (unlock func(), err error) {
 	for logged := false; ; logged = true {
-		unlock, err := durable.Lock(filepath.Join(s.cfg.StateDir, "service.lock"))
+		unlock, err := durable.Lock(s.cfg.StateDir)
 		if !errors.Is(err, durable.ErrLocked) {
 			return unlock, err
 		}

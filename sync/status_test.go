@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +18,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/view/audit"
@@ -34,7 +36,7 @@ type notes struct {
 // log is the trail of a service with a state folder of its own.
 func (n *notes) log(t *testing.T) *audit.Log {
 	t.Helper()
-	l, err := audit.Open(audit.Config{Dir: t.TempDir(), Tampered: func(audit.Finding) {}, Write: func(_ context.Context, change func(audit.Tree) error) error {
+	l, err := audit.Open(audit.Config{State: statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")), Tampered: func(audit.Finding) {}, Write: func(_ context.Context, change func(audit.Tree) error) error {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if n.down.Load() {

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/metrics"
 	"github.com/quorate/quorate/sync/view/review"
@@ -45,6 +46,7 @@ func (s *Service) startWebServer() (stop func(), err error) {
 	s.elector.Web.SetHandler(web.Handler(web.Config{
 		Health: s.health, Board: s.board, Plans: s.plans, Metrics: s.metrics.Handler(), Public: cfg.PublicURL,
 		SignIn: cfg.SignIn, Check: s.requestCheck, Names: append(serviceNames(listener.Addr()), cfg.HostNames...),
+		Pause: s.pauseButton((*state.Store).SetPause), Resume: s.pauseButton((*state.Store).Resume),
 	}))
 	return serveHTTP(context.Background(), listener, &s.elector.Web), nil // until the last reconcile has finished
 }
@@ -87,7 +89,7 @@ func (s *Service) standBy(reason string) {
 	s.metrics.Leads(false)
 }
 
-func (s *Service) showLeading(repos []*repository) error {
+func (s *Service) showLeading(repos []*repository) {
 	s.health.Begin()
 	s.metrics.Leads(true)
 	var spools []metrics.Spool
@@ -95,7 +97,9 @@ func (s *Service) showLeading(repos []*repository) error {
 		spools = append(spools, r.spool)
 	}
 	s.metrics.Watch(spools...)
-	return s.board.Open()
+	if err := s.board.Open(); err != nil {
+		s.log.Warn("the UI may lack earlier reconciles", "error", err)
+	}
 }
 
 // auditor writes to the audit log and to the UI; nil for a plan-only service, which has nothing to record.

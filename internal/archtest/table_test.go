@@ -57,16 +57,15 @@ var table = map[string]row{
 	"sync/access": {
 		[]string{
 			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/kube", "checkup", "condition", "desired", "desired/rendering", "explain",
-			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "preflight", "sync/reconcile/...", "topology",
+			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "preflight", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
 	},
 	"sync/leader": {
-		[]string{"apply", "condition", "internal/awsapi", "internal/durable", "internal/kopsstore", "sync/memory", "sync/reconcile/lease", "topology"},
+		[]string{"apply", "condition", "internal/awsapi", "internal/durable", "internal/kopsstore", "sync/reconcile/lease", "sync/state", "topology"},
 		"it elects a leader without knowing what the work is",
 	},
 	"sync/schedule": {nil, "when is decided without knowing what"},
-	"sync/memory":   {[]string{"internal/durable", "internal/kopsstore"}, "it carries files from one service to the next, and knows of none what is in it"},
 
 	"sync/state":    {[]string{"internal/durable", "internal/kopsstore", "internal/printable"}, "it stores documents for everyone, so it imports none of their owners"},
 	"sim/statetest": {[]string{"internal/kopsstore", "sync/state"}, "it replaces S3 in tests"},
@@ -90,40 +89,41 @@ var table = map[string]row{
 	"sync/git/manifests":    {[]string{"condition", "desired", "desired/kopsspec", "sync/git/gitrepo"}, "it reads what a commit says, and does not know who asks"},
 	"sync/git/repositories": {[]string{"desired", "desired/kopsspec", "sync/git/gitrepo", "sync/hosts/host"}, "it reads what an operator wrote, and opens nothing"},
 	"sync/git/signature": {
-		[]string{"condition", "desired", "desired/kopsspec", "internal/durable", "internal/pathpattern", "sync/git/gitrepo"},
+		[]string{"condition", "desired", "desired/kopsspec", "internal/pathpattern", "sync/git/gitrepo", "sync/state"},
 		"it judges commits as sync/git/gitrepo has read them, and knows no Git itself",
 	},
 
-	"sync/hosts/commitstatus": {[]string{"condition", "internal/durable", "internal/printable"}, "a poster says what it is told; what it needs of a repository is an interface beside it"},
+	"sync/hosts/commitstatus": {[]string{"condition", "internal/printable", "sync/state"}, "a poster says what it is told; what it needs of a repository is an interface beside it"},
 	"sync/hosts/host":         {[]string{"internal/printable", "sync/hosts/commitstatus"}, "it knows Git hosts and what a status is, and nothing of what is said with either"},
 	"sync/hosts/webhook":      {[]string{"sync/hosts/host"}, "it hears what a host says, whose make it must know, and does not know who acts on it"},
 
+	"sync/approval":       {[]string{"desired", "sync/state", "topology"}, "it stores what users approved, and decides nothing"},
 	"sync/approval/rules": {[]string{"condition", "desired", "desired/kopsspec", "diff", "internal/pathpattern", "internal/printable"}, "approval is decided from the risk of a plan, without AWS or Git"},
 	"sync/approval/promotion": {
-		[]string{"condition", "desired", "diff", "internal/durable", "sync/approval/rules", "sync/git/gitrepo", "sync/hosts/host"},
+		[]string{"condition", "desired", "diff", "sync/approval/rules", "sync/git/gitrepo", "sync/hosts/host", "sync/state"},
 		"it knows how far a change has come and who agreed to it; what a reconcile is stays unknown to it",
 	},
 
-	"sync/view/audit": {[]string{"apply", "internal/durable", "internal/printable"}, "it writes down what it is told; what it needs of a repository is an interface beside it"},
+	"sync/view/audit": {[]string{"apply", "internal/printable", "sync/state"}, "it writes down what it is told; what it needs of a repository is an interface beside it"},
 	"sync/view/metrics": {
 		[]string{"apply", "diff", "sync/reconcile", "sync/reconcile/lease", "sync/view/notify"},
 		"it counts what reconciles come to; requests to AWS are told to it by whoever made the clients",
 	},
 	"sync/view/notify": {
-		[]string{"apply", "condition", "internal/durable", "internal/printable", "sync/reconcile", "sync/reconcile/lease"},
+		[]string{"apply", "condition", "internal/printable", "sync/reconcile", "sync/reconcile/lease", "sync/state"},
 		"it says what reconciles come to, and to whom that is new; it changes nothing",
 	},
 	"sync/view/review": {
 		[]string{
-			"apply", "condition", "desired", "diff", "internal/durable", "internal/printable", "render", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
-			"sync/hosts/...", "sync/reconcile", "sync/schedule", "topology",
+			"apply", "condition", "desired", "diff", "internal/printable", "render", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
+			"sync/hosts/...", "sync/reconcile", "sync/schedule", "sync/state", "topology",
 		},
 		"it joins what a plan is with what a Git host is; observing AWS is handed in, and cannot change anything",
 	},
 	"sync/view/web": {
 		[]string{
 			"apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/rollout", "condition", "diff", "internal/durable", "internal/printable", "render",
-			"sync/git/manifests", "sync/hosts/commitstatus", "sync/reconcile", "sync/view/audit", "sync/view/review", "topology",
+			"sync/git/manifests", "sync/hosts/commitstatus", "sync/reconcile", "sync/state", "sync/view/audit", "sync/view/review", "topology",
 		},
 		"it shows what reconciles come to and the plans of pull requests, asks AWS nothing however many browsers watch, and can change nothing",
 	},

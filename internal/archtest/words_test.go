@@ -24,7 +24,7 @@ var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	{anyPath, regexp.MustCompile(`lease (is|that was) (not )?held|held the lease|ErrHeld|HeldError|LeaseHeld`)},
 	{regexp.MustCompile(`^sync/(access/|leader/|reconcile/lease/|[a-z]+\.go$)`), regexp.MustCompile(`\bheld\b`)},
 	// Keys of what Quorate has stored in its state folder, in leases and beside the state store.
-	{regexp.MustCompile(`^sync/(approval/promotion|reconcile/(drift|lease))/`), regexp.MustCompile(`json:"(standing|deed|pass)\b`)},
+	{regexp.MustCompile(`^sync/reconcile/(drift|lease)/`), regexp.MustCompile(`json:"(standing|deed|pass)\b`)},
 	// The glossary quotes the words to say what replaces them.
 	{regexp.MustCompile(`^docs/glossary\.md$`), backquoted},
 	// The test suite that boots virtual machines.

@@ -1,5 +1,5 @@
 // Package durable answers one question: how is a file kept although the process is killed, or the power fails? Start
-// with [WriteFile]. lock.go keeps two processes apart, and watch.go reports writes.
+// with [WriteFile]. lock.go keeps two processes apart, and cache.go writes what may be lost.
 package durable
 
 import (
@@ -25,10 +25,7 @@ func WriteFile(file string, data []byte) error {
 	if err := os.Rename(file+Unfinished, file); err != nil {
 		return err
 	}
-	if err := syncFolder(filepath.Dir(file)); err != nil {
-		return err
-	}
-	return tell(file)
+	return syncFolder(filepath.Dir(file))
 }
 
 // Remove takes a file away, and is content if there is none.
@@ -36,7 +33,7 @@ func Remove(file string) error {
 	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return tell(file)
+	return nil
 }
 
 // WriteJSON writes a value like WriteFile, in lines that a person can read, and makes the folder if it must.
@@ -64,30 +61,6 @@ func ReadJSON(file string, value any) error {
 		return fmt.Errorf("%s is damaged; remove it: %w", file, err)
 	}
 	return nil
-}
-
-// ReadAll reads the values in the files that match a pattern. One that is none, or is not sound, is set aside by name, so
-// that it is complained about once and stops nothing.
-func ReadAll[T any](pattern string, sound func(file string, value T) bool) ([]T, error) {
-	files, err := filepath.Glob(pattern)
-	if err != nil {
-		return nil, err
-	}
-	var all []T
-	var damaged []error
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			return nil, err
-		}
-		var value T
-		if json.Unmarshal(data, &value) == nil && sound(file, value) {
-			all = append(all, value)
-			continue
-		}
-		damaged = append(damaged, fmt.Errorf("%s.damaged is no record", file), os.Rename(file, file+".damaged"))
-	}
-	return all, errors.Join(damaged...)
 }
 
 func syncFolder(path string) error {

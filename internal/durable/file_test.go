@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/quorate/quorate/internal/durable"
@@ -63,35 +62,8 @@ func expect(t *testing.T, file, want string) {
 	}
 }
 
-func TestWhoWatchesAFolderHearsOfItsFiles(t *testing.T) {
-	folder := t.TempDir()
-	var heard []string
-	full := errors.New("there is no place elsewhere")
-	end := durable.Watch(folder, func(name string) error {
-		heard = append(heard, name)
-		return full
-	})
-	file := filepath.Join(folder, "deep", "memory.json")
-	if err := durable.WriteJSON(file, "first"); !errors.Is(err, full) {
-		t.Errorf("the write says %v", err)
-	}
-	expect(t, file, `"first"`+"\n")
-	if err := durable.Remove(file); !errors.Is(err, full) {
-		t.Errorf("the removal says %v", err)
-	}
-	end()
-	for _, f := range []string{file, filepath.Join(t.TempDir(), "other")} {
-		if err := durable.WriteJSON(f, "second"); err != nil {
-			t.Error(err)
-		}
-	}
-	if !slices.Equal(heard, []string{"deep/memory.json", "deep/memory.json"}) {
-		t.Errorf("heard of %q", heard)
-	}
-}
-
 func TestALockIsForOneAtATime(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "folder", "service.lock")
+	file := filepath.Join(t.TempDir(), "folder")
 	unlock, err := durable.Lock(file)
 	if err != nil {
 		t.Fatal(err)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"golang.org/x/sys/unix"
 )
@@ -12,13 +11,13 @@ import (
 // ErrLocked says that another process has the lock.
 var ErrLocked = errors.New("another process has it locked")
 
-// Lock takes an exclusive lock on a file, creating it if needed; [ErrLocked] if it is taken. The
+// Lock takes an exclusive lock on a directory, creating it if needed; [ErrLocked] if it is taken. The
 // kernel takes the lock back the moment its holder dies, however it dies.
-func Lock(file string) (unlock func(), err error) {
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+func Lock(dir string) (unlock func(), err error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	f, err := os.OpenFile(file, os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := os.Open(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +32,7 @@ func Lock(file string) (unlock func(), err error) {
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			err = ErrLocked
 		}
-		return nil, fmt.Errorf("lock %s: %w", file, err)
+		return nil, fmt.Errorf("lock %s: %w", dir, err)
 	}
 	return func() { _ = f.Close() }, nil // which unlocks it
 }

@@ -126,7 +126,7 @@ var observing = []grant{
 	{id: "ReadState", actions: "s3:GetObject", on: inStore([]string{
 		"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*", "config", "igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
 		"pki/issued/*", "pki/ssh/public/*",
-	}, []string{"home.json", "lease.json", "pki/*"})},
+	}, []string{"drift.json", "home.json", "lease.json", "pause.json", "pki/*", "settings.json"})},
 	{id: "ReadElsewhere", actions: "s3:GetObject", on: within("s3", func(c Cluster) []string { return c.elsewhere("cluster-*") })},
 }
 
@@ -262,7 +262,7 @@ var changing = []grant{
 	{id: "ReadKeys", actions: "s3:GetObject", on: inStore([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"})},
 	{id: "RemoveState", actions: "s3:DeleteObject", on: inStore([]string{"instancegroup/*"}, nil)},
 	// Services that watch the same repositories agree there which of them leads, and what it must know.
-	{id: "LeadServices", actions: "s3:DeleteObject s3:GetObject s3:PutObject", on: within("s3", func(c Cluster) []string {
+	{id: "LeadServices", actions: "s3:GetObject s3:PutObject", on: within("s3", func(c Cluster) []string {
 		_, kept := c.store()
 		return []string{path.Join(path.Dir(kept), "services/*")}
 	})},

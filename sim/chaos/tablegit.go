@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/webhook"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
+	syncstate "github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/metrics"
 	"github.com/quorate/quorate/sync/view/web"
 )
@@ -81,7 +82,11 @@ func (f *following) wire(state string) (cfg sync.LoopConfig, err error) {
 		return cfg, err
 	}
 	log := slog.New(slog.NewTextHandler(teller(f.table.tell), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	f.promotion = promotion.New(promotion.Config{History: repo, Branch: "main", File: filepath.Join(state, "promotion.json"), Log: log})
+	progress, err := syncstate.NewSession(context.Background(), syncstate.SessionConfig{CacheDir: state, Log: log}).Open("promotion.json")
+	if err != nil {
+		return cfg, err
+	}
+	f.promotion = promotion.New(promotion.Config{History: repo, Branch: "main", State: progress, Log: log})
 	board, counts := web.NewBoard(filepath.Join(state, "runs"), log), metrics.New("chaos")
 	f.pages = f.listen(web.Handler(web.Config{Health: web.NewHealth(state, never), Board: board, Plans: web.NewPlans(filepath.Join(state, "plans"), log), Metrics: counts.Handler()}))
 	f.hooks = f.listen(webhook.New(webhook.Config{

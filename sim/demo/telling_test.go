@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/sim/statetest"
 	service "github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -76,7 +77,7 @@ func TestAfterTheStoryTheDemoReportsTheUsersCommits(t *testing.T) {
 	running.Go(func() {
 		service.New(service.Config{
 			Repository: mirror, Path: serving.Path, Schedule: pace, Poster: posterFunc(serving.OnStatus), Log: quiet, Slots: service.NewSlots(1),
-			Promotion: promotion.New(promotion.Config{History: mirror, Branch: "main", File: filepath.Join(t.TempDir(), "promotion.json"), Log: quiet}),
+			Promotion: promotion.New(promotion.Config{History: mirror, Branch: "main", State: statetest.Document(t, filepath.Join(t.TempDir(), "promotion.json")), Log: quiet}),
 			Leads:     func(context.Context) bool { return true }, Pending: func() []commitstatus.Status { return nil },
 			OnTurn: func() {}, OnPoll: func(error) {}, OnHead: func(gitrepo.Commit, map[string]manifests.Unit) {},
 			OnResult: func(schedule.Reason, desired.Cluster, reconcile.Result) {},

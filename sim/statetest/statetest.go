@@ -16,13 +16,18 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
+// Session keeps its documents only in dir.
+func Session(t testing.TB, dir string) *state.Session {
+	session := state.NewSession(t.Context(), state.SessionConfig{CacheDir: dir, Log: slog.New(slog.DiscardHandler)})
+	t.Cleanup(session.Close)
+	return session
+}
+
 // Document opens a document that is kept only in file, as those of a plan-only service are. Opening the same file again
 // is a restart.
 func Document(t testing.TB, file string) *state.Document {
 	t.Helper()
-	session := state.NewSession(t.Context(), state.SessionConfig{CacheDir: filepath.Dir(file), Log: slog.New(slog.DiscardHandler)})
-	t.Cleanup(session.Close)
-	d, err := session.Open(filepath.Base(file))
+	d, err := Session(t, filepath.Dir(file)).Open(filepath.Base(file))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,7 @@
 //
 // The services compete for one lease in S3, beside a state store of their clusters. The holder reconciles and posts
 // statuses; the others stand by and forward HTTP requests to it. This has nothing to do with etcd's leader. Start with
-// [Elector.Await].
+// [Elector.Await]; failover.go says when a leader resigns.
 package leader
 
 import (
@@ -10,21 +10,15 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sync/memory"
 	"github.com/quorate/quorate/sync/reconcile/lease"
-	"github.com/quorate/quorate/topology"
 )
 
 // Config is what an [Elector] needs. All fields are required.
@@ -49,11 +43,15 @@ type Candidacy struct {
 	Source string
 	// Locations finds the state stores of their clusters, by [Location.Store]. With an error it returns those it found.
 	Locations func(context.Context) (map[string]Location, error)
+	// Check is run while this service is a standby.
+	Check Check
 }
 
 // An Elector takes part in the election for one service. It is safe for concurrent use.
 type Elector struct {
 	cfg Config
+	// id tells this service from other standbys.
+	id string
 	// Web and Webhooks serve the two listening addresses.
 	Web, Webhooks Proxy
 
@@ -75,40 +73,47 @@ type Elector struct {
 	// sawLeader keeps this service silent when the lease cannot be read, because another one may still lead.
 	sawLeader bool
 	deposed   bool
+	// handicap is how long this service leaves a free lease to others, because a check failed or it resigned.
+	handicap time.Duration
 	// logged is the last standby reason in the log.
 	logged  string
 	endTerm context.CancelFunc
 }
 
 // New makes an Elector. It makes no network call.
-func New(cfg Config) *Elector { return &Elector{cfg: cfg, Web: Proxy{secret: rand.Text()}} }
+func New(cfg Config) *Elector {
+	return &Elector{cfg: cfg, id: rand.Text(), Web: Proxy{secret: rand.Text()}}
+}
 
 var errNoStore = errors.New("no repository describes a cluster yet")
 
-// Await blocks until this service leads, or the leader cannot be determined. The returned context ends when another
-// service takes over. The caller must call resign when it has stopped working.
-func (e *Elector) Await(ctx context.Context, c Candidacy) (term context.Context, resign func(), err error) {
+// Await blocks until this service leads, or the leader cannot be determined. It returns nil if ctx ends first.
+func (e *Elector) Await(ctx context.Context, c Candidacy) *Term {
 	e.mu.Lock()
-	e.candidacy, e.deposed, e.unknown = c, false, nil
+	e.candidacy, e.deposed, e.unknown, e.logged = c, false, nil, ""
 	e.mu.Unlock()
-	e.logged = ""
+	var reporter sync.WaitGroup
+	reporting, stopReporting := context.WithCancel(ctx)
+	stop := func() { stopReporting(); reporter.Wait() }
+	defer stop()
+	startReporting := sync.OnceFunc(func() {
+		store := e.store()
+		reporter.Go(func() { e.reportAsStandby(reporting, store, c.Check) })
+	})
 	for ctx.Err() == nil {
 		held, err := e.acquire(ctx, e.onWait)
 		if held != nil {
-			if term, resign, err = e.startTerm(ctx, held); err == nil {
-				return term, resign, nil
-			}
-			err = errors.Join(err, held.Release(ctx))
+			stop()
+			return e.startTerm(ctx, held)
 		}
 		other, alive := errors.AsType[*lease.HeldError](err)
 		e.sawLeader = e.sawLeader || alive
 		switch {
 		case ctx.Err() != nil:
 		case !e.sawLeader:
-			term, e.endTerm = context.WithCancel(ctx)
-			e.unknown = err
-			return term, e.endTerm, nil
+			return e.startUnknownTerm(ctx, err)
 		case alive:
+			startReporting()
 			e.logStandby(other.Record.ID, other.Record.String())
 			e.cfg.OnStandby("")
 			e.Web.forwardTo(other.Record.Holder.Web, other.Record.Holder.Secret)
@@ -116,16 +121,13 @@ func (e *Elector) Await(ctx context.Context, c Candidacy) (term context.Context,
 		default:
 			e.logStandby("error "+awsapi.Code(err), err.Error())
 			e.cfg.OnStandby("it cannot be seen which service leads")
-			select {
-			case <-ctx.Done():
-			case <-time.After(e.cfg.LeaseTime / 10):
-			}
+			sleep(ctx, e.cfg.LeaseTime/10)
 		}
 	}
 	if e.next != nil {
-		err = e.next.Release(ctx)
+		_ = e.next.Release(ctx) // one that cannot be released expires
 	}
-	return ctx, func() {}, err
+	return nil
 }
 
 // onWait reports whose lease blocks this service, and for how long at most if its holder is dead.
@@ -159,56 +161,8 @@ func (e *Elector) acquire(ctx context.Context, onWait func(lease.Record, time.Ti
 	by := e.cfg.Identity
 	by.Secret = e.Web.secret
 	by.Web, by.Webhooks = advertisedAddress(ctx, e.cfg.WebAddress), advertisedAddress(ctx, e.cfg.WebhookAddress)
-	claim := lease.Claim{Of: "the leader", Holder: by, Time: e.cfg.LeaseTime, Now: e.cfg.Now, Waits: onWait}
+	claim := lease.Claim{Of: "the leader", Holder: by, Time: e.cfg.LeaseTime, Now: e.cfg.Now, Waits: onWait, Admit: e.yield}
 	return lease.Take(ctx, kopsstore.Note{Notes: e.notes, Key: e.folder() + "leader.json"}, claim)
-}
-
-// startTerm loads the last leader's state, unless this service was the last leader.
-func (e *Elector) startTerm(ctx context.Context, held *lease.Lease) (context.Context, func(), error) {
-	last := filepath.Join(e.cfg.StateDir, "led")
-	m := &memory.Memory{Folder: e.cfg.StateDir, Notes: e.notes, Prefix: e.folder() + "memory/", Until: held.Until, Log: e.cfg.Log}
-	if known, _ := os.ReadFile(last); held.Before().ID != string(known) { // without the file this directory never led
-		if err := m.Recall(ctx); err != nil {
-			return nil, nil, fmt.Errorf("what the last leader knew cannot be read: %w", err)
-		}
-	}
-	if err := durable.WriteFile(last, []byte(held.ID())); err != nil {
-		return nil, nil, err
-	}
-	stopSaving, err := m.Keep(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	term, end := context.WithCancel(ctx)
-	e.announced.Clear()
-	e.mu.Lock()
-	e.held, e.endTerm, e.sawLeader = held, end, false
-	e.mu.Unlock()
-	e.Web.forwardTo("", "")
-	e.Webhooks.forwardTo("", "")
-	attrs := []any{"memory", topology.NoteURL(e.location.ConfigBase, m.Prefix)}
-	if before := held.Before(); before.ID != "" {
-		attrs = append([]any{"after", before.Holder.String()}, attrs...)
-	}
-	e.cfg.Log.Info("leading", attrs...)
-	go func() {
-		select {
-		case <-held.Lost():
-			e.cfg.Log.Warn("another service leads; this one is the standby")
-			e.stepDown(nil)
-		case <-term.Done():
-		}
-	}()
-	return term, func() {
-		end()
-		stopSaving()
-		e.mu.Lock()
-		e.held = nil
-		e.mu.Unlock()
-		if err := held.Release(ctx); err != nil {
-			e.cfg.Log.Warn("the next leader waits until the lease of this one ends", "error", err)
-		}
-	}, nil
 }
 
 // stepDown ends the term. If next is set, the following term starts with it.

@@ -9,10 +9,13 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"path/filepath"
 	"slices"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -29,16 +32,43 @@ func (l Location) Store() string { return topology.Beside(l.ConfigBase) }
 // pointerFile says, in every other state store, which one holds the lease.
 const pointerFile = "leader-location.json"
 
+// stateFolder, below that of the services, holds the leader's documents.
+const stateFolder = "state/"
+
+func (e *Elector) store() *state.Store { return state.New(e.notes, e.folder()+stateFolder) }
+
 // folder holds what the services of one source share. No cluster has such a name.
 func (e *Elector) folder() string {
 	sum := sha256.Sum256([]byte(e.candidacy.Source))
 	return fmt.Sprintf("services/%x/", sum[:8])
 }
 
-// locate opens the folder of the lease: in the first state store that has one already, or else in the first store. A
+// locate opens the folder of the lease. While the lease is where it was last found, by this process or by an earlier one
+// with the same state directory, that needs no Git.
+func (e *Elector) locate(ctx context.Context) (kopsstore.Notes, error) {
+	file := filepath.Join(e.cfg.StateDir, filepath.FromSlash(e.folder()), pointerFile)
+	last := e.location
+	if last == (Location{}) && durable.ReadJSON(file, &last) != nil {
+		last = Location{}
+	}
+	if last.ConfigBase != "" {
+		if _, err := e.read(ctx, last, "leader.json"); err == nil {
+			e.location = last
+			return e.cfg.Open(ctx, last)
+		}
+	}
+	notes, err := e.search(ctx)
+	if err == nil {
+		data, _ := json.Marshal(e.location)                // it has only strings
+		_ = durable.WriteCache(e.cfg.StateDir, file, data) // the next start searches again
+	}
+	return notes, err
+}
+
+// search opens the folder of the lease: in the first state store that has one already, or else in the first store. A
 // commit that removes the last cluster of that store must not move the lease, or there would be two leaders: a standby
 // remembers the location, and a new service follows the pointer file.
-func (e *Elector) locate(ctx context.Context) (kopsstore.Notes, error) {
+func (e *Elector) search(ctx context.Context) (kopsstore.Notes, error) {
 	stores, failed := e.candidacy.Locations(ctx)
 	if len(stores) > 0 {
 		failed = nil // a repository that cannot be read does not stop work on the others

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -77,7 +78,7 @@ func (s *served) serve() (stop func()) {
 	s.must(err)
 	quiet := slog.New(slog.DiscardHandler)
 	service := sync.NewLoop(alone(sync.LoopConfig{Repository: repo, Poster: s, Schedule: stream, Log: quiet,
-		Promotion: promotion.New(promotion.Config{History: repo, Branch: "main", File: filepath.Join(s.TempDir(), "promotion.json"), Log: quiet}),
+		Promotion: promotion.New(promotion.Config{History: repo, Branch: "main", State: statetest.Document(s, filepath.Join(s.TempDir(), "promotion.json")), Log: quiet}),
 		Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
 			return reconcile.Planned{}, errors.New("no cluster is deleted here")
 		},

@@ -22,7 +22,9 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/giteatest"
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -88,21 +90,21 @@ func (s *story) serve() {
 	s.must(os.WriteFile(token, []byte(s.robot.Token), 0o600))
 	at, err := host.Open(host.Config{Repository: s.repository, Kind: host.Gitea, TokenFile: token})
 	s.must(err)
-	spool, err := commitstatus.NewSpool(filepath.Join(s.folder, "said"), at)
+	spool, err := commitstatus.NewSpool(statetest.Document(s, filepath.Join(s.folder, "statuses.json")), at)
 	s.must(err)
-	s.trail, err = audit.Open(audit.Config{Dir: filepath.Join(s.folder, "audit"), Version: "test", Holder: "test/1", Tampered: func(audit.Finding) {}, Write: func(ctx context.Context, change func(audit.Tree) error) error {
+	s.trail, err = audit.Open(audit.Config{State: statetest.Document(s, filepath.Join(s.folder, "audit.json")), Version: "test", Holder: "test/1", Tampered: func(audit.Finding) {}, Write: func(ctx context.Context, change func(audit.Tree) error) error {
 		return repo.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 	}})
 	s.must(err)
 	s.stream, err = schedule.New(schedule.Config{Poll: time.Hour, Drift: "@every 1s", DriftJitter: time.Millisecond, Soon: 20 * time.Millisecond, FirstRetry: 100 * time.Millisecond})
 	s.must(err)
-	orders, err := review.OpenOrders(filepath.Join(s.folder, "orders.json"))
+	approvals, err := approval.Open(statetest.Document(s, filepath.Join(s.folder, "approvals.json")))
 	s.must(err)
 	s.reviews, err = review.New(review.Config{
-		Host: at, Repository: open("proposals"), Branch: "main", Poster: spool, Orders: orders, Poll: time.Hour, Log: quiet,
+		Host: at, Repository: open("proposals"), Branch: "main", Poster: spool, Approvals: approvals, State: statetest.Document(s, filepath.Join(s.folder, "pull-requests.json")), Poll: time.Hour, Log: quiet,
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
-		Rules:   func(string) []desired.Problem { return nil },
-		Ordered: func(string) {}, Record: func(context.Context, review.Order) error { return nil }, Show: func(review.Page) (string, string) { return "", "" },
+		Rules:     func(string) []desired.Problem { return nil },
+		OnCommand: func(string) {}, Audit: func(context.Context, review.Command) error { return nil }, Show: func(review.Page) (string, string) { return "", "" },
 		Pending: func() []commitstatus.Status { return nil }, Explain: func(context.Context, desired.Cluster) (string, error) { return "", nil },
 		Plan: func(ctx context.Context, c desired.Cluster, _ bool) (reconcile.Planned, error) {
 			return s.life.knowing(s, s.sim, c).Plan(ctx, c)
@@ -111,7 +113,7 @@ func (s *story) serve() {
 	s.must(err)
 	service := sync.NewLoop(alone(sync.LoopConfig{
 		Repository: repo, Poster: spool, Auditor: s.trail, Schedule: s.stream, Log: quiet,
-		Promotion: promotion.New(promotion.Config{History: repo, Branch: "main", File: filepath.Join(s.folder, "promotion.json"), Log: quiet}),
+		Promotion: promotion.New(promotion.Config{History: repo, Branch: "main", State: statetest.Document(s, filepath.Join(s.folder, "promotion.json")), Log: quiet}),
 		Run:       s.reconcile, Plan: func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
 			return s.life.knowing(s, s.sim, c).Plan(ctx, c)
 		},

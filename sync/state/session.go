@@ -12,6 +12,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/kopsstore"
 )
 
 const (
@@ -19,6 +21,8 @@ const (
 	requestTimeout = 5 * time.Second
 	// retryInterval is the time until a failed upload is tried again.
 	retryInterval = time.Second
+	// maxDocument, in bytes, leaves room for the term.
+	maxDocument = kopsstore.MaxObject - 1024
 )
 
 // ErrDeposed says that a later leader has opened the document.
@@ -35,7 +39,9 @@ type SessionConfig struct {
 	// Term identifies this leadership term, and Deadline returns when its lease ends. Both are required with a Store.
 	Term     string
 	Deadline func() time.Time
-	Log      *slog.Logger
+	// Seed uploads the cached documents that the Store lacks. It is for the first leader in a state store.
+	Seed bool
+	Log  *slog.Logger
 }
 
 // A Session holds the documents of a service for one leadership term. Opening a document stamps it with the term, which
@@ -50,10 +56,9 @@ type Session struct {
 
 	uploading sync.Mutex
 
-	mu           sync.Mutex
-	documents    map[string]*Document
-	err          error
-	failingSince time.Time
+	mu        sync.Mutex
+	documents map[string]*Document
+	err       error
 }
 
 // NewSession makes no request. The caller must call [Session.Close].
@@ -128,18 +133,15 @@ func (s *Session) Flush() error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.err == nil {
-		s.failingSince = time.Now()
-	}
 	s.err = err
 	return err
 }
 
-// Failure returns since when uploads have failed without a success, and the last error; nil if the last one succeeded.
-func (s *Session) Failure() (since time.Time, err error) {
+// Err is the error of the last upload.
+func (s *Session) Err() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.failingSince, s.err
+	return s.err
 }
 
 // Close uploads what is left. Later changes reach only the cache.
@@ -193,6 +195,9 @@ func (d *Document) Save(value any) error {
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", d.name, err)
 	}
+	if len(data) > maxDocument {
+		return fmt.Errorf("%s was not saved: %d bytes are more than could be read again", d.name, len(data))
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if bytes.Equal(data, d.data) {
@@ -225,7 +230,7 @@ func (d *Document) claim() (err error) {
 		if remote, etag, err = read[stored](ctx, cfg.Store, d.name); err != nil {
 			return err
 		}
-		if d.data = remote.Data; etag == local.ETag && local.Data != nil {
+		if d.data = remote.Data; local.Data != nil && (etag == local.ETag || etag == "" && cfg.Seed) {
 			d.data = local.Data
 		}
 		if d.etag, err = d.put(ctx, d.data, etag); !errors.Is(err, fs.ErrExist) {

@@ -153,14 +153,13 @@ func TestFailedUploadIsRetried(t *testing.T) {
 		bucket.down.Store(true)
 		must(t, d.Save("kept"))
 		time.Sleep(time.Minute)
-		if since, err := session.Failure(); !errors.Is(err, errDown) || time.Since(since) != time.Minute {
-			t.Errorf("failing since %v: %v", since, err)
+		if err := session.Err(); !errors.Is(err, errDown) {
+			t.Errorf("got %v", err)
 		}
 		bucket.loseResponse.Store(true)
 		bucket.down.Store(false)
 		time.Sleep(time.Minute)
-		_, err := session.Failure()
-		must(t, err)
+		must(t, session.Err())
 		_, next := lead(t, bucket, t.TempDir(), "2")
 		expect(t, next, "kept")
 	})

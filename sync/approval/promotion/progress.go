@@ -14,16 +14,16 @@ type progress struct {
 	// Unit is where its manifests were at that commit.
 	Unit string `json:"unit,omitempty"`
 	// Applied is the last commit at which nothing was left to change, and Path was its Cluster's file then.
-	Applied string `json:"applied,omitempty"`
+	Applied string `json:"appliedCommit,omitempty"`
 	Path    string `json:"path,omitempty"`
 	// Healthy is when its soak began.
-	Healthy time.Time `json:"healthy,omitzero"`
+	Healthy time.Time `json:"healthySince,omitzero"`
 	// Trouble says why it has not been healthy since Troubled.
-	Trouble  string    `json:"trouble,omitempty"`
-	Troubled time.Time `json:"troubled,omitzero"`
+	Trouble  string    `json:"unhealthyReason,omitempty"`
+	Troubled time.Time `json:"unhealthySince,omitzero"`
 	// Busy is the digest of the manifests that are being applied; empty once nothing is left to do. Risk is the highest of
 	// their plans, and Halted says that they do not get on.
-	Busy   string    `json:"busy,omitempty"`
+	Busy   string    `json:"applyingDigest,omitempty"`
 	Risk   diff.Risk `json:"risk,omitempty"`
 	Halted bool      `json:"halted,omitempty"`
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // Config is what a [Promotion] works with.
@@ -21,9 +21,9 @@ type Config struct {
 	Approvals func(cluster, digest string) []Approval
 	// Branch is the one that is applied.
 	Branch string
-	// File keeps what a restart should not forget. Without it every soak begins anew.
-	File string
-	Log  *slog.Logger
+	// State holds the progress of the clusters and the agreed rules over restarts.
+	State *state.Document
+	Log   *slog.Logger
 }
 
 // A Promotion decides for all clusters of one repository. It is safe for concurrent use.
@@ -36,13 +36,13 @@ type Promotion struct {
 	book     Rulebook
 	clusters []Cluster       // of the head, sorted by name
 	blocked  map[string]bool // the clusters that the rules keep waiting
-	state    state
+	state    savedState
 }
 
-// state is what [Config.File] holds.
-type state struct {
+// savedState is what [Config.State] holds.
+type savedState struct {
 	Progress map[string]progress `json:"clusters"`
-	Baseline baseline            `json:"standing"`
+	Baseline baseline            `json:"baseline"`
 }
 
 // A Cluster is one that the head of the branch describes.
@@ -56,9 +56,9 @@ type Cluster struct {
 
 // New makes a promotion, with what an earlier process knew of the clusters.
 func New(cfg Config) *Promotion {
-	p := &Promotion{cfg: cfg, origins: &origins{cfg: cfg}, state: state{Progress: map[string]progress{}}, blocked: map[string]bool{}}
-	if err := durable.ReadJSON(cfg.File, &p.state); err != nil {
-		p.state = state{Progress: map[string]progress{}}
+	p := &Promotion{cfg: cfg, origins: &origins{cfg: cfg}, state: savedState{Progress: map[string]progress{}}, blocked: map[string]bool{}}
+	if err := cfg.State.Load(&p.state); err != nil {
+		p.state = savedState{Progress: map[string]progress{}}
 		cfg.Log.Warn("what was known of the clusters is lost: every soak begins anew", "error", err)
 	}
 	return p
@@ -113,7 +113,7 @@ func (p *Promotion) setProgress(cluster string, now progress) {
 }
 
 func (p *Promotion) save() {
-	if err := durable.WriteJSON(p.cfg.File, p.state); err != nil {
+	if err := p.cfg.State.Save(p.state); err != nil {
 		p.cfg.Log.Warn("what is known of the clusters is not kept over a restart", "error", err)
 	}
 }

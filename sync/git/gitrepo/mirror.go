@@ -64,12 +64,18 @@ func (r *Repo) renewMirror() error {
 	return nil
 }
 
-// repair renews a mirror that turned out to be damaged.
+// repair renews a mirror that turned out to be damaged, or was deleted.
 func (r *Repo) repair() error {
-	if !r.corrupt {
+	if !r.corrupt && !r.deleted() {
 		return nil
 	}
 	return r.renewMirror()
+}
+
+// deleted reports that the mirror is gone from the disk; go-git's caches would hide that for a while.
+func (r *Repo) deleted() bool {
+	_, err := os.Stat(filepath.Join(r.dir, "HEAD"))
+	return err != nil
 }
 
 // remote keeps the address out of the mirror's config file: it may hold a password.

@@ -59,6 +59,11 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, change func(*Notes) error) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
+	if r.deleted() { // a merely damaged mirror is left to the next poll
+		if err := r.renewMirror(); err != nil {
+			return err
+		}
+	}
 	push, err := r.openPush(ctx)
 	if err != nil {
 		return err

@@ -65,7 +65,7 @@ type Repo struct {
 
 	mu      sync.Mutex
 	store   *filesystem.Storage
-	before  plumbing.Hash // the head as of a mirror that had to be renewed
+	before  plumbing.Hash // the last head, for when the mirror has lost it
 	corrupt bool          // a read failed: renew the mirror at the next poll
 	// unrelated are the blobs and trees that [Repo.Units] has searched for kops documents in vain.
 	unrelated map[plumbing.Hash]bool
@@ -126,6 +126,7 @@ func (r *Repo) head(ctx context.Context) (Commit, error) {
 	if err != nil {
 		return Commit{}, err
 	}
+	r.before = c.Hash // the mirror may be deleted before the next poll
 	return r.describe(c, known)
 }
 

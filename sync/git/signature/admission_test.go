@@ -1,7 +1,6 @@
 package signature
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -9,6 +8,8 @@ import (
 	"time"
 
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
+
+	"github.com/quorate/quorate/sim/statetest"
 )
 
 const dev, prod = "clusters/dev/small.yaml", "clusters/prod/ha.yaml"
@@ -393,11 +394,11 @@ func TestWithoutAPolicyEverythingIsApplied(t *testing.T) {
 }
 
 func TestADamagedAnchorIsNotTakenForAFirstStart(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "applied.json")
-	if err := os.WriteFile(file, []byte("{"), 0o600); err != nil {
+	doc := statetest.Document(t, filepath.Join(t.TempDir(), "applied.json"))
+	if err := doc.Save("no anchor"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := OpenAnchor(file); err == nil || !strings.Contains(err.Error(), "name a trusted commit") {
+	if _, err := OpenAnchor(doc); err == nil || !strings.Contains(err.Error(), "name a trusted commit") {
 		t.Errorf("a damaged anchor: %v", err)
 	}
 }

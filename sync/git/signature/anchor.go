@@ -3,13 +3,13 @@ package signature
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/sync/state"
 )
 
-// An Anchor is where trust stands: the last applied commit of one branch, on this disk. It is not kept
+// An Anchor is where trust stands: the last applied commit of one branch. It is in the service's state and not
 // in the repository, where any user who can push could move it.
 type Anchor struct {
-	path string
+	doc *state.Document
 	// Commit is the last applied one; empty before the first.
 	Commit string `json:"commit"`
 	// InForce reports that its policy was: without it a lost commit could turn signatures off.
@@ -18,10 +18,10 @@ type Anchor struct {
 	Pinned string `json:"pinned,omitempty"`
 }
 
-// OpenAnchor reads the anchor that the file holds, if it is there.
-func OpenAnchor(path string) (*Anchor, error) {
-	a := &Anchor{path: path}
-	if err := durable.ReadJSON(path, a); err != nil {
+// OpenAnchor reads the anchor from doc; it is empty before the first commit.
+func OpenAnchor(doc *state.Document) (*Anchor, error) {
+	a := &Anchor{doc: doc}
+	if err := doc.Load(a); err != nil {
 		return nil, fmt.Errorf("last applied commit: %w; then name a trusted commit", err)
 	}
 	return a, nil
@@ -35,7 +35,7 @@ func (a *Anchor) Pin(commit string) error {
 	return a.write(Anchor{Commit: commit, InForce: true, Pinned: commit})
 }
 
-// Move makes the commit the last applied one, durably.
+// Move makes the commit the last applied one.
 func (a *Anchor) Move(commit string, inForce bool) error {
 	if a.Commit == commit && a.InForce == inForce {
 		return nil
@@ -44,10 +44,10 @@ func (a *Anchor) Move(commit string, inForce bool) error {
 }
 
 func (a *Anchor) write(next Anchor) error {
-	if err := durable.WriteJSON(a.path, next); err != nil {
+	if err := a.doc.Save(next); err != nil {
 		return fmt.Errorf("last applied commit: %w", err)
 	}
-	next.path = a.path
+	next.doc = a.doc
 	*a = next
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/ProtonMail/go-crypto/openpgp/armor"
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
 
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
@@ -91,7 +92,7 @@ func newCommitters(t *testing.T) *committers {
 // restart opens the anchor anew, as the next process does.
 func (p *committers) restart() {
 	p.t.Helper()
-	anchor, err := OpenAnchor(p.anchor)
+	anchor, err := OpenAnchor(statetest.Document(p.t, p.anchor))
 	if err != nil {
 		p.t.Fatal(err)
 	}

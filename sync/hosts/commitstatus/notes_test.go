@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
@@ -124,7 +125,7 @@ quorate/apply/ha: success: converged (2026-03-01T12:00:00Z)
 
 func TestASpooledNoteArrivesWhenTheRepositoryRecovers(t *testing.T) {
 	u := newUpstream(t)
-	p, err := commitstatus.NewSpool(t.TempDir(), u.poster())
+	p, err := commitstatus.NewSpool(statetest.Document(t, filepath.Join(t.TempDir(), "statuses.json")), u.poster())
 	if err != nil {
 		t.Fatal(err)
 	}

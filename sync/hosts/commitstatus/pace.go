@@ -20,7 +20,7 @@ const (
 
 // pause is the least time between the last status and this one.
 func (e entry) pause(s Status, now time.Time) time.Duration {
-	age := now.Sub(e.First)
+	age := now.Sub(e.FirstPosted)
 	switch {
 	case e.Posts < fluently:
 		return 0

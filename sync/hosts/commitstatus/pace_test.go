@@ -110,13 +110,13 @@ func TestNoCommitComesNearTheLimitOfGitHub(t *testing.T) {
 			start, e := noon, entry{}
 			for at := start; at.Before(start.Add(tt.during)); at = at.Add(tt.every) {
 				s := applying("ha", tt.states[e.Posts%len(tt.states)], fmt.Sprint(at))
-				if at.Before(e.Latest.Add(e.pause(s, at))) {
+				if at.Before(e.LastPosted.Add(e.pause(s, at))) {
 					continue
 				}
 				if e.Posts == 0 {
-					e.First = at
+					e.FirstPosted = at
 				}
-				e.Last, e.Latest, e.Posts = s, at, e.Posts+1
+				e.Last, e.LastPosted, e.Posts = s, at, e.Posts+1
 			}
 			if e.Posts < 100 || e.Posts >= 1000 {
 				t.Errorf("%d statuses", e.Posts)
@@ -132,15 +132,11 @@ func TestOldCommitsAreForgotten(t *testing.T) {
 			if err := newSpool(t, dir, b).Post(t.Context(), applying(cluster, Success, "converged")); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(keptFor - time.Hour)
+			time.Sleep(keptFor + time.Hour)
 		}
-		spool := newSpool(t, dir, b)
-		if err := spool.Flush(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		left, err := filepath.Glob(filepath.Join(dir, "*"))
-		if err != nil || len(left) != 1 || left[0] != spool.file(applying("new", Success, "").key()) {
-			t.Errorf("kept %v, %v", left, err)
+		known := newSpool(t, dir, b).known
+		if _, kept := known[applying("new", Success, "").key()]; !kept || len(known) != 1 {
+			t.Errorf("kept %v", known)
 		}
 	})
 }
@@ -148,10 +144,10 @@ func TestOldCommitsAreForgotten(t *testing.T) {
 func TestADamagedFilePostsAgain(t *testing.T) {
 	b, dir := &board{}, t.TempDir()
 	s := applying("ha", Success, "converged")
-	if err := os.WriteFile(newSpool(t, dir, b).file(s.key()), []byte(`{"last":{"com`), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "statuses.json"), []byte(`{"last":{"com`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := newSpool(t, dir, b).Post(t.Context(), s); b.posts != 1 { // the damage is told, too
+	if err := newSpool(t, dir, b).Post(t.Context(), s); err != nil || b.posts != 1 {
 		t.Errorf("error = %v after %d posts", err, b.posts)
 	}
 }

@@ -3,45 +3,41 @@ package commitstatus
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/sync/state"
 )
 
-// ErrDeferred says that a status is safe on disk and will be posted at a later call.
+// ErrDeferred says that a status is saved and will be posted at a later call.
 var ErrDeferred = errors.New("kept to be posted later")
 
-// Spool remembers in a folder what was said about each commit, and what is still to be said: nothing is posted twice
+// Spool remembers what was posted for each commit, and what is still to be posted: nothing is posted twice
 // alike, what changes fast is posted at a pace that keeps within the limits of the hosts, and neither an unreachable
 // remote nor a killed process loses a status. Only the latest of a commit and context is kept.
 type Spool struct {
-	dir  string
+	doc  *state.Document
 	next Poster
 	size atomic.Int64 // of what waits
 
-	mu      sync.Mutex
-	known   map[key]entry // as the folder has them
-	damaged error         // what was wrong with the folder, until it is told
+	mu    sync.Mutex
+	known map[key]entry
 }
 
 // entry is what is known of one commit and context.
 type entry struct {
-	Last   Status    `json:"last,omitzero"`   // that was posted
-	First  time.Time `json:"first,omitzero"`  // when its first status was
-	Latest time.Time `json:"latest,omitzero"` // when Last was
-	Posts  int       `json:"posts,omitempty"`
-	// Waits is what is to be posted, since Since; nil if nothing is.
-	Waits *Status   `json:"waits,omitempty"`
-	Since time.Time `json:"since,omitzero"`
+	Last        Status    `json:"last,omitzero"` // that was posted
+	FirstPosted time.Time `json:"firstPosted,omitzero"`
+	LastPosted  time.Time `json:"lastPosted,omitzero"`
+	Posts       int       `json:"posts,omitempty"`
+	// Queued is what is to be posted; nil if nothing is.
+	Queued   *Status   `json:"queued,omitempty"`
+	QueuedAt time.Time `json:"queuedAt,omitzero"`
 }
 
 const (
@@ -53,16 +49,18 @@ const (
 	maxDeferred = 7 * 24 * time.Hour
 	// maxFailures is after how many statuses in a row that could not be posted the others wait as well.
 	maxFailures = 3
+	// maxFinished bounds the final statuses that are remembered: enough for the three contexts of 150 clusters.
+	// maxEntries includes those that are pending or queued, and keeps the document below 2 MB.
+	maxFinished, maxEntries = 500, 2000
 )
 
-// NewSpool uses the folder, and creates it if need be. No other process may use it.
-func NewSpool(dir string, next Poster) (*Spool, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+// NewSpool continues with the statuses in doc. Their number is bounded, whatever the length of the history.
+func NewSpool(doc *state.Document, next Poster) (*Spool, error) {
+	var all []entry
+	if err := doc.Load(&all); err != nil {
 		return nil, fmt.Errorf("status spool: %w", err)
 	}
-	s := &Spool{dir: dir, next: next, known: map[key]entry{}}
-	var all []entry
-	all, s.damaged = durable.ReadAll(filepath.Join(dir, "*.json"), func(file string, e entry) bool { return s.file(e.key()) == file })
+	s := &Spool{doc: doc, next: next, known: map[key]entry{}}
 	for _, e := range all {
 		s.known[e.key()] = e
 	}
@@ -70,14 +68,9 @@ func NewSpool(dir string, next Poster) (*Spool, error) {
 	return s, nil
 }
 
-func (s *Spool) file(of key) string {
-	sum := sha256.Sum256([]byte(of.commit + " " + of.context))
-	return filepath.Join(s.dir, fmt.Sprintf("%x.json", sum[:12]))
-}
-
 func (e entry) key() key {
-	if e.Waits != nil {
-		return e.Waits.key()
+	if e.Queued != nil {
+		return e.Queued.key()
 	}
 	return e.Last.key()
 }
@@ -117,11 +110,11 @@ func (s *Spool) Post(ctx context.Context, status Status) error {
 	switch {
 	case status.First && e != entry{}:
 	case e.Last.same(status):
-		err = s.keep(status.key(), e.settled())
+		err = s.save(status.key(), e.settled())
 	default:
-		e.Waits, e.Since = &status, time.Now()
-		// On disk first: a process killed while posting must find it again.
-		err = errors.Join(s.keep(status.key(), e), s.send(ctx, e))
+		e.Queued, e.QueuedAt = &status, time.Now()
+		// Saved first: a process killed while posting must find it again.
+		err = errors.Join(s.save(status.key(), e), s.send(ctx, e))
 	}
 	if err != nil {
 		return err
@@ -137,20 +130,12 @@ func (s *Spool) Flush(ctx context.Context) error {
 }
 
 func (s *Spool) flush(ctx context.Context) error {
-	maps.DeleteFunc(s.known, func(of key, e entry) bool {
-		old := e.Waits == nil && time.Since(e.Latest) > keptFor
-		if old {
-			_ = os.Remove(s.file(of)) // a file that stays is tried again by the next process
-		}
-		return old
-	})
-	failed := []error{s.damaged}
-	s.damaged = nil
+	var failed []error
 	for _, e := range s.waiting() {
 		if err := s.send(ctx, e); err != nil {
 			failed = append(failed, err)
 		}
-		if len(failed) > maxFailures || ctx.Err() != nil {
+		if len(failed) >= maxFailures || ctx.Err() != nil {
 			break
 		}
 	}
@@ -159,51 +144,75 @@ func (s *Spool) flush(ctx context.Context) error {
 
 // waiting are the entries with something to be posted, oldest first.
 func (s *Spool) waiting() []entry {
-	all := slices.DeleteFunc(slices.Collect(maps.Values(s.known)), func(e entry) bool { return e.Waits == nil })
-	slices.SortFunc(all, func(a, b entry) int { return oldestFirst(*a.Waits, *b.Waits) })
+	all := slices.DeleteFunc(slices.Collect(maps.Values(s.known)), func(e entry) bool { return e.Queued == nil })
+	slices.SortFunc(all, func(a, b entry) int { return oldestFirst(*a.Queued, *b.Queued) })
 	return all
 }
 
 // send posts what waits, which is over only when that worked, or never will. What comes too early stays, to be replaced by
 // a newer one or sent at a later flush.
 func (s *Spool) send(ctx context.Context, e entry) error {
-	now, status := time.Now(), *e.Waits
-	if now.Before(e.Latest.Add(e.pause(status, now))) {
+	now, status := time.Now(), *e.Queued
+	if now.Before(e.LastPosted.Add(e.pause(status, now))) {
 		return nil
 	}
 	err := s.next.Post(ctx, status)
 	switch {
 	case err == nil:
 		if e.Posts == 0 {
-			e.First = now
+			e.FirstPosted = now
 		}
-		e.Last, e.Latest, e.Posts = status, now, e.Posts+1
-	case !errors.Is(err, ErrRejected) && now.Sub(e.Since) < maxDeferred:
+		e.Last, e.LastPosted, e.Posts = status, now, e.Posts+1
+	case !errors.Is(err, ErrRejected) && now.Sub(e.QueuedAt) < maxDeferred:
 		return fmt.Errorf("%w: %w", ErrDeferred, err)
 	default:
 		err = fmt.Errorf("status spool: gave up %s of %.12s: %w", status.Context, status.Commit, err)
 	}
-	return errors.Join(err, s.keep(status.key(), e.settled()))
+	return errors.Join(err, s.save(status.key(), e.settled()))
 }
 
 // settled is the entry with nothing left to be posted.
 func (e entry) settled() entry {
-	e.Waits, e.Since = nil, time.Time{}
+	e.Queued, e.QueuedAt = nil, time.Time{}
 	return e
 }
 
-// keep writes down what is known; nothing is known of what was never posted and is not to be.
-func (s *Spool) keep(of key, e entry) (err error) {
-	if e == (entry{}) {
-		delete(s.known, of)
-		err = durable.Remove(s.file(of))
-	} else if s.known[of] != e {
-		s.known[of] = e
-		err = durable.WriteJSON(s.file(of), e)
+// save stores an entry; an empty one is removed.
+func (s *Spool) save(of key, e entry) error {
+	if s.known[of] == e {
+		return nil
 	}
+	if s.known[of] = e; e == (entry{}) {
+		delete(s.known, of)
+	}
+	kept := s.prune()
 	s.size.Store(int64(len(s.waiting())))
-	if err != nil {
+	if err := s.doc.Save(kept); err != nil {
 		return fmt.Errorf("status spool: %w", err)
 	}
 	return nil
+}
+
+// prune drops the entries that are too old or too many, and returns the others, newest first.
+func (s *Spool) prune() (kept []entry) {
+	finished := 0
+	for _, e := range slices.SortedFunc(maps.Values(s.known), func(a, b entry) int { return b.updated().Compare(a.updated()) }) {
+		final := e.Queued == nil && e.Last.State != Pending
+		if final {
+			finished++
+		}
+		if len(kept) == maxEntries || final && finished > maxFinished || e.Queued == nil && time.Since(e.LastPosted) > keptFor {
+			delete(s.known, e.key())
+		} else {
+			kept = append(kept, e)
+		}
+	}
+	return kept
+}
+
+func (e entry) updated() time.Time {
+	if e.Queued != nil {
+		return e.QueuedAt
+	}
+	return e.LastPosted
 }

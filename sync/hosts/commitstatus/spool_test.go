@@ -6,19 +6,18 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/sim/statetest"
 )
 
 func newSpool(t *testing.T, dir string, next Poster) *Spool {
 	t.Helper()
-	s, err := NewSpool(dir, next)
+	s, err := NewSpool(statetest.Document(t, filepath.Join(dir, "statuses.json")), next)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,35 +97,32 @@ func TestAProcessKilledWhilePostingPostsAgain(t *testing.T) {
 	}
 }
 
-func TestADamagedSpoolFileIsSaidOnceAndStopsNothing(t *testing.T) {
-	b, dir := &board{}, t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "abc.json"), []byte(`{"commit":`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	spool := newSpool(t, dir, b)
-	if err := spool.Flush(t.Context()); err == nil || !strings.Contains(err.Error(), "abc.json.damaged") {
-		t.Errorf("first flush: %v", err)
-	}
-	if err := spool.Post(t.Context(), applying("ha", Success, "converged")); err != nil || b.posts != 1 {
-		t.Errorf("then: %v after %d posts", err, b.posts)
-	}
-}
-
-func TestAHalfWrittenFileIsNoStatus(t *testing.T) {
-	b, dir := &board{}, t.TempDir()
-	half := newSpool(t, dir, b).file(applying("ha", Success, "").key()) + durable.Unfinished
-	if err := os.WriteFile(half, []byte("{"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := newSpool(t, dir, b).Flush(t.Context()); err != nil || b.posts != 0 {
-		t.Errorf("flush: %v after %d posts", err, b.posts)
-	}
+func TestHistoryDoesNotGrowTheDocument(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, dir := &board{}, t.TempDir()
+		spool := newSpool(t, dir, b)
+		post := func(s Status) {
+			if err := spool.Post(t.Context(), s); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+		}
+		post(applying("rolling", Pending, "waiting"))
+		for i := range maxFinished + 20 {
+			post(applying(fmt.Sprint(i), Success, "converged"))
+		}
+		spool, b.posts = newSpool(t, dir, b), 0
+		post(applying(fmt.Sprint(maxFinished), Success, "converged"))
+		if len(spool.known) != maxFinished+1 || len(spool.Pending()) != 1 || b.posts != 0 {
+			t.Errorf("%d entries, %d pending, %d posted again", len(spool.known), len(spool.Pending()), b.posts)
+		}
+	})
 }
 
 func TestAFullDiskStillPosts(t *testing.T) {
 	b, dir := &board{}, filepath.Join(t.TempDir(), "spool")
 	spool := newSpool(t, dir, b)
-	if err := errors.Join(os.Remove(dir), os.WriteFile(dir, nil, 0o600)); err != nil { // so that nothing can be kept in it
+	if err := errors.Join(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600)); err != nil { // so that nothing can be kept in it
 		t.Fatal(err)
 	}
 	if err := spool.Post(t.Context(), applying("ha", Success, "converged")); err == nil || errors.Is(err, ErrDeferred) {

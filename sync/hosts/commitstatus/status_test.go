@@ -68,10 +68,7 @@ func TestDescriptionsAreCutAtAWord(t *testing.T) {
 }
 
 func TestUnusableStatusesAreRefusedByEveryPoster(t *testing.T) {
-	spool, err := NewSpool(t.TempDir(), &board{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	spool := newSpool(t, t.TempDir(), &board{})
 	posters := map[string]Poster{"spool": spool, "notes": NewNotes(nil)}
 	for name, spoil := range map[string]func(*Status){
 		"no context":            func(s *Status) { s.Context = "" },

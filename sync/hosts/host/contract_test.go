@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
@@ -138,7 +139,7 @@ func statusMoves(t *testing.T, g ground) {
 // poster is the host with what stands before it in the service, and what that keeps in a folder.
 func poster(t *testing.T, h host.Host, dir string) *commitstatus.Spool {
 	t.Helper()
-	spool, err := commitstatus.NewSpool(filepath.Join(dir, "said"), h)
+	spool, err := commitstatus.NewSpool(statetest.Document(t, filepath.Join(dir, "statuses.json")), h)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,16 +6,16 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/sync/state"
 )
 
-// ErrDeferred says that a record is safe on disk, and will be pushed at a later call.
+// ErrDeferred says that a record is saved, and will be pushed at a later call.
 var ErrDeferred = errors.New("the record is kept to be pushed later")
 
 // batch bounds the records of one push.
@@ -35,8 +35,8 @@ type Recorder interface {
 
 // Config is what a [Log] works with.
 type Config struct {
-	// Dir is the folder for what is not pushed yet. No other process may use it.
-	Dir string
+	// State holds what is not pushed yet.
+	State *state.Document
 	// Write changes the notes of Ref at the remote, all or nothing, and may ask for the change
 	// several times; gitrepo.Repo.WriteNotes does.
 	Write func(ctx context.Context, change func(Tree) error) error
@@ -44,26 +44,32 @@ type Config struct {
 	Version, Holder string
 	// Tampered hears that something of the trail is gone that this service wrote.
 	Tampered func(Finding)
+	// Log reports records that were dropped; nil means slog's default.
+	Log *slog.Logger
 }
 
 // A Log writes the trail. Its methods may be called from several goroutines.
 type Log struct {
-	cfg   Config
-	spool spool
+	cfg Config
 
-	mu    sync.Mutex // guards the folder and what follows
-	heads map[string]known
+	mu    sync.Mutex
+	spool spool
 	push  sync.Mutex // one push at a time
 }
 
 // Open takes up what an earlier process left. A reconcile that it did not end becomes a record, for each
 // step of it may have happened.
 func Open(cfg Config) (*Log, error) {
-	l := &Log{cfg: cfg, spool: spool{cfg.Dir}, heads: map[string]known{}}
-	if durable.ReadJSON(l.spool.heads(), &l.heads) != nil {
-		l.heads = map[string]known{} // which costs the memory of what was pushed, and no record
+	cfg.Log = cmp.Or(cfg.Log, slog.Default())
+	l := &Log{cfg: cfg, spool: spool{InProgress: map[string]Record{}, Heads: map[string]clusterHead{}}}
+	if err := cfg.State.Load(&l.spool); err != nil {
+		return nil, spooled(err)
 	}
-	return l, spooled(l.adopt())
+	for cluster := range l.spool.InProgress {
+		// A failure to save is reported with the next record.
+		_, _ = l.interrupt(cluster, "the service stopped in the middle of this reconcile; each of its steps may have happened")
+	}
+	return l, nil
 }
 
 // spooled says where it went wrong, if it did.
@@ -74,90 +80,84 @@ func spooled(err error) error {
 	return fmt.Errorf("audit spool: %w", err)
 }
 
-func (l *Log) adopt() error {
-	left, err := l.spool.list("open-*.json")
-	if err != nil {
-		return err
+// update changes the spool and saves it.
+func (l *Log) update(change func(*spool)) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	change(&l.spool)
+	for ; len(l.spool.Backlog) > maxBacklog; l.spool.Backlog = l.spool.Backlog[1:] {
+		r := l.spool.Backlog[0]
+		l.cfg.Log.Error("dropped the oldest audit record, because too many wait; let the service push "+Ref,
+			"cluster", r.Cluster, "commit", r.Commit, "result", r.Result, "author", r.Author, "reason", r.Reason, "began", r.Began)
 	}
-	ended, err := l.spool.list("wait-*.json")
-	if err != nil {
-		return err
-	}
-	for _, r := range left {
-		if slices.ContainsFunc(ended, func(done Record) bool { return done.ID == r.ID }) {
-			err = durable.Remove(l.spool.open(r.Cluster))
-		} else {
-			err = l.interrupt(r, "the service stopped in the middle of this reconcile; each of its steps may have happened")
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return spooled(l.cfg.State.Save(l.spool))
 }
 
-// interrupt makes a record of a reconcile that was begun.
-func (l *Log) interrupt(r Record, reason string) error {
-	r.Result, r.Reason, r.Ended = Interrupted, reason, r.Began
-	r = r.tidy()
-	if err := durable.WriteJSON(l.spool.waiting(r.ID), r); err != nil {
-		return err
-	}
-	return durable.Remove(l.spool.open(r.Cluster))
+// interrupt makes a record of the cluster's reconcile, if one was begun.
+func (l *Log) interrupt(cluster, reason string) (begun bool, err error) {
+	err = l.update(func(s *spool) {
+		var r Record
+		if r, begun = s.InProgress[cluster]; !begun {
+			return
+		}
+		delete(s.InProgress, cluster)
+		if r.addressed() != nil {
+			return // it could never be pushed, and would block the records behind it
+		}
+		r.Result, r.Reason, r.Ended = Interrupted, reason, r.Began
+		s.enqueue(r.tidy())
+	})
+	return begun, err
 }
 
 // Interrupt ends a reconcile of which it is unknown how far it came. If it had begun nothing, it leaves no record.
 func (l *Log) Interrupt(ctx context.Context, cluster, reason string) error {
-	l.mu.Lock()
-	begun, err := l.spool.list(filepath.Base(l.spool.open(cluster)))
-	for _, r := range begun {
-		err = errors.Join(err, l.interrupt(r, reason))
-	}
-	l.mu.Unlock()
-	if err != nil || len(begun) == 0 {
-		return spooled(err)
+	if begun, err := l.interrupt(cluster, reason); err != nil || !begun {
+		return err
 	}
 	return l.Flush(ctx)
 }
 
-// Begin notes durably that a reconcile is about to change its cluster, so that it leaves a record even if
-// the process is killed in the middle. Record or Forget ends it.
+// Begin notes that a reconcile is about to change its cluster, and returns once the state store has that, so that it
+// leaves a record even if the process is killed in the middle. Record or Forget ends it.
 func (l *Log) Begin(r Record) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return spooled(durable.WriteJSON(l.spool.open(r.Cluster), l.complete(r)))
+	err := l.update(func(s *spool) {
+		s.InProgress[r.Cluster] = l.complete(r)
+	})
+	if err != nil {
+		return err
+	}
+	return spooled(l.cfg.State.Flush())
 }
 
 // Forget ends a reconcile that neither changed nor refused anything.
 func (l *Log) Forget(cluster string) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return spooled(durable.Remove(l.spool.open(cluster)))
+	return l.update(func(s *spool) {
+		delete(s.InProgress, cluster)
+	})
 }
 
-// Record ends a reconcile with its record, which is durable when it returns; if it could not be pushed the
+// Record ends a reconcile with its record, which is saved when it returns; if it could not be pushed the
 // error is ErrDeferred with the cause. What was refused word for word as by the cluster's last record
 // is not recorded again: it would be, at every check for drift.
 func (l *Log) Record(ctx context.Context, r Record) error {
-	if err := l.keep(r); err != nil {
+	if err := l.finish(r); err != nil {
 		return err
 	}
 	return l.Flush(ctx)
 }
 
-// Tell puts something on record that is no reconcile, as Record does, whether or not a reconcile goes on meanwhile.
-func (l *Log) Tell(ctx context.Context, r Record) error {
+// Append adds a record that is no reconcile, whether or not a reconcile goes on meanwhile. It returns once the state store
+// has it; [Log.Flush] pushes it. A record with the ID of a recent one is not written again.
+func (l *Log) Append(r Record) error {
 	r = l.complete(r)
-	err := r.addressed()
-	if err == nil {
-		l.mu.Lock()
-		err = spooled(durable.WriteJSON(l.spool.waiting(r.ID), r))
-		l.mu.Unlock()
-	}
-	if err != nil {
+	if err := r.addressed(); err != nil {
 		return err
 	}
-	return l.Flush(ctx)
+	if err := l.update(func(s *spool) { s.enqueue(r) }); err != nil {
+		return err
+	}
+	return spooled(l.cfg.State.Flush())
 }
 
 // Home is where the newest record of a cluster says that it lives; empty if none does.
@@ -180,7 +180,7 @@ func (l *Log) Home(ctx context.Context, cluster string) (Home, error) {
 // Records that wait to be pushed count, too. Refusals, repairs and upkeep do not.
 func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (int, error) {
 	l.mu.Lock()
-	all, unread := l.spool.list("wait-*.json") // before the notes, to which they may move meanwhile
+	all := slices.Clone(l.spool.Backlog) // before the notes, to which they may move meanwhile
 	l.mu.Unlock()
 	err := l.cfg.Write(ctx, func(t Tree) error { // and changes nothing
 		w, err := head(t, cluster)
@@ -198,7 +198,7 @@ func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (i
 			}
 		}
 	}
-	return len(changed), errors.Join(unread, err)
+	return len(changed), err
 }
 
 // addressed says why there is no place for the record.
@@ -212,23 +212,22 @@ func (r Record) addressed() error {
 	return nil
 }
 
-func (l *Log) keep(r Record) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if begun, err := l.spool.list(filepath.Base(l.spool.open(r.Cluster))); err == nil && len(begun) > 0 {
-		r.ID = begun[0].ID // after a crash both are recognised as one record
-	}
-	r = l.complete(r)
+// finish moves a reconcile to the backlog.
+func (l *Log) finish(r Record) error {
 	if err := r.addressed(); err != nil {
 		return err
 	}
-	if essence := r.essence(); r.changed() || l.heads[r.Cluster].Essence != essence {
-		if err := durable.WriteJSON(l.spool.waiting(r.ID), r); err != nil {
-			return spooled(err)
+	return l.update(func(s *spool) {
+		r.ID = cmp.Or(s.InProgress[r.Cluster].ID, r.ID)
+		r = l.complete(r)
+		delete(s.InProgress, r.Cluster)
+		head, fingerprint := s.Heads[r.Cluster], r.fingerprint()
+		if !r.changed() && head.Fingerprint == fingerprint {
+			return
 		}
-		l.heads[r.Cluster] = known{l.heads[r.Cluster].Link, essence}
-	}
-	return spooled(durable.Remove(l.spool.open(r.Cluster)))
+		s.Heads[r.Cluster] = clusterHead{head.Link, fingerprint}
+		s.enqueue(r)
+	})
 }
 
 // complete fills in what the caller need not know.
@@ -243,12 +242,12 @@ func (l *Log) Flush(ctx context.Context) error {
 	defer l.push.Unlock()
 	for {
 		l.mu.Lock()
-		waiting, err := l.spool.list("wait-*.json")
+		waiting := slices.Clone(l.spool.Backlog[:min(len(l.spool.Backlog), batch)])
 		l.mu.Unlock()
-		if err != nil || len(waiting) == 0 {
-			return spooled(err)
+		if len(waiting) == 0 {
+			return nil
 		}
-		if err := l.send(ctx, waiting[:min(len(waiting), batch)]); err != nil {
+		if err := l.send(ctx, waiting); err != nil {
 			return err
 		}
 	}
@@ -257,7 +256,7 @@ func (l *Log) Flush(ctx context.Context) error {
 // send pushes the records in one commit of the notes, and only then forgets them here.
 func (l *Log) send(ctx context.Context, waiting []Record) error {
 	l.mu.Lock()
-	heads := maps.Clone(l.heads)
+	heads := maps.Clone(l.spool.Heads)
 	l.mu.Unlock()
 	var sent []written
 	var gone []Finding
@@ -271,11 +270,11 @@ func (l *Log) send(ctx context.Context, waiting []Record) error {
 	for _, f := range gone {
 		l.cfg.Tampered(f)
 	}
-	return l.settle(sent)
+	return l.markPushed(sent)
 }
 
 // seal puts the records into the tree, each behind the cluster's others.
-func seal(t Tree, waiting []Record, heads map[string]known) (sent []written, gone []Finding, err error) {
+func seal(t Tree, waiting []Record, heads map[string]clusterHead) (sent []written, gone []Finding, err error) {
 	heads = maps.Clone(heads)
 	for _, r := range waiting {
 		l := heads[r.Cluster].Link
@@ -289,23 +288,19 @@ func seal(t Tree, waiting []Record, heads map[string]known) (sent []written, gon
 			return nil, nil, fmt.Errorf("append to the trail of %s: %w", r.Cluster, err)
 		}
 		sent = append(sent, w)
-		heads[r.Cluster] = known{Link: *w.link()}
+		heads[r.Cluster] = clusterHead{Link: *w.link()}
 	}
 	return sent, gone, nil
 }
 
-// settle remembers what was pushed, and takes it out of the folder.
-func (l *Log) settle(sent []written) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, w := range sent {
-		l.heads[w.Cluster] = known{*w.link(), l.heads[w.Cluster].Essence}
-	}
-	err := durable.WriteJSON(l.spool.heads(), l.heads)
-	for _, w := range sent {
-		if err == nil {
-			err = durable.Remove(l.spool.waiting(w.ID))
+// markPushed takes the records out of the backlog.
+func (l *Log) markPushed(sent []written) error {
+	return l.update(func(s *spool) {
+		for _, w := range sent {
+			if head := s.Heads[w.Cluster]; w.Sequence >= head.Link.Sequence { // else it was pushed before
+				s.Heads[w.Cluster] = clusterHead{*w.link(), head.Fingerprint}
+			}
+			s.Backlog = slices.DeleteFunc(s.Backlog, func(r Record) bool { return r.ID == w.ID })
 		}
-	}
-	return spooled(err)
+	})
 }

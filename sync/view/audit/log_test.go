@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/view/audit"
 )
@@ -62,7 +64,7 @@ func (u upstream) log(dir, holder string, tampered func(audit.Finding)) *audit.L
 		tampered = func(audit.Finding) {}
 	}
 	l, err := audit.Open(audit.Config{
-		Dir: dir, Holder: holder, Version: "1.0", Tampered: tampered,
+		State: statetest.Document(u.t, filepath.Join(dir, "audit.json")), Holder: holder, Version: "1.0", Tampered: tampered,
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return repo.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
@@ -226,8 +228,8 @@ func TestWhatCannotBePushedIsKeptOverARestart(t *testing.T) {
 	if n := len(told(u.trail())); n != 41 {
 		t.Errorf("%d records, want 41", n)
 	}
-	if left, err := filepath.Glob(filepath.Join(state, "wait-*")); err != nil || len(left) > 0 {
-		t.Errorf("left in the spool: %v, %v", left, err)
+	if left, err := os.ReadFile(filepath.Join(state, "audit.json")); err != nil || strings.Contains(string(left), "backlog") {
+		t.Errorf("left in the spool: %s, %v", left, err)
 	}
 }
 
@@ -245,7 +247,7 @@ func TestAPushWhoseAnswerWasLostIsNotMadeTwice(t *testing.T) {
 	if err := os.Rename(u.dir+"-away", u.dir); err != nil {
 		t.Fatal(err)
 	}
-	kept, err := filepath.Glob(filepath.Join(state, "wait-*"))
+	kept, err := filepath.Glob(filepath.Join(state, "audit.json"))
 	if err != nil || len(kept) != 1 {
 		t.Fatal(kept, err)
 	}
@@ -346,18 +348,39 @@ func TestTheServiceNoticesThatTheNotesWereRewritten(t *testing.T) {
 	u.wantFindings("record 2 of ha.example.com is missing")
 }
 
-func TestADamagedSpoolFileIsSetAside(t *testing.T) {
+func TestTheBacklogKeepsItsRecordsWhenTheirStepsNoLongerFit(t *testing.T) {
 	u := newUpstream(t)
-	state := t.TempDir()
-	l := u.log(state, "a/1", nil)
-	if err := os.WriteFile(filepath.Join(state, "wait-x.json"), []byte("{"), 0o600); err != nil {
+	l := u.log(t.TempDir(), "a/1", nil)
+	if err := os.Rename(u.dir, u.dir+"-away"); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Flush(t.Context()); err == nil || !strings.Contains(err.Error(), "wait-x.json.damaged is no record") {
-		t.Errorf("with a damaged file: %v", err)
+	const records = 20 // of 300 kB each
+	for n := range records {
+		r := reconcile("ha.example.com", u.first, n)
+		r.Steps = slices.Repeat([]audit.Step{{Ref: strings.Repeat("x", 290), Reason: strings.Repeat("y", 290), State: "done"}}, 500)
+		if err := l.Record(t.Context(), r); !errors.Is(err, audit.ErrDeferred) {
+			t.Fatal(err)
+		}
 	}
-	record(t, l, reconcile("ha.example.com", u.first, 0))
+	if err := errors.Join(os.Rename(u.dir+"-away", u.dir), l.Flush(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	if got := u.trail().Records(); len(got) != records || got[0].Omitted != 500 || len(got[records-1].Steps) != 500 {
+		t.Errorf("%d records; the first omits %d steps", len(got), got[0].Omitted)
+	}
+}
+
+func TestACommandAuditedLateIsNoSecondWriter(t *testing.T) {
+	u := newUpstream(t)
+	record(t, u.log(t.TempDir(), "a/1", nil), reconcile("ha.example.com", u.first, 5))
+	pause := audit.Record{ID: "event", Cluster: "ha.example.com", Commit: u.first, Result: audit.Command, Began: noon, Ended: noon}
+	next := u.log(t.TempDir(), "b/2", nil)
+	if err := errors.Join(next.Append(pause), next.Flush(t.Context()), next.Append(pause), next.Flush(t.Context())); err != nil {
+		t.Fatal(err)
+	}
 	u.wantFindings()
+	record(t, next, reconcile("ha.example.com", u.first, 4))
+	u.wantFindings("record 3 of ha.example.com began before record 1 ended, and another service wrote it (b/2, a/1): two worked on the cluster at once")
 }
 
 func TestARecordOfNoClusterOrNoCommitIsRefused(t *testing.T) {
@@ -379,9 +402,9 @@ func TestAnOrderIsOnRecordWhileAReconcileGoesOn(t *testing.T) {
 	if err := l.Begin(changed); err != nil {
 		t.Fatal(err)
 	}
-	order := audit.Record{Cluster: "ha.example.com", Commit: u.second, Author: "bob", PullRequest: "#7", Trigger: "comment", Result: audit.Ordered, Reason: "pause the shop is open", Began: noon, Ended: noon}
+	order := audit.Record{Cluster: "ha.example.com", Commit: u.second, Author: "bob", PullRequest: "#7", Trigger: "comment", Result: audit.Command, Reason: "pause the shop is open", Began: noon, Ended: noon}
 	for range 2 {
-		if err := l.Tell(t.Context(), order); err != nil {
+		if err := l.Append(order); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -393,11 +416,11 @@ func TestAnOrderIsOnRecordWhileAReconcileGoesOn(t *testing.T) {
 	for _, r := range u.trail().Records() {
 		got = append(got, fmt.Sprintf("%d %s %s %s", r.Sequence, r.Result, r.Author, r.Reason))
 	}
-	if len(got) != 3 || !strings.Contains(strings.Join(got, "\n"), "1 ordered bob pause the shop is open") {
+	if len(got) != 3 || !strings.Contains(strings.Join(got, "\n"), "1 command bob pause the shop is open") {
 		t.Errorf("records: %q", got)
 	}
 	order.Cluster = "../x"
-	if err := l.Tell(t.Context(), order); err == nil {
+	if err := l.Append(order); err == nil {
 		t.Error("it is on record under a name that is none")
 	}
 	if err := l.Flush(t.Context()); err != nil {

@@ -42,8 +42,8 @@ const (
 	Changed Result = "changed"
 	// Noticed is no reconcile: something became of the branch that operators should be able to look up.
 	Noticed Result = "noticed"
-	// Ordered is no reconcile either: a person ordered something in a comment.
-	Ordered Result = "ordered"
+	// Command is no reconcile either: a user paused, resumed, approved or asked for a rolling update.
+	Command Result = "command"
 )
 
 // A Record is what one reconcile did. Its fields are all that ever goes into the trail: no value of a
@@ -169,8 +169,8 @@ func (r Record) changed() bool {
 	return slices.ContainsFunc(r.Steps, done) || r.Result == Changed || r.Result == Interrupted
 }
 
-// essence stands for what the record says, apart from when and by whom it is said.
-func (r Record) essence() string {
+// fingerprint stands for what the record says, apart from when and by whom it is said.
+func (r Record) fingerprint() string {
 	r = r.tidy()
 	r.ID, r.Sequence, r.Previous, r.After, r.Trigger = "", 0, "", nil, ""
 	r.Began, r.Ended, r.Version, r.Holder = time.Time{}, time.Time{}, "", ""

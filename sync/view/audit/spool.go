@@ -2,42 +2,46 @@ package audit
 
 import (
 	"cmp"
-	"path/filepath"
+	"encoding/json"
 	"slices"
 	"strings"
-
-	"github.com/quorate/quorate/internal/durable"
 )
 
-// spool is a folder with what is not pushed yet. Every file is durable, so that a
-// crash at any moment leaves it whole or not there.
-//
-//	open-HASH.json   the reconcile of a cluster that is in progress
-//	wait-ID.json     a record that waits to be pushed
-//	heads.json       the newest record of each cluster that this service pushed
-type spool struct{ dir string }
+// The backlog grows while the repository refuses notes, and must stay readable in one request. Beyond maxBacklogSteps
+// bytes of steps, older records keep only the number of theirs. Beyond maxBacklog records, the oldest are dropped.
+const (
+	maxBacklogSteps = 1 << 20
+	maxBacklog      = 1000
+)
 
-func (s spool) open(cluster string) string {
-	return filepath.Join(s.dir, "open-"+hash([]byte(cluster))[:24]+".json")
+// spool is the document with what is not pushed yet.
+type spool struct {
+	// InProgress has the running reconcile of each cluster.
+	InProgress map[string]Record `json:"inProgress"`
+	// Backlog are the records that wait to be pushed, oldest first.
+	Backlog []Record `json:"backlog,omitempty"`
+	// Heads has the newest record of each cluster that this service pushed.
+	Heads map[string]clusterHead `json:"heads"`
 }
 
-func (s spool) waiting(id string) string {
-	return filepath.Join(s.dir, "wait-"+hash([]byte(id))[:24]+".json")
+// clusterHead is what this service remembers of a cluster's newest record.
+type clusterHead struct {
+	Link Link `json:"link"`
+	// Fingerprint identifies the content of the record, to recognise a repeated refusal.
+	Fingerprint string `json:"fingerprint"`
 }
 
-func (s spool) heads() string { return filepath.Join(s.dir, "heads.json") }
-
-// list reads the records of a pattern, oldest first.
-func (s spool) list(pattern string) ([]Record, error) {
-	all, err := durable.ReadAll(filepath.Join(s.dir, pattern), func(_ string, r Record) bool { return r.ID != "" })
-	slices.SortFunc(all, func(a, b Record) int {
+// enqueue adds a record, or replaces the one with its ID.
+func (s *spool) enqueue(r Record) {
+	s.Backlog = append(slices.DeleteFunc(s.Backlog, func(old Record) bool { return old.ID == r.ID }), r)
+	slices.SortFunc(s.Backlog, func(a, b Record) int {
 		return cmp.Or(a.Ended.Compare(b.Ended), a.Began.Compare(b.Began), strings.Compare(a.ID, b.ID))
 	})
-	return all, err
-}
-
-// known is what this service remembers of a cluster's newest record.
-type known struct {
-	Link    Link   `json:"link"`
-	Essence string `json:"essence"`
+	size := 0
+	for i, old := range slices.Backward(s.Backlog) {
+		steps, _ := json.Marshal(old.Steps) // they have no field that could fail
+		if size += len(steps); size > maxBacklogSteps {
+			s.Backlog[i].Steps, s.Backlog[i].Omitted = nil, old.Omitted+len(old.Steps)
+		}
+	}
 }

@@ -100,7 +100,7 @@ func (v *verifier) read() {
 // chain checks the records of one cluster.
 func (v *verifier) chain(cluster string, chain []written) {
 	ids := map[string]int{}
-	before := written{}
+	var before, lastReconcile written
 	for _, w := range chain {
 		v.gap(cluster, before.Sequence+1, w.Sequence-1)
 		if before.Sequence == w.Sequence-1 && w.Previous != before.SHA256 {
@@ -112,7 +112,10 @@ func (v *verifier) chain(cluster string, chain []written) {
 		if v.trail.Has != nil && w.Commit != "" && !v.trail.Has(w.Commit) {
 			v.finding(cluster, w.Sequence, "record %d of %s is about commit %.12s, which is not in this clone", w.Sequence, cluster, w.Commit)
 		}
-		v.times(before, w)
+		if w.Result != Command { // it has the time at which it was given, perhaps long before it was recorded
+			v.times(lastReconcile, w)
+			lastReconcile = w
+		}
 		ids[w.ID] = w.Sequence
 		before = w
 	}

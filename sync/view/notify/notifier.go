@@ -11,10 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/sync/reconcile"
-
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/state"
 )
 
 const (
@@ -43,8 +42,8 @@ var ErrRefused = errors.New("refused")
 // Config is what a [Notifier] works with.
 type Config struct {
 	Receivers []Receiver
-	// File keeps what was said and what must still be sent, over restarts.
-	File string
+	// State holds what was sent and what must still be sent, over restarts.
+	State *state.Document
 	// Page is the address of the page about a commit of a cluster; nil if there are none.
 	Page func(cluster, commit string) string
 	// Told, if set, hears what became of each notice at each receiver.
@@ -58,8 +57,8 @@ type Notifier struct {
 	cfg  Config
 	wake chan struct{} // holds one if there is something new to send
 
-	mu   sync.Mutex
-	kept kept
+	mu    sync.Mutex
+	saved savedState
 }
 
 // New takes up what an earlier process remembered, and what it could not send.
@@ -67,16 +66,16 @@ func New(c Config) *Notifier {
 	if c.Told == nil {
 		c.Told = func(string, bool) {}
 	}
-	k := load(c.File)
+	k := load(c.State)
 	var names []string
 	for i, r := range c.Receivers {
 		names = append(names, name(i, r))
 	}
-	maps.DeleteFunc(k.Outbox, func(name string, _ []parcel) bool { return !slices.Contains(names, name) })
-	return &Notifier{cfg: c, wake: make(chan struct{}, 1), kept: k}
+	maps.DeleteFunc(k.Outbox, func(name string, _ []queuedNotice) bool { return !slices.Contains(names, name) })
+	return &Notifier{cfg: c, wake: make(chan struct{}, 1), saved: k}
 }
 
-// Reconciled hears how a reconcile ended. It does not wait for delivery, but the notification is on disk
+// Reconciled hears how a reconcile ended. It does not wait for delivery, but the notification is saved
 // when it returns.
 func (n *Notifier) Reconciled(cluster, commit string, r reconcile.Result) {
 	cause, ok := CauseOf(r)
@@ -85,7 +84,7 @@ func (n *Notifier) Reconciled(cluster, commit string, r reconcile.Result) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	notice, tell := n.kept.Said.hear(cluster, cause, time.Now())
+	notice, tell := n.saved.Clusters.observe(cluster, cause, time.Now())
 	if tell {
 		notice.Commit = commit
 		if n.cfg.Page != nil {
@@ -99,12 +98,12 @@ func (n *Notifier) Reconciled(cluster, commit string, r reconcile.Result) {
 // enqueue makes place by giving up the oldest.
 func (n *Notifier) enqueue(notice Notice) {
 	for i, r := range n.cfg.Receivers {
-		waiting := append(n.kept.Outbox[name(i, r)], parcel{notice, time.Now()})
+		waiting := append(n.saved.Outbox[name(i, r)], queuedNotice{notice, time.Now()})
 		if len(waiting) > queued {
 			n.cfg.Log.Warn("too many notifications wait; one is given up", "service", r.Service(), "cluster", waiting[0].Notice.Cluster, "kind", waiting[0].Notice.Kind)
 			waiting = waiting[1:]
 		}
-		n.kept.Outbox[name(i, r)] = waiting
+		n.saved.Outbox[name(i, r)] = waiting
 	}
 	select {
 	case n.wake <- struct{}{}:
@@ -113,7 +112,7 @@ func (n *Notifier) enqueue(notice Notice) {
 }
 
 func (n *Notifier) save() {
-	if err := durable.WriteJSON(n.cfg.File, n.kept); err != nil {
+	if err := n.cfg.State.Save(n.saved); err != nil {
 		n.cfg.Log.Warn("a restart may send notifications again, or not at all", "error", fmt.Errorf("what was notified: %w", err))
 	}
 }
@@ -148,21 +147,21 @@ func (n *Notifier) round(ctx context.Context) (left bool) {
 	all.Wait()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return len(n.kept.Outbox) > 0
+	return len(n.saved.Outbox) > 0
 }
 
 // deliver sends what waits for one receiver in its order, and stops at the first notice that it does not take:
 // that something is over is not said before that it began.
 func (n *Notifier) deliver(ctx context.Context, r Receiver, to string) {
 	n.mu.Lock()
-	waiting := slices.Clone(n.kept.Outbox[to])
+	waiting := slices.Clone(n.saved.Outbox[to])
 	n.mu.Unlock()
 	for _, p := range waiting {
 		// An attempt that began is finished also while the service stops.
 		attempt, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendLimit)
 		err := r.Send(attempt, p.Notice)
 		cancel()
-		final := err == nil || errors.Is(err, ErrRefused) || time.Since(p.Posted) > trying
+		final := err == nil || errors.Is(err, ErrRefused) || time.Since(p.Queued) > trying
 		if err != nil {
 			n.cfg.Log.Warn("a notification was not sent", "service", r.Service(), "cluster", p.Notice.Cluster, "kind", p.Notice.Kind, "givenUp", final, "error", err)
 		}
@@ -178,12 +177,12 @@ func (n *Notifier) deliver(ctx context.Context, r Receiver, to string) {
 }
 
 // done takes a notice out of what waits for a receiver. A process that is killed before that sends it twice.
-func (n *Notifier) done(p parcel, to string) {
+func (n *Notifier) done(p queuedNotice, to string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.kept.Outbox[to] = slices.DeleteFunc(n.kept.Outbox[to], func(other parcel) bool { return other.Notice == p.Notice })
-	if len(n.kept.Outbox[to]) == 0 {
-		delete(n.kept.Outbox, to)
+	n.saved.Outbox[to] = slices.DeleteFunc(n.saved.Outbox[to], func(other queuedNotice) bool { return other.Notice == p.Notice })
+	if len(n.saved.Outbox[to]) == 0 {
+		delete(n.saved.Outbox, to)
 	}
 	n.save()
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/topology"
@@ -58,14 +59,14 @@ func failingAt(group string) reconcile.Result {
 }
 
 // said plays passes a minute apart, and is what people are told in between.
-func said(m memory, reconciles ...reconcile.Result) []string {
+func said(m incidents, reconciles ...reconcile.Result) []string {
 	var all []string
 	for i, r := range reconciles {
 		c, ok := CauseOf(r)
 		if !ok {
 			continue
 		}
-		if n, tell := m.hear(ha, c, noon.Add(time.Duration(i)*time.Minute)); tell {
+		if n, tell := m.observe(ha, c, noon.Add(time.Duration(i)*time.Minute)); tell {
 			n.Code, n.Remedy = "", "" // the test of the receivers has them
 			_, body := n.text()
 			all = append(all, string(n.Kind)+" | "+body)
@@ -93,7 +94,7 @@ func TestACauseIsSaidOnceAndOnceMoreWhenItIsOver(t *testing.T) {
 		"one group, and then the next":    {[]reconcile.Result{failingAt("nodes-1"), failingAt("nodes-1"), failingAt("nodes-2")}, []string{"failed | autoscaling-group/nodes-1: no", "failed | autoscaling-group/nodes-2: no"}},
 		"failures apart":                  {[]reconcile.Result{broken, fine, broken, fine}, nil},
 	} {
-		if d := cmp.Diff(c.want, said(memory{}, c.reconciles...)); d != "" {
+		if d := cmp.Diff(c.want, said(incidents{}, c.reconciles...)); d != "" {
 			t.Errorf("%s (-want +said):\n%s", name, d)
 		}
 	}
@@ -147,7 +148,7 @@ func notifier(t *testing.T, receivers []Receiver, file string, log io.Writer) (*
 	t.Helper()
 	outcomes := &told{}
 	n := New(Config{
-		Receivers: receivers, File: file, Told: outcomes.hear, Log: slog.New(slog.NewTextHandler(log, nil)),
+		Receivers: receivers, State: statetest.Document(t, file), Told: outcomes.hear, Log: slog.New(slog.NewTextHandler(log, nil)),
 		Page: func(cluster, commit string) string { return "https://q.example.com/runs/" + cluster + "/" + commit },
 	})
 	return n, outcomes
@@ -305,7 +306,7 @@ func TestNothingWaitsForAReceiverThatWasTakenOffTheList(t *testing.T) {
 	n.Reconciled(ha, "abc", halted)
 	n, _ = notifier(t, []Receiver{&pager{}}, file, t.Output())
 	if left := n.round(t.Context()); left {
-		t.Errorf("it waits: %v", n.kept.Outbox)
+		t.Errorf("it waits: %v", n.saved.Outbox)
 	}
 }
 
@@ -317,7 +318,7 @@ func TestTheOldestNoticeGivesWay(t *testing.T) {
 	for i := range queued + 1 {
 		n.Reconciled(fmt.Sprint("cluster-", i), "abc", halted)
 	}
-	if waiting := n.kept.Outbox[name(0, p)]; len(waiting) != queued || waiting[0].Notice.Cluster != "cluster-1" || !strings.Contains(log.String(), "cluster-0") {
+	if waiting := n.saved.Outbox[name(0, p)]; len(waiting) != queued || waiting[0].Notice.Cluster != "cluster-1" || !strings.Contains(log.String(), "cluster-0") {
 		t.Errorf("%d wait, the first about %s; log: %s", len(waiting), waiting[0].Notice.Cluster, log.String())
 	}
 }

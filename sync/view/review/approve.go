@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
@@ -24,7 +25,7 @@ func (h hearing) mayApprove(who string) string {
 	return ""
 }
 
-func (s *Service) approve(ctx context.Context, h hearing, c host.Comment, order command) (string, error) {
+func (s *Service) approve(ctx context.Context, h hearing, c host.Comment, cmd command) (string, error) {
 	saw, why := h.shownTo(c)
 	if own := h.mayApprove(c.Author); own != "" {
 		why = own
@@ -35,21 +36,21 @@ func (s *Service) approve(ctx context.Context, h hearing, c host.Comment, order 
 	if unseen := saw.lacks(h.p.clusters()); len(unseen) > 0 {
 		return fmt.Sprintf("there is no plan of %s that could be carried out; approve of it when there is one.", spans(unseen)), nil
 	}
-	if err := s.note(h, Approval{By: c.Author, At: c.At, Comment: c.ID}, saw); err != nil {
+	if err := s.note(h, approval.Approval{By: c.Author, At: c.At, Comment: c.ID}, saw); err != nil {
 		return "", err
 	}
-	if err := s.record(ctx, h, c, order, h.p.clusters()...); err != nil {
+	if err := s.audit(ctx, h, c, cmd, h.p.clusters()...); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("approved of %s at `%.12s`. It counts for these manifests and no others, while your comment stands as it is.", spans(h.p.clusters()), h.pr.Head), nil
 }
 
 // note keeps an approval of everything that the pull request touches.
-func (s *Service) note(h hearing, a Approval, saw shown) error {
+func (s *Service) note(h hearing, a approval.Approval, saw shown) error {
 	for _, ch := range h.p.touched.changes {
 		a.Cluster, a.Manifest, a.Plan = ch.name, ch.want.Digest, saw.plans[ch.name]
-		a.Pull, a.Head, a.Author = h.pr.Number, h.pr.Head, h.pr.Author
-		if err := s.cfg.Orders.approve(a); err != nil {
+		a.PullRequest, a.Head, a.Author = h.pr.Number, h.pr.Head, h.pr.Author
+		if err := s.cfg.Approvals.Add(a); err != nil {
 			return err
 		}
 	}
@@ -88,7 +89,7 @@ func (s *Service) takeApprovals(ctx context.Context, h hearing, comments []host.
 		if why != "" {
 			saw = shown{} // they saw the files, and no plan
 		}
-		if err := s.note(h, Approval{By: r.Author, At: r.At}, saw); err != nil {
+		if err := s.note(h, approval.Approval{By: r.Author, At: r.At}, saw); err != nil {
 			return err
 		}
 	}
@@ -99,15 +100,15 @@ func (s *Service) takeApprovals(ctx context.Context, h hearing, comments []host.
 // gone or says something else, the review was withdrawn, changes were asked for since, or who gave it may no
 // longer write.
 func (s *Service) recall(h hearing, comments []host.Comment, reviews []host.Review, role func(string) (host.Role, error)) error {
-	for _, a := range s.cfg.Orders.of(h.pr.Number) {
+	for _, a := range s.cfg.Approvals.ForPullRequest(h.pr.Number) {
 		may, err := role(a.By)
 		if err != nil {
 			return err
 		}
-		if may >= host.Write && a.stands(comments, reviews) {
+		if may >= host.Write && stillValid(a, comments, reviews) {
 			continue
 		}
-		if err := s.cfg.Orders.withdraw(a); err != nil {
+		if err := s.cfg.Approvals.Remove(a); err != nil {
 			return err
 		}
 		s.cfg.Log.Info("approval taken back", "number", h.pr.Number, "by", a.By, "cluster", a.Cluster)
@@ -115,7 +116,7 @@ func (s *Service) recall(h hearing, comments []host.Comment, reviews []host.Revi
 	return nil
 }
 
-func (a Approval) stands(comments []host.Comment, reviews []host.Review) bool {
+func stillValid(a approval.Approval, comments []host.Comment, reviews []host.Review) bool {
 	given := slices.ContainsFunc(comments, func(c host.Comment) bool {
 		return a.Comment == c.ID && !c.Edited && strings.EqualFold(c.Author, a.By)
 	})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -16,10 +17,13 @@ import (
 // maxGoodbyes is how often it is tried to hear what was said before a pull request was closed.
 const maxGoodbyes = 20
 
+// maxTracked bounds the open pull requests that are saved: strangers can open any number.
+const maxTracked = 2000
+
 // endClosed ends what was begun on pull requests that are no longer open, also those that were closed while no
 // service ran: earlier comments are still read, and no status stays pending.
 func (s *Service) endClosed(ctx context.Context, open map[int]host.PullRequest) {
-	for number, pr := range s.cfg.Orders.followed() {
+	for number, pr := range s.tracked {
 		if _, still := open[number]; still {
 			continue
 		}
@@ -42,12 +46,13 @@ func (s *Service) endClosed(ctx context.Context, open map[int]host.PullRequest) 
 func (s *Service) forget(number int) {
 	delete(s.pulls, number)
 	s.schedule.Settles(strconv.Itoa(number))
-	if err := s.cfg.Orders.unfollow(number); err != nil {
+	delete(s.tracked, number)
+	if err := s.cfg.State.Save(s.tracked); err != nil {
 		s.cfg.Log.Warn("closed pull request", "number", number, "error", err)
 	}
 }
 
-// goodbye hears a pull request as it was checked last. Its commits are here; where it was merged to is not
+// goodbye hears a pull request as it was checked last. Where it was merged to is not
 // checked, for there everything of it is done.
 func (s *Service) goodbye(ctx context.Context, pr host.PullRequest) error {
 	p := cmp.Or(s.pulls[pr.Number], &pull{})
@@ -55,13 +60,19 @@ func (s *Service) goodbye(ctx context.Context, pr host.PullRequest) error {
 		p = &pull{goodbyes: p.goodbyes}
 		s.pulls[pr.Number] = p
 		var err error
-		if p.touched, err = s.between(pr); err != nil {
+		if p.touched, err = s.between(pr); err != nil { // the mirror may be new
+			for _, ref := range []string{pr.HeadRef, "refs/heads/" + pr.Base} {
+				_, _ = s.cfg.Repository.Fetch(ctx, ref) // the head may be on the branch by now, and its ref gone
+			}
+			p.touched, err = s.between(pr)
+		}
+		if err != nil {
 			return err
 		}
 		p.seen = pr
 	}
 	p.closed = true
-	return s.obey(ctx, pr, p)
+	return s.runCommands(ctx, pr, p)
 }
 
 // endPending gives a final status to abandoned plans.
@@ -80,34 +91,12 @@ func (s *Service) endPending(ctx context.Context, open map[int]host.PullRequest)
 	}
 }
 
-// follow remembers that a pull request is open, and how it was checked last.
-func (o *Orders) follow(pr host.PullRequest) error {
-	pr.Updated = pr.Updated.UTC().Round(0)
-	o.mu.Lock()
-	known := o.all.Open[pr.Number]
-	o.mu.Unlock()
-	known.Updated = pr.Updated // of which nothing depends
-	if known == pr {
+// track saves an open pull request as it was checked last.
+func (s *Service) track(pr host.PullRequest) error {
+	pr.Updated = time.Time{} // it changes with every comment, and nothing depends on it
+	if _, known := s.tracked[pr.Number]; !known && len(s.tracked) >= maxTracked {
 		return nil
 	}
-	return o.change(func(all *ordered) {
-		all.Open[pr.Number] = pr
-	})
-}
-
-func (o *Orders) unfollow(number int) error {
-	o.mu.Lock()
-	_, known := o.all.Open[number]
-	o.mu.Unlock()
-	if !known {
-		return nil
-	}
-	return o.change(func(all *ordered) { delete(all.Open, number) })
-}
-
-// followed are the pull requests that were open when they were checked last.
-func (o *Orders) followed() map[int]host.PullRequest {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return maps.Clone(o.all.Open)
+	s.tracked[pr.Number] = pr
+	return s.cfg.State.Save(s.tracked)
 }

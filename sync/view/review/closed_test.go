@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -47,13 +46,7 @@ func TestWhatWasSaidBeforeAMergeIsHeard(t *testing.T) {
 	for name, restarts := range map[string]bool{"while it runs": false, "while it does not": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d, file := proposed(t), filepath.Join(t.TempDir(), "orders.json")
-				with := func(cfg *Config) {
-					var err error
-					if cfg.Orders, err = OpenOrders(file); err != nil {
-						t.Fatal(err)
-					}
-				}
+				d, with := proposed(t), stateIn(t, t.TempDir())
 				ctx, stop := context.WithCancel(t.Context())
 				s := d.service(t, with)
 				go s.Run(ctx)
@@ -83,7 +76,7 @@ func TestWhatWasSaidBeforeAMergeIsHeard(t *testing.T) {
 				after(5 * time.Minute)
 				clusters, _ := desired.Build([]desired.File{{Name: "c.yaml", Data: []byte(text)}})
 				var by []string
-				for _, a := range s.cfg.Orders.Approvals("one.example.com", clusters[0].Digest) {
+				for _, a := range s.cfg.Approvals.ForManifest("one.example.com", clusters[0].Digest) {
 					by = append(by, a.By)
 				}
 				if got := strings.Join(by, " "); got != "ada eve" {
@@ -91,8 +84,8 @@ func TestWhatWasSaidBeforeAMergeIsHeard(t *testing.T) {
 				}
 				contains(t, "approval", d.remark(7, fmt.Sprintf("answer-%d", id)), "approved of")
 				contains(t, "plan", d.remark(7, fmt.Sprintf("answer-%d", id+1)), "the pull request is closed")
-				if got := d.looked(); got != "" || len(s.cfg.Orders.followed()) != 0 {
-					t.Errorf("AWS was checked for %q; still followed: %v", got, s.cfg.Orders.followed())
+				if got := d.looked(); got != "" || len(s.tracked) != 0 {
+					t.Errorf("AWS was checked for %q; still followed: %v", got, s.tracked)
 				}
 				stop()
 				synctest.Wait()
@@ -121,13 +114,13 @@ func TestAPlanThatIsNeverMadeDoesNotStayPending(t *testing.T) {
 	})
 }
 
-func TestOrdersAreOnRecordBeforeTheyAreAnswered(t *testing.T) {
+func TestCommandsAreAuditedBeforeTheyAreAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := proposed(t)
-		var recorded []Order
+		var recorded []Command
 		var failing error
 		d.serve(t, func(c *Config) {
-			c.Record = func(_ context.Context, o Order) error {
+			c.Audit = func(_ context.Context, o Command) error {
 				d.mu.Lock()
 				defer d.mu.Unlock()
 				if failing == nil {
@@ -144,38 +137,27 @@ func TestOrdersAreOnRecordBeforeTheyAreAnswered(t *testing.T) {
 			d.say(7, c[0], c[1])
 			after(time.Minute)
 		}
-		order := func(verb, argument, by string) Order {
-			return Order{Cluster: "one.example.com", Verb: verb, Argument: argument, By: by, Pull: "#7", Head: hash("b"), Commit: hash("a")}
+		order := func(verb, argument, by string) Command {
+			return Command{Cluster: "one.example.com", Verb: verb, Argument: argument, By: by, Pull: "#7", Head: hash("b"), Commit: hash("a")}
 		}
-		want := []Order{order("pause", "the shop is open", "bob"), order("resume", "", "bob"), order("roll", "nodes", "ada"), order("approve", "", "ada")}
+		want := []Command{order("roll", "nodes", "ada"), order("approve", "", "ada")}
 		d.mu.Lock()
 		if diff := cmp.Diff(want, recorded); diff != "" {
 			t.Errorf("-want +recorded:\n%s", diff)
 		}
 		d.mu.Unlock()
-		paused := d.say(7, "bob", "/quorate pause once more")
-		after(time.Minute)
-		contains(t, "pause", d.remark(7, fmt.Sprintf("answer-%d", paused)), "paused `one.example.com`")
 		d.mu.Lock()
-		failing = errors.New("disk full")
+		failing = errors.New("S3 is down")
 		d.mu.Unlock()
-		resumed := d.say(7, "bob", "/quorate resume")
+		answer := fmt.Sprintf("answer-%d", d.say(7, "ada", "/quorate roll nodes"))
 		after(time.Minute)
+		if got := d.remark(7, answer); got != "" {
+			t.Errorf("answered %q although it is not audited", got)
+		}
 		d.mu.Lock()
 		failing = nil
 		d.mu.Unlock()
 		after(10 * time.Minute)
-		contains(t, "resume", d.remark(7, fmt.Sprintf("answer-%d", resumed)), "`one.example.com` goes on")
-		d.mu.Lock()
-		if n := len(recorded); n != len(want)+2 || recorded[n-1].Verb != "resume" {
-			t.Errorf("recorded: %+v", recorded)
-		}
-		failing = errors.New("disk full")
-		d.mu.Unlock()
-		id := d.say(7, "bob", "/quorate pause again")
-		after(time.Minute)
-		if got := d.remark(7, fmt.Sprintf("answer-%d", id)); got != "" {
-			t.Errorf("answered %q although it is not on record", got)
-		}
+		contains(t, "roll", d.remark(7, answer), "the instances of `nodes`")
 	})
 }

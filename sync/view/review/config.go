@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // Repository is where commits are read; gitrepo.Repo is one. It should be one of its own: what strangers
@@ -35,12 +37,17 @@ type Config struct {
 	Poster commitstatus.Poster
 	// Rules finds the problems of quorate.yaml at a commit.
 	Rules func(commit string) []desired.Problem
-	// Orders stores the commands that users give in comments.
-	Orders *Orders
-	// Ordered hears that a cluster has new orders.
-	Ordered func(cluster string)
-	// Record puts an order on record before it is answered; an order that cannot be kept is tried again.
-	Record func(ctx context.Context, o Order) error
+	// State holds the open pull requests over restarts.
+	State *state.Document
+	// Approvals stores the approvals and rolling updates that users ask for.
+	Approvals *approval.Store
+	// ClusterStore opens the documents of a cluster of the branch, to pause and resume it.
+	ClusterStore func(ctx context.Context, c desired.Cluster) (*state.Store, error)
+	// OnCommand is called when a command has changed what a cluster should do.
+	OnCommand func(cluster string)
+	// Audit records a command before it is answered; after an error the command is run again. Pauses and resumes are
+	// audited from the cluster's store instead.
+	Audit func(ctx context.Context, c Command) error
 	// Show keeps the whole of a plan for reviewers, and tells where they find it, and where all plans of
 	// the commit; empty if they cannot.
 	Show func(p Page) (one, all string)
@@ -48,7 +55,7 @@ type Config struct {
 	Pending func() []commitstatus.Status
 	// Explain says in words what a cluster of the branch waits for.
 	Explain func(ctx context.Context, c desired.Cluster) (string, error)
-	// PlanOnly is for a service that carries nothing out, so that there is nothing to order but plans.
+	// PlanOnly is for a service that carries nothing out, so that there is no command but plan and explain.
 	PlanOnly bool
 	// Forks plans pull requests from forks without being asked.
 	Forks bool

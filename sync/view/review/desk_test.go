@@ -18,16 +18,21 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
 // desk is a Git host, a repository and an AWS without anything, in memory.
 type desk struct {
+	bucket statetest.Bucket
+
 	kops     sketchtest.Kops
 	mu       sync.Mutex
 	commits  map[string]map[string]string // commit → unit path, or quorate.yaml → text
@@ -348,20 +353,31 @@ func (d *desk) serve(t *testing.T, more ...func(*Config)) *Service {
 	return s
 }
 
+// stateIn makes a service keep its state in dir.
+func stateIn(t *testing.T, dir string) func(*Config) {
+	return func(cfg *Config) {
+		var err error
+		cfg.State = statetest.Document(t, filepath.Join(dir, "pull-requests.json"))
+		if cfg.Approvals, err = approval.Open(statetest.Document(t, filepath.Join(dir, "approvals.json"))); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // service is one that does not run yet.
 func (d *desk) service(t *testing.T, more ...func(*Config)) *Service {
 	t.Helper()
 	cfg := Config{
 		Host: d, Repository: d, Branch: "main", Plan: d.look, Poster: d, Log: slog.New(slog.DiscardHandler),
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
-		Rules:   func(string) []desired.Problem { return nil },
-		Ordered: func(string) {}, Record: func(context.Context, Order) error { return nil }, Show: func(Page) (string, string) { return "", "" },
+		Rules:     func(string) []desired.Problem { return nil },
+		OnCommand: func(string) {}, Audit: func(context.Context, Command) error { return nil }, Show: func(Page) (string, string) { return "", "" },
 		Pending: func() []commitstatus.Status { return nil }, Explain: func(context.Context, desired.Cluster) (string, error) { return "", nil },
 	}
-	var err error
-	if cfg.Orders, err = OpenOrders(filepath.Join(t.TempDir(), "orders.json")); err != nil {
-		t.Fatal(err)
+	cfg.ClusterStore = func(_ context.Context, c desired.Cluster) (*state.Store, error) {
+		return state.New(&d.bucket, c.Name+"/"), nil
 	}
+	stateIn(t, t.TempDir())(&cfg)
 	for _, set := range more {
 		set(&cfg)
 	}

@@ -3,14 +3,18 @@ package review
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/state"
 )
 
 const (
@@ -29,10 +33,10 @@ type hearing struct {
 	ours map[string]host.Comment
 }
 
-// obey answers each command that has no answer yet, in the order in which they were given. A command that
+// runCommands answers each command that has no answer yet, in the order in which they were given. A command that
 // was carried out and not answered, because the process ended, is carried out again: each is such that
 // this changes nothing more.
-func (s *Service) obey(ctx context.Context, pr host.PullRequest, p *pull) error {
+func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, p *pull) error {
 	ours, err := s.cfg.Host.StickyComments(ctx, pr.Number)
 	if err != nil {
 		return err
@@ -46,11 +50,11 @@ func (s *Service) obey(ctx context.Context, pr host.PullRequest, p *pull) error 
 	answers := len(ours)
 	for _, c := range comments {
 		name := fmt.Sprintf("answer-%d", c.ID)
-		order, complaint, addressed := parse(c.Body)
+		cmd, complaint, addressed := parse(c.Body)
 		if _, answered := ours[name]; !addressed || answered || answers >= maxAnswers {
 			continue
 		}
-		text, err := s.answer(ctx, h, c, order, complaint)
+		text, err := s.answer(ctx, h, c, cmd, complaint)
 		if err != nil {
 			return err
 		}
@@ -58,7 +62,7 @@ func (s *Service) obey(ctx context.Context, pr host.PullRequest, p *pull) error 
 			return err
 		}
 		answers++
-		s.cfg.Log.Info("command", "number", pr.Number, "by", c.Author, "verb", order.verb, "comment", c.ID)
+		s.cfg.Log.Info("command", "number", pr.Number, "by", c.Author, "verb", cmd.verb, "comment", c.ID)
 	}
 	if s.cfg.PlanOnly {
 		return nil
@@ -67,23 +71,23 @@ func (s *Service) obey(ctx context.Context, pr host.PullRequest, p *pull) error 
 }
 
 // answer carries out a command, or says why not. Only what is worth another try is an error.
-func (s *Service) answer(ctx context.Context, h hearing, c host.Comment, order command, complaint string) (string, error) {
+func (s *Service) answer(ctx context.Context, h hearing, c host.Comment, cmd command, complaint string) (string, error) {
 	reply := func(text string) string { return span(c.Author) + ": " + text + "\n" }
 	if complaint == "" {
 		role, err := s.cfg.Host.Role(ctx, c.Author)
 		if err != nil {
 			return "", err
 		}
-		complaint = order.allow(c, role)
+		complaint = cmd.allow(c, role)
 	}
 	if age := time.Since(c.At); complaint == "" && age > maxCommandAge {
 		complaint = "this was written while the service was away; write it again if it still holds"
 	}
-	if complaint == "" && h.p.closed && order.verb == "plan" {
+	if complaint == "" && h.p.closed && cmd.verb == "plan" {
 		complaint = "the pull request is closed, and nothing of it is planned any more"
 	}
-	if complaint == "" && s.cfg.PlanOnly && order.verb != "plan" && order.verb != "explain" {
-		complaint = "this service only plans, and carries nothing out: there is nothing to " + order.verb
+	if complaint == "" && s.cfg.PlanOnly && cmd.verb != "plan" && cmd.verb != "explain" {
+		complaint = "this service only plans, and carries nothing out: there is nothing to " + cmd.verb
 	}
 	if complaint == "" && len(h.p.touched.changes) == 0 {
 		complaint = "this pull request has no cluster that could be planned"
@@ -93,8 +97,8 @@ func (s *Service) answer(ctx context.Context, h hearing, c host.Comment, order c
 	}
 	do := map[string]func(context.Context, hearing, host.Comment, command) (string, error){
 		"plan": s.replan, "explain": s.explain, "pause": s.pause, "resume": s.resume, "roll": s.roll, "approve": s.approve,
-	}[order.verb]
-	text, err := do(ctx, h, c, order)
+	}[cmd.verb]
+	text, err := do(ctx, h, c, cmd)
 	return reply(text), err
 }
 
@@ -167,60 +171,82 @@ func block(text string) string {
 	return b.String()
 }
 
-func (s *Service) pause(ctx context.Context, h hearing, c host.Comment, order command) (string, error) {
-	for _, name := range h.p.clusters() {
-		if err := s.cfg.Orders.pause(name, Pause{Reason: clip(order.argument), By: c.Author, Pull: h.pr.Number, At: c.At}); err != nil {
-			return "", err
-		}
-		s.cfg.Ordered(name)
+func (s *Service) pause(ctx context.Context, h hearing, c host.Comment, cmd command) (string, error) {
+	paused, err := s.updateClusters(ctx, h, func(store *state.Store) (bool, error) {
+		_, err := store.SetPause(ctx, state.Request{Reason: clip(cmd.argument), By: c.Author, Source: "comment", PullRequest: h.url()})
+		return true, err
+	})
+	var text []string
+	if len(paused) > 0 {
+		text = append(text, fmt.Sprintf("paused %s: nothing more is begun; what is in progress comes to its next safe point. `/quorate resume` ends it.", spans(paused)))
 	}
-	if err := s.record(ctx, h, c, order, h.p.clusters()...); err != nil {
-		return "", err
+	if others := slices.DeleteFunc(h.p.clusters(), func(name string) bool { return slices.Contains(paused, name) }); len(others) > 0 {
+		text = append(text, fmt.Sprintf("%s was not paused, because the branch does not name its state store; annotate it with `quorate.dev/paused`.", spans(others)))
 	}
-	return fmt.Sprintf("paused %s: nothing more is begun; what is in progress comes to its next safe point. `/quorate resume` ends it.", spans(h.p.clusters())), nil
+	return strings.Join(text, " "), err
 }
 
-func (s *Service) resume(ctx context.Context, h hearing, c host.Comment, order command) (string, error) {
-	var ended []string
-	for _, name := range h.p.clusters() {
-		if !s.cfg.Orders.paused(name) {
-			continue
-		}
-		// On record first: afterwards nothing would show that there was something to end.
-		if err := s.record(ctx, h, c, order, name); err != nil {
-			return "", err
-		}
-		if err := s.cfg.Orders.resume(name); err != nil {
-			return "", err
-		}
-		ended = append(ended, name)
-		s.cfg.Ordered(name)
+func (s *Service) resume(ctx context.Context, h hearing, c host.Comment, _ command) (string, error) {
+	resumed, err := s.updateClusters(ctx, h, func(store *state.Store) (bool, error) {
+		ended, err := store.Resume(ctx, state.Request{By: c.Author, Source: "comment", PullRequest: h.url()})
+		return ended != nil, err
+	})
+	if len(resumed) == 0 {
+		return fmt.Sprintf("no command paused %s. A pause in the manifest ends by a commit, and so does a halt of a roll.", spans(h.p.clusters())), err
 	}
-	if len(ended) == 0 {
-		return fmt.Sprintf("no command paused %s. A pause in the manifest ends by a commit, and so does a halt of a roll.", spans(h.p.clusters())), nil
+	annotated := slices.DeleteFunc(slices.Clone(resumed), func(name string) bool { return h.p.touched.branch[name].Policy.Paused == "" })
+	if len(annotated) > 0 {
+		return fmt.Sprintf("resumed %s, but `quorate.dev/paused` still pauses %s; remove it in a commit.", spans(resumed), spans(annotated)), err
 	}
-	return fmt.Sprintf("%s goes on.", spans(ended)), nil
+	return fmt.Sprintf("%s goes on.", spans(resumed)), err
 }
 
-func (s *Service) roll(ctx context.Context, h hearing, c host.Comment, order command) (string, error) {
+// updateClusters calls update for each cluster of the pull request whose state store the branch names, and returns those
+// that it changed: the author of a pull request could name any other. One store that
+// fails does not keep the others from being updated.
+func (s *Service) updateClusters(ctx context.Context, h hearing, update func(*state.Store) (bool, error)) (changed []string, failed error) {
+	for _, ch := range h.p.touched.changes {
+		name := ch.name
+		cluster, known := h.p.touched.branch[name]
+		if !known {
+			if cluster = ch.want; !ch.store {
+				continue
+			}
+		}
+		store, err := s.cfg.ClusterStore(ctx, cluster)
+		updated := false
+		if err == nil {
+			updated, err = update(store)
+		}
+		if failed = errors.Join(failed, err); err == nil && updated {
+			changed = append(changed, name)
+			s.cfg.OnCommand(name)
+		}
+	}
+	return changed, failed
+}
+
+func (h hearing) url() string { return cmp.Or(h.pr.URL, fmt.Sprintf("#%d", h.pr.Number)) }
+
+func (s *Service) roll(ctx context.Context, h hearing, c host.Comment, cmd command) (string, error) {
 	var of []string
 	for _, ch := range h.p.touched.changes {
 		was, known := h.p.touched.branch[ch.name]
-		if _, found := groupOf(was, order.argument); known && found {
+		if _, found := approval.FindGroup(was, cmd.argument); known && found {
 			of = append(of, ch.name)
 		}
 	}
 	if len(of) != 1 {
-		return fmt.Sprintf("%s is an instance group of %d of the clusters that this pull request touches, as the branch has them; it must be one.", span(order.argument), len(of)), nil
+		return fmt.Sprintf("%s is an instance group of %d of the clusters that this pull request touches, as the branch has them; it must be one.", span(cmd.argument), len(of)), nil
 	}
-	if err := s.cfg.Orders.roll(of[0], order.argument, c.At); err != nil {
+	if err := s.cfg.Approvals.RequestRollout(of[0], cmd.argument, c.At); err != nil {
 		return "", err
 	}
-	s.cfg.Ordered(of[0])
-	if err := s.record(ctx, h, c, order, of[0]); err != nil {
+	s.cfg.OnCommand(of[0])
+	if err := s.audit(ctx, h, c, cmd, of[0]); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("the instances of %s in %s that were launched before now are replaced, one after another as in every roll.", span(order.argument), span(of[0])), nil
+	return fmt.Sprintf("the instances of %s in %s that were launched before now are replaced, one after another as in every roll.", span(cmd.argument), span(of[0])), nil
 }
 
 func (p *pull) clusters() []string {
@@ -239,22 +265,22 @@ func spans(names []string) string {
 	return printable.Some(all, maxListed, ", ")
 }
 
-// Order is a command in a comment that was carried out.
-type Order struct {
+// Command is a command in a comment that was carried out.
+type Command struct {
 	Cluster string
-	// Verb is pause, resume, roll or approve, and Argument what was written behind it.
+	// Verb is roll or approve, and Argument what was written behind it.
 	Verb, Argument string
 	By             string
 	// Pull is the URL of the pull request, Head its commit, and Commit that of the branch.
 	Pull, Head, Commit string
 }
 
-// record puts an order on record, for each of the clusters.
-func (s *Service) record(ctx context.Context, h hearing, by host.Comment, order command, clusters ...string) error {
+// audit records a command for each of the clusters.
+func (s *Service) audit(ctx context.Context, h hearing, by host.Comment, cmd command, clusters ...string) error {
 	for _, cluster := range clusters {
-		err := s.cfg.Record(ctx, Order{
-			Cluster: cluster, Verb: order.verb, Argument: clip(order.argument), By: by.Author,
-			Pull: cmp.Or(h.pr.URL, fmt.Sprintf("#%d", h.pr.Number)), Head: h.pr.Head, Commit: h.pr.BaseCommit,
+		err := s.cfg.Audit(ctx, Command{
+			Cluster: cluster, Verb: cmd.verb, Argument: clip(cmd.argument), By: by.Author,
+			Pull: h.url(), Head: h.pr.Head, Commit: h.pr.BaseCommit,
 		})
 		if err != nil {
 			return err

@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // proposed is a desk with one cluster on the branch and a pull request by bob that changes it.
@@ -77,41 +78,30 @@ func TestCommandsAreObeyedOnceAndOnlyFromThoseWhoMay(t *testing.T) {
 	}
 }
 
-func TestOrdersHoldOverRestarts(t *testing.T) {
+func TestCommandsSurviveRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		file := filepath.Join(t.TempDir(), "orders.json")
+		d, saved := proposed(t), stateIn(t, t.TempDir())
+		store := state.New(&d.bucket, "one.example.com/")
 		var woken []string
-		with := func(cfg *Config) {
-			orders, err := OpenOrders(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			cfg.Orders, cfg.Ordered = orders, func(name string) { woken = append(woken, name) }
-		}
-		obeyed := func() desired.Cluster {
-			orders, err := OpenOrders(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			clusters, _ := desired.Build([]desired.File{{Name: "c.yaml", Data: []byte(cluster("one.example.com"))}})
-			return orders.Obey(clusters[0])
-		}
-		d := proposed(t)
-		d.serve(t, with)
+		d.serve(t, saved, func(cfg *Config) { cfg.OnCommand = func(name string) { woken = append(woken, name) } })
 		after(2 * time.Second)
 		d.say(7, "ada", "/quorate roll nodes")
 		rolled := time.Now()
 		d.say(7, "bob", "/quorate pause the shop is open")
 		after(time.Minute)
-		got := obeyed()
-		group, _ := groupOf(got, "nodes")
-		if got.Policy.Paused != "the shop is open (bob, on pull request 7)" || len(got.Rolling[group].RollAt) != 1 || !got.Rolling[group].RollAt[0].Equal(rolled) {
-			t.Errorf("paused %q, rolled at %v", got.Policy.Paused, got.Rolling[group].RollAt)
+		clusters, _ := desired.Build([]desired.File{{Name: "c.yaml", Data: []byte(cluster("one.example.com"))}})
+		got := d.service(t, saved).cfg.Approvals.WithRollouts(clusters[0])
+		group, _ := approval.FindGroup(got, "nodes")
+		if at := got.Rolling[group].RollAt; len(at) != 1 || !at[0].Equal(rolled) {
+			t.Errorf("rolled at %v", at)
+		}
+		if pause, err := store.Pause(t.Context()); err != nil || pause == nil || pause.String() != "the shop is open (by bob)" {
+			t.Errorf("paused: %v, %v", pause, err)
 		}
 		d.say(7, "bob", "/quorate resume")
 		after(time.Minute)
-		if got := obeyed(); got.Policy.Paused != "" || len(woken) != 3 {
-			t.Errorf("paused %q, woken %v", got.Policy.Paused, woken)
+		if doc, err := store.PauseState(t.Context()); err != nil || doc.Pause != nil || len(doc.Unaudited) != 2 || doc.Unaudited[1].PullRequest != "#7" || len(woken) != 3 {
+			t.Errorf("%+v, %v; woken %v", doc, err, woken)
 		}
 	})
 }
@@ -119,8 +109,8 @@ func TestOrdersHoldOverRestarts(t *testing.T) {
 func TestAnApprovalCountsForWhatWasShownAndNothingElse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := proposed(t)
-		var orders *Orders
-		d.serve(t, func(cfg *Config) { orders = cfg.Orders })
+		var approvals *approval.Store
+		d.serve(t, func(cfg *Config) { approvals = cfg.Approvals })
 		after(2 * time.Second)
 		digest := func(text string) string {
 			clusters, _ := desired.Build([]desired.File{{Name: "c.yaml", Data: []byte(text)}})
@@ -132,7 +122,7 @@ func TestAnApprovalCountsForWhatWasShownAndNothingElse(t *testing.T) {
 		worse := strings.Replace(cluster("one.example.com"), "maxSize: 6", "maxSize: 90", 1)
 		d.propose(7, "c", map[string]string{"one": worse})
 		after(time.Minute)
-		if got := orders.Approvals("one.example.com", digest(worse)); len(got) != 0 {
+		if got := approvals.ForManifest("one.example.com", digest(worse)); len(got) != 0 {
 			t.Errorf("what nobody saw was approved of: %+v", got)
 		}
 		d.say(7, "ada", "/quorate approve")
@@ -147,13 +137,13 @@ func TestAnApprovalCountsForWhatWasShownAndNothingElse(t *testing.T) {
 		d.mu.Unlock()
 		after(time.Minute)
 		var by []string
-		for _, a := range orders.Approvals("one.example.com", digest(worse)) {
+		for _, a := range approvals.ForManifest("one.example.com", digest(worse)) {
 			by = append(by, a.By)
 		}
 		if strings.Join(by, " ") != "ada eve" {
 			t.Errorf("approved of by %v: bob wrote it, cleo may only read, dora saw another commit", by)
 		}
-		if got := orders.Approvals("one.example.com", first); len(got) != 0 {
+		if got := approvals.ForManifest("one.example.com", first); len(got) != 0 {
 			t.Errorf("the other head: %+v", got)
 		}
 	})
@@ -162,8 +152,8 @@ func TestAnApprovalCountsForWhatWasShownAndNothingElse(t *testing.T) {
 // approving is a desk with the pull request of proposed, at work, and what is approved of there.
 func approving(t *testing.T, more ...func(*Config)) (d *desk, s *Service, approved func(name string) string) {
 	d = proposed(t)
-	var orders *Orders
-	s = d.serve(t, append(more, func(cfg *Config) { orders = cfg.Orders })...)
+	var approvals *approval.Store
+	s = d.serve(t, append(more, func(cfg *Config) { approvals = cfg.Approvals })...)
 	after(2 * time.Second)
 	return d, s, func(name string) string {
 		d.mu.Lock()
@@ -171,7 +161,7 @@ func approving(t *testing.T, more ...func(*Config)) (d *desk, s *Service, approv
 		d.mu.Unlock()
 		clusters, _ := desired.Build([]desired.File{{Name: "c.yaml", Data: []byte(text)}})
 		var by []string
-		for _, a := range orders.Approvals("one.example.com", clusters[0].Digest) {
+		for _, a := range approvals.ForManifest("one.example.com", clusters[0].Digest) {
 			by = append(by, a.By)
 		}
 		return strings.Join(by, " ")

@@ -28,6 +28,9 @@ type Service struct {
 	schedule  *schedule.Schedule
 	manifests *manifests.Reader
 	pulls     map[int]*pull
+	// tracked are the pull requests that were open at their last check, so that the last comments on one are read even
+	// if it is closed while no service runs.
+	tracked map[int]host.PullRequest
 
 	mu sync.Mutex
 	// moved is when a cluster is known to have changed in AWS.
@@ -63,12 +66,12 @@ func New(cfg Config) (*Service, error) {
 		return nil, err
 	}
 	s := &Service{
-		cfg: cfg, schedule: stream, pulls: map[int]*pull{},
+		cfg: cfg, schedule: stream, pulls: map[int]*pull{}, tracked: map[int]host.PullRequest{},
 		moved: map[string]time.Time{}, heard: map[int]bool{},
 	}
 	// No Judge: kops only sees the manifests of a pull request once they are valid and may be planned.
 	s.manifests = &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path}
-	return s, nil
+	return s, cfg.State.Load(&s.tracked)
 }
 
 // Hear takes what a webhook tells. It does not wait.
@@ -191,11 +194,11 @@ func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (
 	}
 	var unheard error // it does not block a plan
 	if moved || heard || p.unsettled || !p.seen.Updated.Equal(pr.Updated) {
-		unheard = s.obey(ctx, pr, p)
+		unheard = s.runCommands(ctx, pr, p)
 	}
 	p.unsettled = unheard != nil || heard || moved || !p.seen.Updated.Equal(pr.Updated)
 	p.seen = pr
-	if err := s.cfg.Orders.follow(pr); err != nil {
+	if err := s.track(pr); err != nil {
 		return false, err
 	}
 	f := s.find(ctx, pr, p)

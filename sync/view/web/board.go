@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"log/slog"
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
@@ -28,6 +30,7 @@ type Board struct {
 	planned map[string]Run // by cluster: of the reconcile that goes on
 	running map[string]Run
 	found   map[string]Cluster
+	pauses  map[string]*state.Pause
 	heads   map[string]Head // by repository
 	changed chan struct{}   // closed at the next change
 }
@@ -44,7 +47,7 @@ type Head struct {
 
 // NewBoard is an empty one with a folder, of which nothing is read before Open.
 func NewBoard(dir string, log *slog.Logger) *Board {
-	return &Board{shelf: shelf{dir}, log: log, now: time.Now, planned: map[string]Run{}, running: map[string]Run{}, found: map[string]Cluster{}, heads: map[string]Head{}, changed: make(chan struct{})}
+	return &Board{shelf: shelf{dir}, log: log, now: time.Now, planned: map[string]Run{}, running: map[string]Run{}, found: map[string]Cluster{}, pauses: map[string]*state.Pause{}, heads: map[string]Head{}, changed: make(chan struct{})}
 }
 
 // Open takes up the pages of an earlier process, which has ended. Reconciles that it did not end are shown as
@@ -89,6 +92,16 @@ func (b *Board) Reconciled(cluster string, commit Commit, r reconcile.Result) {
 	defer b.mu.Unlock()
 	b.found[cluster] = found(b.cluster(cluster), commit, r, b.now())
 	b.change()
+}
+
+// SetPause shows the pause of a cluster; nil for none.
+func (b *Board) SetPause(cluster string, pause *state.Pause) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !reflect.DeepEqual(b.pauses[cluster], pause) {
+		b.pauses[cluster] = pause
+		b.change()
+	}
 }
 
 // Follow hears of the commit that a repository is followed to from now on. Clusters that it describes no longer leave
@@ -211,7 +224,7 @@ func (b *Board) cluster(name string) Cluster {
 	if !known {
 		c = Cluster{Name: name, State: condition.InProgress, Text: "It is being observed for the first time since the service started."}
 	}
-	c.Running = nil
+	c.Running, c.Pause = nil, b.pauses[name]
 	if run, on := b.running[name]; on {
 		c.Running = &run
 	}

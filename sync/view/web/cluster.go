@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -25,6 +26,8 @@ type Cluster struct {
 	Text    string                `json:"text"`
 	Waiting []condition.Condition `json:"waiting,omitempty"`
 	Commit  Commit                `json:"commit"`
+	// Pause is set while an operator has paused the cluster. The annotation quorate.dev/paused shows in Waiting only.
+	Pause *state.Pause `json:"pause,omitempty"`
 	// Observed is when all that follows was seen; the state is from later if AWS could not be observed since.
 	Observed time.Time `json:"observed,omitzero"`
 	// Asked is when the control plane was: before that, if a plan was refused at once.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // Config is what is shown, and to whom.
@@ -26,6 +28,8 @@ type Config struct {
 	SignIn *SignIn
 	// Check, if set, has a cluster reconciled now, because a person asked for that.
 	Check func(cluster, by string)
+	// Pause and Resume return once the state store has the change. They are nil for a plan-only service.
+	Pause, Resume func(ctx context.Context, cluster string, r state.Request) error
 	// Public is the public URL of the pages; empty if only by the address that is listened at. A path in
 	// it is that of a proxy, which takes it away.
 	Public *url.URL
@@ -45,7 +49,9 @@ func Handler(c Config) http.Handler {
 		mux.HandleFunc("GET "+file, func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "pages/"+path.Base(file)) })
 	}
 	mux.HandleFunc("GET /api/events", c.Board.events)
-	mux.HandleFunc("POST /clusters/{cluster}/check", c.check(l))
+	mux.HandleFunc("POST /clusters/{cluster}/check", c.operatorAction(l, c.Check != nil, c.check))
+	mux.HandleFunc("POST /clusters/{cluster}/pause", c.operatorAction(l, c.Pause != nil, c.pause))
+	mux.HandleFunc("POST /clusters/{cluster}/resume", c.operatorAction(l, c.Resume != nil, c.resume))
 	for path, v := range c.views() {
 		mux.HandleFunc("GET "+cmp.Or(v.path, path), l.show(v))
 		mux.HandleFunc("GET /api"+path, l.tell(v))
@@ -65,9 +71,13 @@ type view struct {
 
 func (c Config) views() map[string]view {
 	return map[string]view{
-		"/clusters":           {"/{$}", "clusters", func(*http.Request) (page, bool) { return c.Board.index(), true }},
-		"/clusters/{cluster}": {"", "cluster", func(r *http.Request) (page, bool) { return c.Board.ofCluster(r.PathValue("cluster"), c.Plans) }},
-		"/runs/{cluster}":     {"", "runs", func(r *http.Request) (page, bool) { return c.Board.runs(r.PathValue("cluster"), "") }},
+		"/clusters": {"/{$}", "clusters", func(*http.Request) (page, bool) { return c.Board.index(), true }},
+		"/clusters/{cluster}": {"", "cluster", func(r *http.Request) (page, bool) {
+			p, found := c.Board.ofCluster(r.PathValue("cluster"), c.Plans)
+			p.CanPause = c.Pause != nil
+			return p, found
+		}},
+		"/runs/{cluster}": {"", "runs", func(r *http.Request) (page, bool) { return c.Board.runs(r.PathValue("cluster"), "") }},
 		"/runs/{cluster}/{commit}": {"", "runs", func(r *http.Request) (page, bool) {
 			return c.Board.runs(r.PathValue("cluster"), r.PathValue("commit"))
 		}},
@@ -81,21 +91,54 @@ func (c Config) views() map[string]view {
 	}
 }
 
-// check has a cluster reconciled now, for an operator.
-func (c Config) check(l links) http.HandlerFunc {
+// maxForm bounds the body of a form, in bytes.
+const maxForm = 8 << 10
+
+var errNoReason = errors.New("give a reason, for those who find the cluster paused")
+
+// operatorAction handles a button on the page of a cluster, and leads back there.
+func (c Config) operatorAction(l links, available bool, act func(r *http.Request, cluster string) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		cluster, by := r.PathValue("cluster"), whoAsks(r)
-		_, known := c.Board.ofCluster(cluster, nil)
-		switch {
-		case !by.Operator:
-			http.Error(w, "Operators may ask for a check, and you are a viewer.", http.StatusForbidden)
-		case !known || c.Check == nil:
+		cluster := r.PathValue("cluster")
+		if !whoAsks(r).Operator {
+			http.Error(w, "Only operators may do this, and you are a viewer.", http.StatusForbidden)
+			return
+		}
+		if _, known := c.Board.ofCluster(cluster, nil); !known || !available {
 			http.NotFound(w, r)
+			return
+		}
+		r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+		switch err := act(r, cluster); {
+		case errors.Is(err, errNoReason):
+			l.say(w, http.StatusBadRequest, cluster+" was not paused", err.Error())
+		case err != nil:
+			l.say(w, http.StatusBadGateway, "The state store did not confirm the change", err.Error())
 		default:
-			c.Check(cluster, by.Name)
 			http.Redirect(w, r, l.Link("clusters", cluster), http.StatusSeeOther)
 		}
 	}
+}
+
+func (c Config) check(r *http.Request, cluster string) error {
+	c.Check(cluster, whoAsks(r).Name)
+	return nil
+}
+
+func (c Config) pause(r *http.Request, cluster string) error {
+	request := requestFrom(r)
+	if request.Reason = strings.TrimSpace(r.PostFormValue("reason")); request.Reason == "" {
+		return errNoReason
+	}
+	return c.Pause(r.Context(), cluster, request)
+}
+
+func (c Config) resume(r *http.Request, cluster string) error {
+	return c.Resume(r.Context(), cluster, requestFrom(r))
+}
+
+func requestFrom(r *http.Request) state.Request {
+	return state.Request{By: cmp.Or(whoAsks(r).Name, "a local user of the UI"), Source: "ui"}
 }
 
 func linksOf(public *url.URL) links {

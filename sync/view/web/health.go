@@ -133,6 +133,7 @@ func (h *Health) blind() bool {
 }
 
 func writable(folder string) bool {
+	_ = os.MkdirAll(folder, 0o700) // it is a cache and may have been deleted; a failure shows below
 	f, err := os.CreateTemp(folder, "ready-*")
 	if err != nil {
 		return false

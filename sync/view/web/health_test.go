@@ -63,7 +63,8 @@ func TestReadyMeansThatTheWorkCanBeDone(t *testing.T) {
 		"the only cluster out of sight":   {func(h *Health, _ *clock) { h.Observed("ha.example.com", away) }, false},
 		"one cluster of two":              {func(h *Health, _ *clock) { h.Observed("two", away) }, true},
 		"a cluster that is seen again":    {func(h *Health, _ *clock) { h.Observed("ha.example.com", away); h.Observed("ha.example.com", nil) }, true},
-		"no state folder":                 {func(h *Health, _ *clock) { h.folder = filepath.Join(h.folder, "gone") }, false},
+		"a deleted state folder":          {func(h *Health, _ *clock) { h.folder = filepath.Join(h.folder, "gone") }, true},
+		"an unwritable state folder":      {func(h *Health, _ *clock) { h.folder = "/dev/null/state" }, false},
 		"nothing was read since it began": {func(h *Health, _ *clock) { clear(h.reads) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {

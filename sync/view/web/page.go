@@ -82,6 +82,8 @@ type page struct {
 	State string
 	Path  []crumb
 	Who   person
+	// CanPause is false for a plan-only service.
+	CanPause bool
 	// Data is what the API tells, too; or one sentence.
 	Data any
 }

@@ -101,7 +101,7 @@ func (s shelf) runs(cluster string, most int) []Run {
 
 // open tidies the shelf. A file that is no run is taken away: pages are for reading, and the audit trail has all of it.
 func (s shelf) open() error {
-	if err := os.MkdirAll(s.dir, 0o700); err != nil {
+	if err := durable.MakeCacheDir(filepath.Dir(s.dir), s.dir); err != nil {
 		return fmt.Errorf("pages: %w", err)
 	}
 	files := s.files("*")

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/rsa"
 	"encoding/json"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/sim/browsertest"
 	"github.com/quorate/quorate/sim/giteatest"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // TestATokenLetsIn whom its groups allow, and nobody with a token that is not for these pages.
@@ -33,6 +35,7 @@ func TestATokenLetsIn(t *testing.T) {
 	var by string
 	handler := Handler(Config{
 		Health: h, Board: board(t), Plans: plans(t), Metrics: http.NotFoundHandler(), Check: func(_, who string) { by = who },
+		Pause: func(context.Context, string, state.Request) error { return nil }, Resume: func(context.Context, string, state.Request) error { return nil },
 		SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }, Viewers: []string{"staff"}, Operators: []string{"ops"}},
 	})
 	ask := func(method, path string, claims map[string]any) int {
@@ -64,6 +67,16 @@ func TestATokenLetsIn(t *testing.T) {
 		}
 		if got := ask(http.MethodPost, "/clusters/"+ha+"/check", c.claims); got != c.check {
 			t.Errorf("%s asks for a check: %d, want %d", name, got, c.check)
+		}
+		if got := ask(http.MethodPost, "/clusters/"+ha+"/resume", c.claims); got != c.check {
+			t.Errorf("%s resumes: %d, want %d", name, got, c.check)
+		}
+		want := c.check
+		if want == http.StatusSeeOther {
+			want = http.StatusBadRequest
+		}
+		if got := ask(http.MethodPost, "/clusters/"+ha+"/pause", c.claims); got != want {
+			t.Errorf("%s pauses without a reason: %d, want %d", name, got, want)
 		}
 	}
 	if by != "ada@example.com" {

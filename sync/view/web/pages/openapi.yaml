@@ -132,6 +132,15 @@ components:
           enum: [blocked, unknown, in progress, ready]
           description: blocked until a person acts; unknown if it could not be observed; in progress if it goes on by itself; ready if it is as its manifest says, and works
         text: {type: string}
+        pause:
+          type: object
+          description: Set while an operator has paused the cluster by the command, the button or a comment
+          additionalProperties: false
+          required: [reason, by, since]
+          properties:
+            reason: {type: string}
+            by: {type: string}
+            since: {type: string, format: date-time}
         waiting: {type: array, items: {$ref: "#/components/schemas/Condition"}}
         commit: {$ref: "#/components/schemas/Commit"}
         observed: {type: string, format: date-time}
