@@ -68,7 +68,7 @@ func newWorld(t *testing.T, url string, attempts int) *world {
 	w := &world{calls: &awsapi.Calls{}, t: t, settle: func() {}}
 	var err error
 	w.Clients, err = awsapi.Load(t.Context(), awsapi.Options{
-		Region: "us-east-1", Calls: w.calls, MaxAttempts: attempts, Guard: func(context.Context, string) error { return nil },
+		Region: "us-east-1", Calls: w.calls, MaxAttempts: attempts, Guard: func(context.Context, string) error { return nil }, External: true,
 	})
 	if err != nil {
 		t.Fatal(err)

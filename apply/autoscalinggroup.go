@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -33,7 +32,7 @@ func (e env) autoScalingGroups() row {
 			{"suspendedProcesses", func(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 				return g.suspend(ctx, t.id, missing(t.want.SuspendedProcesses, t.have.SuspendedProcesses))
 			}, always},
-			{"max", g.hasRoom, later},
+			{"max", g.checkSurplus, later},
 			{"warmPool", g.removeWarmPool, later},
 			{"min max protectFromScaleIn maxInstanceLifetime capacityRebalance balancerHealth subnets mixed", g.setShape, later},
 			{"targetGroups", g.setTargets, later},
@@ -215,44 +214,26 @@ func (g autoScalingGroups) suspend(ctx context.Context, group string, processes 
 	return settling(err, groupBusy)
 }
 
-// ending are the processes by which Auto Scaling ends an instance that is unhealthy, or one too many.
-var ending = []string{"ReplaceUnhealthy", "Terminate"}
-
-// resume leaves it to the operator to let AWS end a control-plane instance: AWS would not ask the gate.
-func (g autoScalingGroups) resume(ctx context.Context, t task[topology.AutoScalingGroup]) (wait error) {
+func (g autoScalingGroups) resume(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	processes := missing(t.have.SuspendedProcesses, t.want.SuspendedProcesses)
-	if harmless := missing(processes, ending); t.want.Role == topology.ControlPlane && len(harmless) < len(processes) {
-		live, err := g.live(ctx, t.want)
-		if err != nil {
-			return err
-		}
-		unhealthy := func(i asgtypes.Instance) bool { return !strings.EqualFold(aws.ToString(i.HealthStatus), "Healthy") }
-		if all := counting(live); len(all) > int(aws.ToInt32(live.DesiredCapacity)) || slices.ContainsFunc(all, unhealthy) {
-			processes, wait = harmless, condition.Wait(condition.Of(condition.ResumingEnds, "name", t.id))
-		}
-	}
 	if len(processes) == 0 {
-		return wait
+		return nil
 	}
 	_, err := g.api.ResumeProcesses(ctx, &autoscaling.ResumeProcessesInput{AutoScalingGroupName: &t.id, ScalingProcesses: processes})
-	return cmp.Or(err, wait)
+	return err
 }
 
-// hasRoom waits if a user or an autoscaler has scaled the group beyond the maximum that is to be written: AWS would end what is
-// too much at once. Of a control-plane group it would end the oldest instance, which has the etcd volumes.
-func (g autoScalingGroups) hasRoom(ctx context.Context, t task[topology.AutoScalingGroup]) error {
+// checkSurplus waits if the group has grown beyond its new maximum since the plan was made. Auto Scaling would terminate the
+// surplus at once, without draining it.
+func (g autoScalingGroups) checkSurplus(ctx context.Context, t task[topology.AutoScalingGroup]) error {
+	if t.want.Max >= t.have.Max {
+		return nil
+	}
 	live, err := g.live(ctx, t.want)
-	if err != nil {
-		return err
-	}
-	n := len(counting(live))
-	if most := max(n, int(aws.ToInt32(live.DesiredCapacity))); n > 0 && most > t.want.Max && t.want.Role == topology.ControlPlane {
-		return condition.Wait(condition.Of(condition.ControlPlaneScaled, "count", most))
-	}
-	if n > t.want.Max {
+	if n := len(counting(live)); err == nil && n > t.want.Max {
 		return condition.Wait(condition.Of(condition.InstancesCame, "count", n))
 	}
-	return nil
+	return err
 }
 
 // counting are the instances that make up the group's capacity.

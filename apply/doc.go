@@ -8,4 +8,7 @@
 // Whether a control-plane instance may go is decided in apply/controlplane, which can be read alone. This package makes
 // the AWS calls for it: observe.go reads, and the parts of [writer] change. Worker groups roll in workers.go, at the
 // pace that apply/pace allows, and are repaired in workerrepair.go.
+//
+// A call that can remove capacity needs a permit (apply/disruption); permit.go says who issues it for each step. What
+// adds capacity does not wait for its step's turn (early.go).
 package apply

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -75,7 +76,7 @@ func (r *run) endStrays(ctx context.Context) []Outcome {
 		out := Outcome{Ref: topology.Ref{Kind: kindInstance, Name: m.ID}, Effect: diff.Delete, Acted: true, Began: r.now()}
 		var requests awsapi.Requests
 		c := diff.Change{Ref: out.Ref, Effect: diff.Delete}
-		out.settle(c, r.applier.groups.end(awsapi.Collect(context.WithoutCancel(ctx), &requests), m.ID))
+		out.settle(c, r.applier.groups.end(awsapi.Collect(r.withTeardownPermits(context.WithoutCancel(ctx)), &requests), m.ID))
 		out.Requests, out.RequestCount = requests.All()
 		outcomes = append(outcomes, out)
 	}
@@ -87,6 +88,9 @@ func (r *run) retire(ctx context.Context, c diff.Change) error {
 	have, ok := c.Have.(topology.Volume)
 	if !ok || !r.in.Plan.EndsCluster() {
 		return errors.New("an etcd volume goes only when its cluster is deleted")
+	}
+	if err := r.applier.checkPause.Allow(ctx, disruption.Start); err != nil {
+		return err
 	}
 	return r.applier.retirer.retire(ctx, have, r.known())
 }

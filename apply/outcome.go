@@ -33,7 +33,7 @@ type Outcome struct {
 	State  State
 	// Reason is there for everything that is not done.
 	Reason condition.Condition
-	// Behind is set if the step never began, because an earlier step is not done.
+	// Behind is set if the step did not get its turn, because an earlier step is not done. See also [order.Step.Early].
 	Behind topology.Ref
 	// Verdict is the gate's answer for steps that asked it.
 	Verdict *quorum.Verdict
@@ -120,6 +120,8 @@ func (r Report) Why() condition.Condition {
 		return r.Paused.Suffix("; " + r.Repairs[0].Reason.String())
 	case r.Paused.Code != "":
 		return r.Paused
+	case len(r.Repairs) > 0 && (wait.Code == condition.UpgradeGated || wait.Code == condition.EtcdGrowthGated):
+		return wait.Suffix("; " + r.Repairs[0].Reason.String()) // the commit may have the fix that the repair asks for
 	case len(r.Repairs) > 0:
 		return r.Repairs[0].Reason
 	case wait.Code == "" && len(r.Settling) > 0:

@@ -3,10 +3,13 @@ package apply
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
@@ -18,9 +21,6 @@ func (r *run) roll(ctx context.Context, s order.Step, out *Outcome) error {
 	if !ok {
 		return fmt.Errorf("%s cannot roll", s.Change.Ref)
 	}
-	if err := r.join(ctx); err != nil {
-		return err
-	}
 	status, err := r.control.Status(ctx)
 	if err != nil {
 		return err
@@ -31,6 +31,9 @@ func (r *run) roll(ctx context.Context, s order.Step, out *Outcome) error {
 	if group.Role == topology.ControlPlane {
 		result, err := r.control.Replace(ctx, status, group)
 		out.Verdict, out.Acted = result.Verdict, result.Acted
+		if _, waits := errors.AsType[*condition.WaitError](err); waits && !result.Acted {
+			return cmp.Or(r.checkVersionChange(), err)
+		}
 		return err
 	}
 	if err := r.control.ReleaseAllBut(ctx, status, topology.Ref{}); err != nil {
@@ -38,6 +41,9 @@ func (r *run) roll(ctx context.Context, s order.Step, out *Outcome) error {
 	}
 	if err := status.WorkersWait(r.now()); err != nil {
 		return err
+	}
+	if paused := r.applier.checkPause.Allow(ctx, disruption.Start); paused != nil && r.control.MayRoll() == nil {
+		return cmp.Or(r.rollWorkers(ctx, group, out), paused) // only nodes that are half drained go on
 	}
 	if err := r.control.Begin(ctx, group); err != nil {
 		return err
@@ -63,23 +69,6 @@ func (r *run) workersMayGo(ctx context.Context) error {
 		return err
 	}
 	return status.WorkersWait(r.now())
-}
-
-// join puts the groups that are to roll behind their load balancers before any of them does: the gate counts
-// no instance as back that is not healthy there, and the groups wait for each other.
-func (r *run) join(ctx context.Context) error {
-	for _, c := range r.in.Plan.Changes {
-		joins := func(f diff.FieldChange) bool { return f.Path == "targetGroups" || f.Path == "classicLoadBalancers" }
-		if r.in.Paused.Code != "" || c.Effect != diff.Roll || !slices.ContainsFunc(c.Fields, joins) {
-			continue
-		}
-		c.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool { return !joins(f) && f.Path != "balancerHealth" })
-		r.control.Changed()
-		if err := r.learn(r.applier.rows[c.Ref.Kind].update(ctx, c, r.known())); err != nil {
-			return fmt.Errorf("put %s behind its load balancers: %w", c.Ref, err)
-		}
-	}
-	return nil
 }
 
 // Settle writes what is no matter of instances, then the pin with what instances boot from. What would make AWS end

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
@@ -29,6 +30,8 @@ type Applier struct {
 	takeovers takeovers
 	retirer   retirer
 	boot      bootFiles
+
+	checkPause disruption.PauseCheck
 }
 
 // Etcd asks etcd members how they are, and hands leadership over; [health.Prober] does it over the network.
@@ -77,6 +80,8 @@ func New(c Config) *Applier {
 		takeovers: takeovers{api: c.Clients.ELB, classics: c.Clients.ClassicELB, now: c.Now},
 		retirer:   retirer{c.Clients.EC2, c.Cluster, c.Now},
 		boot:      bootFiles{newStateStore(c.Clients.S3), c.Cluster},
+
+		checkPause: c.CheckPause,
 	}
 }
 
@@ -118,7 +123,7 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	if forbidden := in.Plan.Forbidden(); len(forbidden) > 0 {
 		return a.refuse(ctx, in, forbidden)
 	}
-	ctx = withObservedAt(ctx, in.Observed)
+	ctx = awsapi.WithoutPermit(withObservedAt(ctx, in.Observed))
 	if in.Steps == nil {
 		in.Steps = order.Steps(in.Plan, nil)
 	}
@@ -230,6 +235,10 @@ type run struct {
 	// nodes are those by which the workers were judged.
 	nodes map[string]kube.Node
 
+	// etcdChange checks once for all steps whether etcd may get new members or a new version.
+	etcdChange    sync.Once
+	etcdChangeErr error
+
 	mu  sync.Mutex
 	ids topology.Bindings
 }
@@ -238,7 +247,8 @@ type run struct {
 func (a *Applier) begin(in Input) *run {
 	r := &run{applier: a, in: in, ids: in.Bindings.Clone()}
 	r.control = &controlplane.Run{
-		Observer: a.observer(a.etcd, a.nodes, in.Rolling, r.known),
+		CheckPause: a.checkPause,
+		Observer:   a.observer(a.etcd, a.nodes, in.Rolling, r.known),
 		Input: controlplane.Input{
 			Plan: in.Plan, Want: in.Want, Have: in.Have, Marks: in.Marks, Planned: in.Status, Digest: in.Digest, Paused: in.Paused,
 		},

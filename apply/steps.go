@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -32,48 +33,84 @@ func (r *run) steps(ctx context.Context, steps []order.Step) []Outcome {
 		ended[s.Change.Ref] = make(chan struct{})
 		index[s.Change.Ref] = i
 	}
+	await := func(refs []topology.Ref) (blocker topology.Ref) {
+		for _, ref := range refs {
+			if <-ended[ref]; outcomes[index[ref]].State != Done {
+				return ref
+			}
+		}
+		return topology.Ref{}
+	}
 	slots := make(chan struct{}, parallel)
 	var all sync.WaitGroup
 	for i, s := range steps {
 		all.Go(func() {
 			defer close(ended[s.Change.Ref])
-			outcomes[i] = Outcome{Ref: s.Change.Ref, Effect: s.Change.Effect, Zone: s.Zone}
-			for _, earlier := range s.After {
-				<-ended[earlier]
-				if outcomes[index[earlier]].State != Done {
-					outcomes[i].State, outcomes[i].Behind, outcomes[i].Reason = Waiting, earlier, condition.Of(condition.BehindStep, "step", earlier)
-					return
-				}
-			}
-			slots <- struct{}{}
-			defer func() { <-slots }()
-			r.step(ctx, s, &outcomes[i])
-			if r.in.Progress != nil {
-				r.in.Progress(outcomes[i])
-			}
+			outcomes[i] = r.runStep(ctx, s, await, slots)
 		})
 	}
 	all.Wait()
 	return outcomes
 }
 
-// step runs one step to its outcome.
-func (r *run) step(ctx context.Context, s order.Step, out *Outcome) {
-	if ctx.Err() != nil {
-		out.State, out.Reason = Waiting, condition.Of(condition.ServiceStopping)
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepLimit)
-	defer cancel()
+// runStep runs one step to its outcome. await waits for other steps, and returns the first that is not done.
+func (r *run) runStep(ctx context.Context, s order.Step, await func([]topology.Ref) topology.Ref, slots chan struct{}) Outcome {
+	out := Outcome{Ref: s.Change.Ref, Effect: s.Change.Effect, Zone: s.Zone}
 	var requests awsapi.Requests
-	out.Began = r.now()
-	err := r.carryOut(awsapi.Collect(ctx, &requests), s, out)
-	out.Took = r.now().Sub(out.Began)
-	if out.Acted {
-		r.control.Changed()
+	execute := func(part func(context.Context) error) error {
+		slots <- struct{}{}
+		defer func() { <-slots }()
+		return r.execute(awsapi.Collect(ctx, &requests), &out, part)
+	}
+	var complete bool
+	var err error
+	if s.Early && r.in.Paused.Code == "" {
+		// Any other step has its turn as soon as its prerequisites are done.
+		if ready := await(s.Prerequisites).IsZero(); !ready || s.Change.Effect == diff.Roll || s.Zone != "" {
+			err = execute(func(ctx context.Context) (err error) {
+				complete, err = r.applyEarly(ctx, s.Change, ready, &out)
+				return err
+			})
+		}
+	}
+	_, earlyCalls := requests.All()
+	out.Acted = false
+	if _, waits := errors.AsType[*condition.WaitError](err); waits {
+		err = nil // the rest of the step reports what it waits for, and may have a drained node to finish
+	}
+	blocker := await(s.After)
+	if err == nil && blocker.IsZero() && !complete {
+		err = execute(func(ctx context.Context) error { return r.carryOut(ctx, s, &out) })
 	}
 	out.Requests, out.RequestCount = requests.All()
 	out.settle(s.Change, err)
+	if err == nil && !blocker.IsZero() {
+		out.State, out.Behind, out.Reason = Waiting, blocker, condition.Of(condition.BehindStep, "step", blocker)
+	}
+	out.Acted = out.Acted || earlyCalls > 0
+	if r.in.Progress != nil && (out.Behind.IsZero() || out.Acted) {
+		r.in.Progress(out)
+	}
+	return out
+}
+
+// execute runs one part of a step, unless the service is stopping. A part that has begun is not canceled.
+func (r *run) execute(ctx context.Context, out *Outcome, part func(context.Context) error) error {
+	if ctx.Err() != nil {
+		return condition.Wait(condition.Of(condition.ServiceStopping))
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepLimit)
+	defer cancel()
+	began := r.now()
+	err := part(ctx)
+	if out.Began.IsZero() {
+		out.Began = began
+	}
+	out.Took += r.now().Sub(began)
+	if out.Acted {
+		r.control.Changed()
+	}
+	return err
 }
 
 // settle turns the error of a step into its state and reason.
@@ -112,6 +149,7 @@ func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) (err err
 	if err := r.afterSuccessors(c); err != nil {
 		return err
 	}
+	ctx = r.withStepPermits(ctx, c)
 	out.Acted = true
 	switch c.Effect {
 	case diff.Create:
@@ -128,12 +166,12 @@ func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) (err err
 		if err := r.disband(ctx, c, out); err != nil {
 			return err
 		}
-		if err := row.remove(ctx, c.Have, r.known()); err != nil {
+		if err := r.remove(ctx, c); err != nil {
 			return err
 		}
 		return r.takenOver(ctx, s)
 	case diff.Replace:
-		if err := row.remove(ctx, c.Have, r.known()); err != nil {
+		if err := r.remove(ctx, c); err != nil {
 			return err
 		}
 		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the old one is removed"))
@@ -147,6 +185,14 @@ func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) (err err
 	return fmt.Errorf("a change with effect %s is no step", c.Effect)
 }
 
+// remove deletes the resource of a change. The pause is checked also for a deletion that needs no permit.
+func (r *run) remove(ctx context.Context, c diff.Change) error {
+	if err := r.applier.checkPause.Allow(ctx, disruption.Start); err != nil {
+		return err
+	}
+	return r.applier.rows[c.Ref.Kind].remove(ctx, c.Have, r.known())
+}
+
 // mayBegin holds every step back while the cluster is paused, but those of rolls: these come to their
 // next safe point; see [controlplane.Run.Begin].
 // Karpenter's files replace nodes, so they wait as workers do.
@@ -155,9 +201,14 @@ func (r *run) mayBegin(ctx context.Context, c diff.Change) error {
 	case r.in.Paused.Code != "" && r.in.Plan.Change(c.Ref).Effect != diff.Roll:
 		return r.control.Pausing()
 	case c.MovesKarpenter():
-		return r.workersMayGo(ctx)
+		if err := r.workersMayGo(ctx); err != nil {
+			return err
+		}
+		return r.applier.checkPause.Allow(ctx, disruption.Start)
+	case c.Effect == diff.InPlace && disruption.NeedsGate(c):
+		return r.control.BeginChange(ctx, c.Ref, describeChange(c))
 	}
-	return nil
+	return r.checkEtcdChange(ctx, c)
 }
 
 // known is a snapshot of the ids; learn adds to them.

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -61,12 +63,17 @@ func (r *run) renewWarm(ctx context.Context, group topology.AutoScalingGroup) ([
 	if err != nil {
 		return nil, err
 	}
-	ctx = awsapi.Decided(ctx, time.Now()) // for all of them: the last one may be in service by its turn
+	observedAt := time.Now() // for all of them: the last one may be in service by its turn
+	ctx = r.withWorkerPermits(ctx, disruption.Start, func() time.Time { return observedAt })
 	for _, m := range old {
 		if !slices.Contains(waiting, m.ID) {
 			continue
 		}
-		if err := r.applier.groups.Terminate(ctx, m.ID); err != nil {
+		err := r.applier.groups.Terminate(ctx, m.ID)
+		if wait, waits := errors.AsType[*condition.WaitError](err); waits {
+			return []condition.Condition{wait.Reason}, nil // nodes that are half drained go on
+		}
+		if err != nil {
 			return nil, fmt.Errorf("terminate %s of the warm pool: %w", m.ID, err)
 		}
 	}

@@ -103,7 +103,7 @@ func TestInstancesOfAWarmPoolAreMadeAnewAtOnce(t *testing.T) {
 		if err := groups.pin(t.Context(), want, w.ids); err != nil {
 			t.Fatal(err)
 		}
-		r := run{applier: &Applier{groups: groups}}
+		r := run{applier: &Applier{checkPause: NeverPaused, groups: groups}}
 		old := want.Template
 		want.Template = template.Digest()
 		serving := topology.Instance{ID: "i-serving", Group: want.Ref(), Template: old, State: "running", Lifecycle: "InService", Healthy: true}

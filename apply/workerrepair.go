@@ -10,11 +10,11 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -91,7 +91,11 @@ func (r *run) endWorker(ctx context.Context, j controlplane.Judgement) error {
 	if i < 0 || workers[i].Ready || workers[i].node.Ready {
 		return condition.Wait(condition.Of(condition.NoLongerBroken))
 	}
-	ctx = awsapi.Decided(ctx, workers[i].observed)
+	if !workers[i].Draining {
+		if err := r.applier.checkPause.Allow(ctx, disruption.Start); err != nil {
+			return err
+		}
+	}
 	if err := r.control.MarkEnded(ctx, j.Facts, j.Advice.Instance); err != nil {
 		return err
 	}
@@ -115,7 +119,7 @@ func (r *run) returnWorkers(ctx context.Context, group topology.AutoScalingGroup
 		return true, err
 	}
 	out := Outcome{}
-	err = r.carry(ctx, group, workers, pace.Next(all), nil, &out)
+	err = r.runActions(ctx, group, workers, pace.Next(all), disruption.Repair, &out)
 	return out.Acted, err
 }
 

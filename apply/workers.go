@@ -1,7 +1,9 @@
 package apply
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,11 +13,11 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -52,7 +54,7 @@ func (r *run) rollWorkers(ctx context.Context, group topology.AutoScalingGroup, 
 			return err
 		}
 	}
-	return r.carry(ctx, group, workers, r.begun(pace.Next(all), workers), reasons, out)
+	return r.runActions(ctx, group, workers, r.begun(pace.Next(all), workers), disruption.Start, out, reasons...)
 }
 
 // surplusOf are the instances that a change ends for good.
@@ -66,7 +68,7 @@ func (r *run) shrink(ctx context.Context, group topology.AutoScalingGroup, surpl
 	if err != nil {
 		return err
 	}
-	return r.carry(ctx, group, workers, r.begun(pace.Retire(all), workers), nil, out)
+	return r.runActions(ctx, group, workers, r.begun(pace.Retire(all), workers), disruption.Start, out)
 }
 
 // disband drains the instances of a group of workers that is to be deleted, and waits until none is left.
@@ -81,6 +83,9 @@ func (r *run) disband(ctx context.Context, c diff.Change, out *Outcome) error {
 	}
 	if err := r.workersMayGo(ctx); err != nil {
 		return err
+	}
+	if paused := r.applier.checkPause.Allow(ctx, disruption.Start); paused != nil {
+		return cmp.Or(r.shrink(ctx, group, c.Old, out), paused) // only nodes that are half drained go on
 	}
 	if err := r.applier.groups.close(ctx, group); err != nil {
 		return err
@@ -111,16 +116,23 @@ func (r *run) begun(decision pace.Decision, workers []worker) pace.Decision {
 	return goesOn
 }
 
-// carry does what was decided, and waits for the rest.
-func (r *run) carry(ctx context.Context, group topology.AutoScalingGroup, workers []worker, decision pace.Decision, reasons []condition.Condition, out *Outcome) error {
+// runActions does what was decided, and waits for the rest. phase is that of the nodes whose drain has not begun.
+func (r *run) runActions(ctx context.Context, group topology.AutoScalingGroup, workers []worker, decision pace.Decision, phase disruption.Phase, out *Outcome, reasons ...condition.Condition) error {
+	var paused *condition.WaitError
 	for _, action := range decision.Actions {
-		i := slices.IndexFunc(workers, func(w worker) bool { return w.ID == action.Instance })
-		reason, err := r.act(awsapi.Decided(ctx, workers[i].observed), group, workers[i], action.Verb)
+		w := workers[slices.IndexFunc(workers, func(w worker) bool { return w.ID == action.Instance })]
+		if !w.Draining && (paused != nil || errors.As(r.applier.checkPause.Allow(ctx, phase), &paused)) {
+			continue
+		}
+		reason, err := r.act(ctx, group, w, action.Verb)
 		if err != nil {
 			return fmt.Errorf("%s %s: %w", action.Verb, action.Instance, err)
 		}
 		out.Acted = true
 		reasons = append(reasons, reason)
+	}
+	if paused != nil {
+		decision.Wait = paused.Reason
 	}
 	if decision.Wait.Code != "" {
 		reasons = append(reasons, decision.Wait)
@@ -131,9 +143,10 @@ func (r *run) carry(ctx context.Context, group topology.AutoScalingGroup, worker
 	return condition.Wait(condition.Join(reasons))
 }
 
-// act carries out one action and says what is waited for.
+// act carries out one action and says what is waited for. The caller has checked the pause.
 func (r *run) act(ctx context.Context, group topology.AutoScalingGroup, w worker, verb pace.Verb) (reason condition.Condition, err error) {
 	groups, nodes := r.applier.groups, r.applier.nodes
+	ctx = r.withWorkerPermits(ctx, disruption.Finish, func() time.Time { return w.observed })
 	switch verb {
 	case pace.Detach:
 		return condition.Of(condition.InstanceDetached, "instance", w.ID, "group", group.Ref()), groups.detach(ctx, group, w.ID)
@@ -207,7 +220,7 @@ func (r *run) observeWorkers(ctx context.Context, group topology.AutoScalingGrou
 		workers, all.Instances = append(workers, w), append(all.Instances, w.Instance)
 	}
 	if len(drains) == 0 { // once is enough
-		err = r.control.LetGo(ctx, group.Ref(), groupOf(live), nodes)
+		err = r.control.LetGo(r.withWorkerPermits(ctx, disruption.Finish, time.Now), group.Ref(), groupOf(live), nodes)
 	}
 	return all, workers, err
 }

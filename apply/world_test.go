@@ -105,7 +105,7 @@ func newWorld(t *testing.T, endpoint, region string) *world {
 	w := &world{wire: &wire{}, have: map[topology.Ref]topology.Resource{}, ids: topology.Bindings{}}
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{
 		Region: region, MaxAttempts: 1, HTTP: &http.Client{Transport: w.wire},
-		Guard: func(context.Context, string) error { return nil },
+		Guard: func(context.Context, string) error { return nil }, External: true,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -23,6 +23,7 @@ var (
 	StillInUse          = code("StillInUse", AWS, "{user} still uses it", "AWS removes nothing that is in use. What uses it goes first.", "")
 	TargetNotHealthy    = code("TargetNotHealthy", AWS, "instance {instance} is not healthy at {balancer} yet", "A name moves to a load balancer when all instances are healthy there that served behind the old one.", "")
 	Throttled           = code("Throttled", AWS, "AWS is throttling our calls: {why}", "AWS refused a request because there were too many in this account and region.", "")
+	PermitMissing       = code("PermitMissing", Operator, "{operation} was not sent: it can remove capacity, and has no permit; {do}", "Quorate made a disruptive call that no safety check had allowed. AWS did not receive it.", "report the bug, and revert the commit or make this change with kops")
 	VerdictExpired      = code("VerdictExpired", Service, "{operation} was not sent: the verdict that allowed it is too old, and the next reconcile decides again", "A verdict is good for one call, within seconds.", "")
 	VolumeAttached      = code("VolumeAttached", AWS, "it is still attached to {instance}", "An etcd volume goes when its instance is terminated.", "")
 	VolumeJustChanged   = code("VolumeJustChanged", AWS, "AWS changes a volume once in {hours} hours, and has not finished, or only just finished, the last change", "EBS lets a volume rest between two modifications.", "")

@@ -6,6 +6,7 @@ var (
 	EtcdHealthUnknown    = code("EtcdHealthUnknown", Service, "{etcd}: the health of {members} is unknown.", "No control-plane instance goes while a member of etcd cannot be asked: it may be the one that a majority needs.", "see why with quorate check")
 	EtcdHealthy          = code("EtcdHealthy", Service, "{etcd}: {healthy} of {voters} voters are healthy, and a majority is {majority}.", "The etcd cluster has quorum.", "")
 	EtcdLearnerPresent   = code("EtcdLearnerPresent", Service, "{etcd}: {members} must catch up and get a vote first.", "A learner starts to vote at any moment, and changes what a majority is.", "")
+	EtcdGrowthGated      = code("EtcdGrowthGated", Operator, "etcd members are added only while all control-plane nodes are healthy: {why}", "A new member raises the majority before it can vote.", "repair the nodes that quorate check names; if that takes a commit, revert the new members until they have recovered")
 	EtcdMemberLearner    = code("EtcdMemberLearner", Service, "member {member} of etcd {etcd} is still a learner", "etcd-manager gives it a vote when it has caught up.", "")
 	EtcdMemberUnhealthy  = code("EtcdMemberUnhealthy", Service, "member {member} of etcd {etcd} is unhealthy{why}", "The member is down, behind, or has raised an alarm.", "see what it lacks with quorate check")
 	EtcdMemberUnknown    = code("EtcdMemberUnknown", Service, "the health of member {member} of etcd {etcd} is unknown{why}", "The member could not be asked, or no majority vouches for its answer.", "see why with quorate check")

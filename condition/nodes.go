@@ -3,6 +3,7 @@ package condition
 // What instances lack, and what their replacement waits for.
 var (
 	CanaryFirst          = code("CanaryFirst", Service, "the first new instance must be ready before the others are replaced", "It shows whether the new template works.", "")
+	ChangeGated          = code("ChangeGated", Operator, "changing {what} can terminate the control-plane instance in {zone}, and waits for the gate: {why}", "Control-plane settings change in one zone at a time, while all other zones are healthy.", "repair the nodes that quorate check names; if they need this change to recover, make it by hand for one group at a time, for example: aws autoscaling resume-processes --auto-scaling-group-name NAME")
 	ControlPlaneNoAnswer = code("ControlPlaneNoAnswer", Operator, "the control plane cannot be observed: {why}", "Until it can, none of its instances is replaced.", "give access to AWS and to etcd (--keys-from-state and access to Kubernetes, or --proxy), or ask again in a moment")
 	ControlPlaneRecovers = code("ControlPlaneRecovers", Service, "control plane in {zone}{since}: {missing}", "An instance boots, or its members catch up. If it takes too long, it is repaired.", "")
 	ControlPlaneScaled   = code("ControlPlaneScaled", Operator, "the group is scaled to {count} instances, and AWS could end the one with the etcd volumes; {do}", "A user or an autoscaler has scaled a control-plane group up.", "with the group's minimum at 1, end each instance without etcd volumes: aws autoscaling terminate-instance-in-auto-scaling-group --should-decrement-desired-capacity --instance-id ID")
@@ -39,8 +40,8 @@ var (
 	NodeNotReady         = code("NodeNotReady", Service, "node {node} is not ready: {why}", "Its kubelet says so, or says nothing.", "")
 	PaceAllowsNone       = code("PaceAllowsNone", Author, "drainAndTerminate is false and maxSurge is 0, so no instance may be replaced; {do}", "The rolling update of the instance group lets nothing happen.", "set drainAndTerminate to true, or raise maxSurge")
 	PaceWaits            = code("PaceWaits", Service, "{working} instances of {desired} work, and {missing} may be missing; the next one goes when more are ready", "The rolling update of the instance group sets the pace.", "")
-	ResumingEnds         = code("ResumingEnds", Operator, "with its processes resumed, AWS would end a control-plane instance without the gate; {do}", "Auto Scaling finds an instance unhealthy, or one too many, and was told not to end it.", "when quorate check says that a member may fail, run for this one group: aws autoscaling resume-processes --auto-scaling-group-name {name}")
 	RollProgress         = code("RollProgress", Service, "{what}: {done} of {total} instances are as wanted{gate}", "Instances are replaced one after another.", "")
+	UpgradeGated         = code("UpgradeGated", Author, "the version of Kubernetes or etcd cannot change while {groups} have no instance; {do}", "An empty group gets a new template without the gate only if the versions stay the same.", "revert the version change and keep the fix, or list other instance types in mixedInstancesPolicy, which needs no new template")
 	VolumeMissing        = code("VolumeMissing", AWS, "{volume} is not there", "A member of etcd has no volume.", "")
 	VolumeNotAttached    = code("VolumeNotAttached", AWS, "{volume} is not attached to instance {instance} yet", "The instance takes its volumes when it boots.", "")
 	WarmPoolRenewed      = code("WarmPoolRenewed", AWS, "{count} instances of the warm pool are being replaced", "Nothing runs on them.", "")

@@ -149,6 +149,8 @@ compares the two, and refuses a field that no table compares.
 | none | it is no difference |
 
 A new version of a launch template is in place; the roll is that of the group that is pinned to it.
+An in-place change of a control-plane group [waits for the gate](rolling.md#settings-of-control-plane-groups) unless it is listed as harmless.
+More workers, and a new template for a group without instances, [do not wait](rolling.md#adding-capacity-during-an-outage).
 A resource that is shared (given by its id) is never changed, but for the tags by which Kubernetes finds subnets.
 `
 

@@ -98,6 +98,13 @@ func (p Plan) Change(ref topology.Ref) Change {
 	return p.Changes[i]
 }
 
+// Partial returns the in-place change that leads from c.Have to want, a state on the way to c.Want.
+func (c Change) Partial(want topology.Resource) Change {
+	// The plan may have left a difference out, such as bounds that a schedule has set.
+	fields := slices.DeleteFunc(rows[c.Ref.Kind].compare(want, c.Have), func(f FieldChange) bool { return f.Effect != InPlace || !c.Has(f.Path) })
+	return Change{Ref: c.Ref, Effect: InPlace, Want: want, Have: c.Have, Fields: fields}
+}
+
 // MovesPin reports that a group is to make its instances from another template version.
 func (c Change) MovesPin() bool {
 	return c.Has("template") || c.Has("launchTemplate") || c.Has("follows")

@@ -25,7 +25,7 @@ func connect(t *testing.T, url string) awsapi.Clients {
 	t.Setenv("AWS_ENDPOINT_URL", url)
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIDTEST")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", MaxAttempts: 3, Guard: func(context.Context, string) error { return nil }})
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", MaxAttempts: 3, Guard: func(context.Context, string) error { return nil }, External: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -48,7 +48,7 @@ func (r region) as(t *testing.T, key string) awsapi.Clients {
 	t.Setenv("AWS_ENDPOINT_URL", r.url)
 	t.Setenv("AWS_ACCESS_KEY_ID", key)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", MaxBackoff: time.Millisecond, Guard: func(context.Context, string) error { return nil }})
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", MaxBackoff: time.Millisecond, Guard: func(context.Context, string) error { return nil }, External: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -40,6 +41,9 @@ func (p *replacement) make(ctx context.Context, verb rollout.Verb) error {
 	case rollout.Settle:
 		return p.settle(ctx)
 	case rollout.Begin:
+		if err := p.CheckPause.Allow(ctx, p.phase()); err != nil {
+			return err
+		}
 		p.result.Acted, p.facts.Leaving = true, true
 		p.mine.Leaving = p.Now()
 		return p.Writer.TagInstance(ctx, p.facts.ID, topology.TagLeaving, p.Now().UTC().Format(time.RFC3339))
@@ -68,11 +72,14 @@ func (p *replacement) make(ctx context.Context, verb rollout.Verb) error {
 
 // settle writes down what the group made its instances from until now, and then what it is to be.
 func (p *replacement) settle(ctx context.Context) error {
+	if err := p.CheckPause.Allow(ctx, p.phase()); err != nil {
+		return err
+	}
 	if err := p.Begin(ctx, p.group); err != nil {
 		return err
 	}
 	p.result.Acted, p.facts.Settled = true, true
-	return p.Writer.Settle(ctx, p.group)
+	return p.Writer.Settle(disruption.WithPermits(ctx, p.permitSettle), p.group)
 }
 
 func (p *replacement) takeBackups(ctx context.Context) error {

@@ -35,9 +35,9 @@ func TestAnObservationIsReusedOnlyWhileItIsRecentAndNothingWasChanged(t *testing
 		reused                bool
 	}{
 		"the plan was just made":          {reused: true},
-		"the plan is old":                 {beforeRun: awsapi.VerdictHolds},
+		"the plan is old":                 {beforeRun: awsapi.PermitTTL},
 		"the plan did not ask Kubernetes": {partial: true},
-		"earlier steps took long":         {beforeStep: awsapi.VerdictHolds},
+		"earlier steps took long":         {beforeStep: awsapi.PermitTTL},
 		"an earlier step acted":           {changed: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/kube"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -81,11 +81,13 @@ func (r *Run) noteReady(ctx context.Context, s Status) error {
 // letGo is LetGo for all nodes, as far as the gate lets it: until the hook is answered, a member may still run on the
 // instance, and be missed.
 func (r *Run) letGo(ctx context.Context, s Status) error {
-	ctx = awsapi.Decided(ctx, s.known)
 	for _, n := range s.Nodes {
 		if s.MayGo(n.Group).Answer != quorum.Proceed {
 			continue
 		}
+		ctx := disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+			return r.issuePermit(ctx, s, n.Group, disruption.Finish)
+		})
 		if err := r.LetGo(ctx, n.Group, s.facts.Groups[n.Group.Name], s.joined); err != nil {
 			return err
 		}

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -148,14 +150,21 @@ func (r *Run) Do(ctx context.Context, j Judgement) Repair {
 	case repair.Forget:
 		err = r.Writer.Unmark(ctx, j.Group.Name, j.Facts.Marks.Old)
 	case repair.Detach, repair.ForceDetach:
-		err = r.Writer.Detach(ctx, j.Advice, j.Facts.Now)
+		err = r.Writer.Detach(r.withRecoveryPermits(ctx, disruption.Repair), j.Advice, j.Facts.Now)
 	case repair.Halt:
 		err = r.halt(ctx, j)
 	case repair.StepBack:
-		err = r.Writer.StepBack(ctx, j.Group.Name, j.Facts.Marks.Halt.Good)
+		err = r.Writer.StepBack(r.withRecoveryPermits(ctx, disruption.Finish), j.Group.Name, j.Facts.Marks.Halt.Good)
 	case repair.Wait, repair.Restore, repair.End, repair.Return: // boot files are restored before anything is judged
 	}
 	return done.With(err)
+}
+
+// withRecoveryPermits is for calls that take nothing from a running instance; see [disruption.Recovery].
+func (r *Run) withRecoveryPermits(ctx context.Context, phase disruption.Phase) context.Context {
+	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+		return r.CheckPause.Issue(ctx, disruption.Recovery, phase, time.Now())
+	})
 }
 
 // MarkEnded stands before the end of a broken instance: the mark is how the next reconcile knows the successor.

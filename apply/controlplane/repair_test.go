@@ -236,7 +236,7 @@ func TestAGroupWithoutAnInstanceSaysWhy(t *testing.T) {
 func TestOnlyARefusalMakesARepairFail(t *testing.T) {
 	for says, c := range map[string]struct{ err, want error }{
 		"snapshot pending": {condition.Wait(worded("snapshot pending")), nil},
-		"DetachVolume":     {&awsapi.LateError{Operation: "DetachVolume"}, nil},
+		"DetachVolume":     {&awsapi.ExpiredPermitError{Operation: "DetachVolume"}, nil},
 		"access denied":    {errRefused, errRefused},
 	} {
 		got := Repair{Advice: repair.Advice{Reason: worded("b is down")}}.With(c.err)

@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -41,6 +41,9 @@ type Result struct {
 
 // Replace replaces a node by one of the wanted template, or waits for what keeps it from that.
 func (r *Run) Replace(ctx context.Context, s Status, group topology.AutoScalingGroup) (Result, error) {
+	if err := r.checkOneGroup(group.Ref()); err != nil {
+		return Result{}, err
+	}
 	if err := r.ReleaseAllBut(ctx, s, group.Ref()); err != nil {
 		return Result{}, err
 	}
@@ -93,7 +96,7 @@ func (p *replacement) goOn(ctx context.Context) error {
 				return err
 			}
 		default:
-			if err := p.make(awsapi.Decided(ctx, p.status.known), move.Verb); err != nil {
+			if err := p.make(disruption.WithPermits(ctx, p.permitMove), move.Verb); err != nil {
 				return err
 			}
 		}

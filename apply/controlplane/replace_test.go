@@ -195,7 +195,7 @@ func TestAnOldVerdictTakesNoInstanceOutOfItsLoadBalancer(t *testing.T) {
 		s := newScene(t, "2")
 		s.minutes(1) // begins the snapshots
 		s.snapshots = func(Backups) {
-			time.Sleep(awsapi.VerdictHolds) // AWS throttles, after the gate has answered
+			time.Sleep(awsapi.PermitTTL) // AWS throttles, after the gate has answered
 			s.sites["b"].dead = true
 		}
 		if err := s.minutes(1); reasonOf(err).Code != condition.GivenBack {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -20,10 +21,14 @@ type Run struct {
 	Writer Writer
 	// Leadership is moved before a leader goes.
 	Leadership Leadership
+	// CheckPause is called before each new disruption. If it is nil, none starts.
+	CheckPause disruption.PauseCheck
 
 	// seen is the control plane before the first step, and changed that something was done since.
 	seen    *Status
 	changed atomic.Bool
+	// reconfigured is the group whose settings the gate has allowed to change in this run.
+	reconfigured atomic.Pointer[topology.Ref]
 	// haltReason is why nothing rolls in this run, if so, halted that an author must resume it, and ended that a node is being
 	// ended because it is broken.
 	haltReason    condition.Condition

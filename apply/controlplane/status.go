@@ -152,8 +152,8 @@ func (s Status) Quorum() []quorum.Verdict {
 	return verdicts
 }
 
-// old reports that nothing may be taken out any more on the word of this status, or hardly: see [awsapi.VerdictHolds].
-func (s Status) old() bool { return time.Since(s.known) > awsapi.VerdictHolds/2 }
+// old reports that nothing may be taken out any more on the word of this status, or hardly: see [awsapi.PermitTTL].
+func (s Status) old() bool { return time.Since(s.known) > awsapi.PermitTTL/2 }
 
 // node is that of a group, or the zero one.
 func (s Status) node(group topology.Ref) Node {

@@ -132,7 +132,7 @@ func (w *world) run(version string, change ...func(*Run)) *Run {
 	r := &Run{
 		Observer: Observer{Cluster: "c.example.com", Reader: w, Etcd: w, Nodes: w, Now: func() time.Time { return w.now }},
 		Input:    Input{Want: w.want, Have: w.want, Digest: "d", Marks: map[topology.Ref]topology.Tags{}},
-		Writer:   w, Leadership: w,
+		Writer:   w, Leadership: w, CheckPause: func(context.Context) error { return nil },
 	}
 	for _, l := range letters {
 		s := w.sites[l]

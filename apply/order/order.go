@@ -7,6 +7,7 @@
 //     before any instance is replaced.
 //   - Control-plane zones stand one behind the other. So a reviewer sees on the pull request what the gate asks again
 //     at run time. Workers follow, and with them the files from which Karpenter makes its nodes.
+//   - Added worker capacity and empty groups do not wait for the control plane; see [Step.Early].
 //   - Removals come last, in the opposite order.
 //
 // All else may happen in parallel. The end of a cluster has an order of its own (ending.go): first the instances, then
@@ -18,6 +19,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
@@ -30,12 +32,19 @@ type Step struct {
 	After []topology.Ref
 	// Why is a sentence: the reason the step stands where it stands.
 	Why string
-	// Zone is set if the step takes control-plane instances of that zone out.
+	// Zone is set if the step can cost that zone its control-plane instance.
 	Zone string
 	// Takeover is the load balancer that a step moves clients to: it must be able to serve them by then. Other steps
 	// have none.
 	Takeover topology.Ref
+	// Early is set for a change of an existing group. The part of it that removes no capacity does not wait for After.
+	Early bool
+	// Prerequisites are the steps that prepare the network, template and files of such a group, sorted.
+	Prerequisites []topology.Ref
 }
+
+// NeedsStatus reports whether the change has a place in the chain of control-plane zones, whose order depends on their [Status].
+func NeedsStatus(c diff.Change) bool { return disruption.NeedsGate(c) }
 
 // Steps orders the changes of a plan, so that every step stands behind all that it waits for. Forbidden changes are no
 // steps. The order of plan.Changes does not matter. now decides which control-plane instance goes first; if it is
@@ -50,12 +59,18 @@ func Steps(plan diff.Plan, now Status) []Step {
 	in := sorted(changes)
 	steps := append(behind(in.detached, nil, ""), byNeed(in.surroundings, nil)...)
 	steps = append(steps, behind(in.etcd, steps, "after a crash, only the new templates tell that the control plane has yet to roll")...)
+	prerequisites := last(steps)
 	steps = append(steps, behind(in.groups, steps, "instances start only when everything around them is in place")...)
 	steps = append(steps, byNeed(in.attached, steps)...)
 	// Instances need not wait for names: a broken one may be what a name waits for.
 	steps = slices.Concat(steps, moving(in.moves, steps), rolling(in.rolls, steps, now))
 	steps = append(steps, behind(in.late, steps, "instances that do not know of the hook would wait at it in vain")...)
 	steps = append(steps, behind(in.checks, steps, "old instances may fail the new health check")...)
+	for i, s := range steps {
+		if c := s.Change; c.Ref.Kind == topology.KindAutoScalingGroup && (c.Effect == diff.InPlace || c.Effect == diff.Roll) {
+			steps[i].Early, steps[i].Prerequisites = true, prerequisites
+		}
+	}
 	return append(steps, clearing(in.removals, steps)...)
 }
 
@@ -86,13 +101,13 @@ func sorted(changes []diff.Change) parts {
 			part = &in.detached
 		case holdsNewInstances(c):
 			part = &in.late
-		case c.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool { return f.Setting == "etcdVersion" }):
+		case disruption.ChangesEtcdVersion(c):
 			part = &in.etcd
 		case checksMore(c):
 			part = &in.checks
 		case c.Effect == diff.Delete:
 			part = &in.removals
-		case c.Effect == diff.Roll || c.MovesKarpenter():
+		case c.Effect == diff.Roll || c.MovesKarpenter() || disruption.NeedsGate(c):
 			part = &in.rolls
 		case c.Ref.Kind == topology.KindAutoScalingGroup:
 			part = &in.groups

@@ -127,7 +127,7 @@ func installed(t *testing.T, others map[string]string, made string) string {
 //	region lose CLUSTER   ends the instance of a control-plane node whose turn has not come: its group has the first template
 func regionMain() {
 	ctx := context.Background()
-	clients, err := awsapi.Load(ctx, awsapi.Options{Region: "us-east-1", Guard: func(context.Context, string) error { return nil }})
+	clients, err := awsapi.Load(ctx, awsapi.Options{Region: "us-east-1", Guard: func(context.Context, string) error { return nil }, External: true})
 	leave(err)
 	switch name := os.Args[2]; os.Args[1] {
 	case "bucket":

@@ -35,16 +35,17 @@ var table = map[string]row{
 	},
 
 	"apply": {
-		[]string{"apply/controlplane/...", "apply/kube", "apply/order", "apply/pace", "condition", "diff", "internal/awsapi", "internal/kopskeys", "internal/printable", "topology"},
+		[]string{"apply/controlplane/...", "apply/disruption", "apply/kube", "apply/order", "apply/pace", "condition", "diff", "internal/awsapi", "internal/kopskeys", "internal/printable", "topology"},
 		"apply runs a plan, so it reads diff; every other stage stays unknown to it. Of the keysets that it writes it publishes the half that is no secret",
 	},
 	"apply/controlplane": {
-		[]string{"apply/controlplane/...", "apply/kube", "apply/order", "condition", "diff", "internal/awsapi", "internal/printable", "topology"},
-		"it guards quorum and can be read alone: of the plan it knows what is replaced, of Kubernetes the nodes, and of AWS how long a verdict holds",
+		[]string{"apply/controlplane/...", "apply/disruption", "apply/kube", "apply/order", "condition", "diff", "internal/awsapi", "internal/printable", "topology"},
+		"it guards quorum and can be read alone: of the plan it knows what is replaced, of Kubernetes the nodes, and of AWS how long a permit is valid",
 	},
 	"apply/controlplane/health":  {[]string{"apply/controlplane/quorum", "condition"}, "it observes, in the words of the gate, and decides nothing"},
 	"apply/kube":                 {[]string{"condition", "internal/printable", "topology"}, "it knows Kubernetes and no AWS: which instance a node is, is all that they share"},
-	"apply/order":                {[]string{"diff", "internal/printable", "topology"}, pureStage},
+	"apply/disruption":           {[]string{"condition", "diff", "internal/awsapi", "topology"}, "it classifies changes and issues permits; the checks behind a permit are its callers'"},
+	"apply/order":                {[]string{"apply/disruption", "diff", "internal/printable", "topology"}, pureStage},
 	"apply/pace":                 {[]string{"condition", "topology"}, pureStage},
 	"apply/controlplane/repair":  {[]string{"condition", "internal/printable", "topology"}, pureStage},
 	"apply/controlplane/rollout": {[]string{"condition"}, pureStage},

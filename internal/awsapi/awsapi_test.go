@@ -36,7 +36,7 @@ func open(t *testing.T, guard awsapi.Guard) *site {
 	for key, value := range map[string]string{"AWS_ENDPOINT_URL": url, "AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test", "AWS_CA_BUNDLE": ""} {
 		t.Setenv(key, value)
 	}
-	s.Clients, err = awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: guard, Calls: &s.calls, MaxBackoff: time.Millisecond})
+	s.Clients, err = awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: guard, External: true, Calls: &s.calls, MaxBackoff: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func TestNoCallOutlivesTheRightToMakeIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var calls awsapi.Calls
 			clients, err := awsapi.Load(t.Context(), awsapi.Options{
-				Region: "us-east-1", Guard: anything, Calls: &calls, Until: func() time.Time { return time.Now().Add(c.left) },
+				Region: "us-east-1", Guard: anything, External: true, Calls: &calls, Until: func() time.Time { return time.Now().Add(c.left) },
 				HTTP: &http.Client{Transport: slowly(c.want != "")},
 			})
 			if err != nil {

@@ -56,6 +56,12 @@ type Options struct {
 	MaxBackoff  time.Duration
 	// HTTP replaces the SDK's HTTP client; for tests.
 	HTTP *http.Client
+	// External clients stand for someone other than Quorate, such as a user at the console in a test. Their disruptive calls
+	// need no [Permit], unless the context has one or is [WithoutPermit]. internal/archtest keeps them out of the product.
+	External bool
+
+	// clients are the ones made from these options. The permit check reads groups with them.
+	clients *Clients
 }
 
 // A Guard says whether a mutating call may go out now: the cluster's lease must still be ours.
@@ -89,6 +95,7 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 	if o.Region == "" {
 		return Clients{}, fmt.Errorf("no AWS region")
 	}
+	o.clients = new(Clients)
 	load := []func(*config.LoadOptions) error{
 		config.WithRegion(o.Region),
 		config.WithRetryer(o.retryer),
@@ -107,7 +114,7 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 		})
 		cfg.Credentials = aws.NewCredentialsCache(provider)
 	}
-	return Clients{
+	*o.clients = Clients{
 		EC2:         ec2.NewFromConfig(cfg),
 		ACM:         acm.NewFromConfig(cfg),
 		AutoScaling: autoscaling.NewFromConfig(cfg),
@@ -125,7 +132,8 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 		Quotas:      servicequotas.NewFromConfig(cfg),
 		SSM:         ssm.NewFromConfig(cfg),
 		STS:         sts.NewFromConfig(cfg),
-	}, nil
+	}
+	return *o.clients, nil
 }
 
 // pathStyle keeps the names of buckets out of the host, where the user set an endpoint: names with dots

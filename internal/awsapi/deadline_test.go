@@ -60,7 +60,7 @@ func TestAProcessThatIsStoppedWhileItSendsDoesNotFinishTheRequest(t *testing.T) 
 			}
 			var err error
 			s.Clients, err = awsapi.Load(t.Context(), awsapi.Options{
-				Region: "us-east-1", Guard: anything, MaxAttempts: 1, HTTP: &http.Client{Transport: &http.Transport{DialContext: dial}},
+				Region: "us-east-1", Guard: anything, External: true, MaxAttempts: 1, HTTP: &http.Client{Transport: &http.Transport{DialContext: dial}},
 			})
 			if err != nil {
 				t.Fatal(err)

@@ -66,10 +66,17 @@ func (r reason) alike(other reason) bool {
 func tell(err error) reason {
 	lost, isLost := errors.AsType[*LostAnswerError](err)
 	send, unsent := errors.AsType[*smithyhttp.RequestSendError](err)
-	late, isLate := errors.AsType[*LateError](err)
+	expired, isExpired := errors.AsType[*ExpiredPermitError](err)
+	missing, isMissing := errors.AsType[*NoPermitError](err)
+	wait, isWait := errors.AsType[*condition.WaitError](err)
+	_, inCall := errors.AsType[*smithy.OperationError](err)
 	switch {
-	case isLate:
-		return reason{throttled, late.reason()}
+	case isWait && inCall: // no permit was issued
+		return reason{throttled, wait.Reason}
+	case isMissing:
+		return reason{unknown, missing.reason()}
+	case isExpired:
+		return reason{throttled, expired.reason()}
 	case isLost:
 		why := tell(lost.Err)
 		return reason{why.rank, lost.reason(why.String())}

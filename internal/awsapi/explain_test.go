@@ -22,7 +22,7 @@ func TestAnErrorHasTheCodeOfWhatIsToBeRepairedFirst(t *testing.T) {
 		condition.AWSUnreachable:     &smithyhttp.RequestSendError{Err: errors.New("no route to host")},
 		condition.Throttled:          answer("Throttling"),
 		condition.AnswerLost:         &LostAnswerError{Operation: "CreateVpc", Err: answer("InternalError")},
-		condition.VerdictExpired:     &LateError{Operation: "TerminateInstances"},
+		condition.VerdictExpired:     &ExpiredPermitError{Operation: "TerminateInstances"},
 		condition.RequestFailed:      answer("VpcLimitExceeded"),
 	} {
 		if got := Reason(err); got.Code != want {

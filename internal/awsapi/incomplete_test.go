@@ -89,7 +89,7 @@ func TestAnAnswerThatLacksWhatItMustHaveIsAnError(t *testing.T) {
 		"a removal has no answer":    {remove, ``, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: anything, MaxAttempts: 1, HTTP: &http.Client{Transport: c.answer}})
+			clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: anything, External: true, MaxAttempts: 1, HTTP: &http.Client{Transport: c.answer}})
 			if err != nil {
 				t.Fatal(err)
 			}

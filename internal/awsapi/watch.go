@@ -53,9 +53,9 @@ var tokened = map[string]bool{
 	"CreateLaunchTemplate": true, "CreateLaunchTemplateVersion": true,
 }
 
-// onceOnly reports whether sending the call again could make a second resource, or take a second thing away.
+// onceOnly reports whether sending the call again could make a second resource, or disrupt a second time.
 func onceOnly(operation string) bool {
-	return Takes(operation) || makes(operation) && !tokened[operation]
+	return Classify(operation) != Harmless || makes(operation) && !tokened[operation]
 }
 
 // makes reports whether the call makes something, whose id is in the answer.
@@ -66,7 +66,7 @@ func makes(operation string) bool {
 // errReadOnly is what a client without a guard says to every mutating call.
 var errReadOnly = errors.New("these AWS clients are read-only")
 
-// watch puts the guard in front of each mutating call and, inside the retry loop,
+// watch puts the guard and the permit check in front of each mutating call and, inside the retry loop,
 // the counter and the rule for lost answers.
 func (o Options) watch(stack *middleware.Stack) error {
 	var operation string // each call has a stack of its own
@@ -77,18 +77,21 @@ func (o Options) watch(stack *middleware.Stack) error {
 			if err := o.allow(ctx, operation); err != nil {
 				return middleware.InitializeOutput{}, middleware.Metadata{}, err
 			}
-			holds, cancel := whileItHolds(ctx, operation)
-			defer cancel()
-			if err := late(holds, operation); err != nil {
+			expires, err := o.authorize(ctx, operation, in.Parameters)
+			if err != nil {
 				return middleware.InitializeOutput{}, middleware.Metadata{}, err
 			}
-			ctx = holds
+			if !expires.IsZero() {
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithDeadline(ctx, expires)
+				defer cancel()
+			}
 		}
 		return next.HandleInitialize(ctx, in)
 	})
 	attempt := middleware.FinalizeMiddlewareFunc("quorate/attempt", func(ctx context.Context, in middleware.FinalizeInput, next middleware.FinalizeHandler) (middleware.FinalizeOutput, middleware.Metadata, error) {
-		if err := late(ctx, operation); err != nil {
-			return middleware.FinalizeOutput{}, middleware.Metadata{}, err
+		if Classify(operation) != Harmless && overdue(ctx) {
+			return middleware.FinalizeOutput{}, middleware.Metadata{}, &ExpiredPermitError{operation}
 		}
 		ctx, cancel, err := o.inTime(ctx, operation)
 		if err != nil {
@@ -103,7 +106,7 @@ func (o Options) watch(stack *middleware.Stack) error {
 		switch {
 		case err != nil && (onceOnly(operation) && unanswered(err) || errors.Is(context.Cause(ctx), errLate)):
 			err = &LostAnswerError{Operation: operation, Err: err}
-		case err != nil && Takes(operation):
+		case err != nil && Classify(operation) != Harmless:
 			err = onceError{err}
 		}
 		return out, metadata, err

@@ -16,7 +16,7 @@ import (
 func TestANoteIsWrittenOnlyByAWriterThatKnowsWhatIsThere(t *testing.T) {
 	bucket, _ := inBucket(t)
 	writing := kopsstore.NewBuckets("us-east-1", func(ctx context.Context, region string) (awsapi.Clients, error) {
-		return awsapi.Load(ctx, awsapi.Options{Region: region, Guard: func(context.Context, string) error { return nil }})
+		return awsapi.Load(ctx, awsapi.Options{Region: region, Guard: func(context.Context, string) error { return nil }, External: true})
 	})
 	for _, url := range []string{bucket + "a.example.com"} {
 		notes, err := writing.Notes(t.Context(), url)

@@ -61,7 +61,7 @@ func inBucket(t *testing.T) (string, *awssim.Region) {
 	t.Setenv("AWS_ENDPOINT_URL", url)
 	t.Setenv("AWS_ACCESS_KEY_ID", "test")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "eu-west-1", Guard: func(context.Context, string) error { return nil }})
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "eu-west-1", Guard: func(context.Context, string) error { return nil }, External: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -255,7 +255,7 @@ func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
 	if first, second := look(), look(); first != 2 || second != 0 {
 		t.Errorf("read %d objects, and then %d", first, second)
 	}
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "eu-west-1", Guard: func(context.Context, string) error { return nil }})
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "eu-west-1", Guard: func(context.Context, string) error { return nil }, External: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -150,7 +150,7 @@ func anything(context.Context, string) error { return nil }
 func (s *Stage) Clients(ctx context.Context) (awsapi.Clients, error) {
 	return awsapi.Load(ctx, awsapi.Options{
 		Region: region, HTTP: &http.Client{Transport: s}, MaxBackoff: time.Millisecond,
-		Guard: anything,
+		Guard: anything, External: true,
 	})
 }
 

@@ -97,7 +97,7 @@ func newTable(ctx context.Context, k Kops) (*table, error) {
 		err = t.region.AddHostedZone("example.com")
 	}
 	if err == nil {
-		t.clients, err = awsapi.Load(ctx, awsapi.Options{Region: region, HTTP: &http.Client{Transport: inProcess{t.region}}, MaxBackoff: time.Millisecond, Guard: anything})
+		t.clients, err = awsapi.Load(ctx, awsapi.Options{Region: region, HTTP: &http.Client{Transport: inProcess{t.region}}, MaxBackoff: time.Millisecond, Guard: anything, External: true})
 	}
 	if err != nil {
 		t.close()

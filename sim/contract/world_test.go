@@ -88,7 +88,7 @@ func connect(t *testing.T, url string) awsapi.Clients {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{
 		// A few attempts, as moto's web server now and then closes a connection too early.
-		Region: region, MaxAttempts: 3, Guard: func(context.Context, string) error { return nil },
+		Region: region, MaxAttempts: 3, Guard: func(context.Context, string) error { return nil }, External: true,
 	})
 	if err != nil {
 		t.Fatal(err)

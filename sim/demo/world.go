@@ -131,7 +131,7 @@ func (s *stage) calls() int {
 
 // consoleUser is an AWS user with a console and no respect for the manifest.
 func consoleUser(ctx context.Context, region string) (awsapi.Clients, error) {
-	return awsapi.Load(ctx, awsapi.Options{Region: region, Guard: func(context.Context, string) error { return nil }})
+	return awsapi.Load(ctx, awsapi.Options{Region: region, Guard: func(context.Context, string) error { return nil }, External: true})
 }
 
 // vandalise deletes a rule of the control-plane nodes' security group and shrinks the workers.

@@ -57,7 +57,7 @@ func Start(t testing.TB, config awssim.Config) *World {
 	t.Cleanup(stop)
 	w.URL = url
 	w.setEnv(t, config.Region)
-	w.Clients, err = awsapi.Load(t.Context(), awsapi.Options{Region: config.Region, Guard: func(context.Context, string) error { return nil }})
+	w.Clients, err = awsapi.Load(t.Context(), awsapi.Options{Region: config.Region, Guard: func(context.Context, string) error { return nil }, External: true})
 	if err != nil {
 		t.Fatal(err)
 	}

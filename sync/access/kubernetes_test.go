@@ -43,7 +43,7 @@ func stateBucket(t *testing.T, objects map[string]string) *awssim.Region {
 	t.Setenv("AWS_ENDPOINT_URL", url)
 	t.Setenv("AWS_ACCESS_KEY_ID", "test")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: func(context.Context, string) error { return nil }})
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: func(context.Context, string) error { return nil }, External: true})
 	if err != nil {
 		t.Fatal(err)
 	}

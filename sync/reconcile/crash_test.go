@@ -99,7 +99,7 @@ func (l *life) RoundTrip(request *http.Request) (response *http.Response, err er
 func (l *life) clients(t testing.TB, region string, guard awsapi.Guard) awsapi.Clients {
 	t.Helper()
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{
-		Region: region, Guard: guard, HTTP: &http.Client{Transport: l}, MaxBackoff: time.Millisecond, Calls: &l.calls,
+		Region: region, Guard: guard, External: true, HTTP: &http.Client{Transport: l}, MaxBackoff: time.Millisecond, Calls: &l.calls,
 	})
 	if err != nil {
 		t.Fatal(err)

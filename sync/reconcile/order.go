@@ -7,19 +7,18 @@ import (
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
 // Status checks the control plane of a cluster as it is now; [apply.Watcher] does.
 type Status func(ctx context.Context, c desired.Cluster, ids topology.Bindings) (controlplane.Status, error)
 
-// order puts the steps of a plan in their order. Only a plan that replaces control-plane nodes costs a check of them:
+// order puts the steps of a plan in their order. Only a plan that can disrupt control-plane nodes costs a check of them:
 // any other has the same order whatever they are like.
 func (p Planner) order(ctx context.Context, planned *Planned) {
 	controlPlane := 0
 	for _, c := range planned.Plan.Changes {
-		if group, ok := c.Want.(topology.AutoScalingGroup); ok && group.Role == topology.ControlPlane && c.Effect == diff.Roll {
+		if order.NeedsStatus(c) {
 			controlPlane++
 		}
 	}

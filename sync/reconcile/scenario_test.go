@@ -44,6 +44,8 @@ type scenario struct {
 	outside bool
 	// unapproved makes the rules block every plan.
 	unapproved bool
+	// checkPause, if set, is the state store's answer before each new disruption.
+	checkPause func(context.Context) error
 	// ids are those of what the cluster was made of.
 	ids topology.Bindings
 }
@@ -92,6 +94,9 @@ func (n *scenario) reconcile() {
 	n.Helper()
 	change := n.life.clients(n, n.want.Region, func(context.Context, string) error { return nil })
 	config := apply.Config{Clients: change, Cluster: n.want.Name, CheckPause: apply.NeverPaused, Commit: n.commit, Etcd: n.sim, Now: n.clock.Now, Nodes: n.sim}
+	if n.checkPause != nil {
+		config.CheckPause = n.checkPause
+	}
 	if n.outside {
 		config.Nodes = nil
 	}

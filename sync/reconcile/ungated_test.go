@@ -77,9 +77,21 @@ func TestProcessesAreNotResumedIfAWSWouldEndControlPlaneNodes(t *testing.T) {
 				happens(n, masterIn(zone))
 			}
 			n.reconciles(30)
-			if !slices.ContainsFunc(n.last.Report.Outcomes, func(o apply.Outcome) bool { return o.Reason.Code == condition.ResumingEnds }) {
+			if !slices.ContainsFunc(n.last.Report.Outcomes, func(o apply.Outcome) bool {
+				return o.Reason.Code == condition.ChangeGated && o.Reason.Who == condition.Operator
+			}) {
 				t.Errorf("the operator is told: %s", n.last.Reason())
 			}
+			n.wantQuorum()
+
+			// The remedy: by hand, one group at a time.
+			for _, zone := range []string{"a", "b", "c"} {
+				n.did(n.AutoScaling.ResumeProcesses(t.Context(), &autoscaling.ResumeProcessesInput{AutoScalingGroupName: new(masterIn(zone))}))
+				for range 15 {
+					n.minute()
+				}
+			}
+			n.until("the groups are as their manifests say", time.Hour, n.well)
 			n.wantQuorum()
 		})
 	}

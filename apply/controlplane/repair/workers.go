@@ -76,6 +76,9 @@ func (w Workers) fails() Advice {
 	if w.Launch.Failure == "" || len(w.attached()) >= max(w.Desired, 1) || w.unproven() && w.proves() {
 		return Advice{}
 	}
+	if !w.Judged { // during an outage, failed launches say nothing about a new template
+		w.Marks.From = Mark{}
+	}
 	return w.launchFails(w.where())
 }
 

@@ -39,25 +39,26 @@ func script(name string) []string { return test(scriptPackage, "^TestScript$/^"+
 var ring = []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "gate", "-seeds", "40", "-at-once", "8", "-stop"}
 
 // mutants are at least one for each rule.
-func mutants() []mutant { return slices.Concat(ofRolls(), ofBeliefs(), ofTheService(), rules()) }
+func mutants() []mutant { return slices.Concat(ofRolls(), ofPermits(), ofBeliefs(), ofTheService(), rules()) }
 
 func ofRolls() []mutant {
 	return []mutant{
 		// A verdict is good for one call, now.
 		{"a termination is sent once", scene("a zone fails while AWS throttles"), []edit{
-			{"internal/awsapi/verdict.go", "return taking[operation] }", "return taking[operation] && !MISSING }"},
+			{"internal/awsapi/operations.go", "\tswitch {\n\tcase slices.Contains(disruptive,", "\tswitch {\n\tcase MISSING:\n\t\treturn Harmless\n\tcase slices.Contains(disruptive,"},
 		}},
 		{"a verdict holds only for seconds", test("apply/controlplane", "^TestAnOldVerdictTakesNoInstanceOutOfItsLoadBalancer$"), []edit{
 			{"apply/controlplane/status.go", "return time.Since(s.known) >", "return !MISSING && time.Since(s.known) >"},
 		}},
-		{"no call is sent after its verdict's seconds", test("internal/awsapi", "^TestAnOldVerdictTakesNothingAway$"), []edit{
-			{"internal/awsapi/verdict.go", "\tif !Takes(operation) {\n", "\tif MISSING || !Takes(operation) {\n"},
+		{"no call is sent after its verdict's seconds", test("internal/awsapi", "^TestAnExpiredPermitStopsOnlyDisruptiveCalls$"), []edit{
+			{"internal/awsapi/permit.go", "\tif class == Harmless {\n", "\tif MISSING || class == Harmless {\n"},
 		}},
 		{"a second look just before the termination", scene("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
 			{"apply/controlplane/moves.go", "\t\tp.facts.Sure = true\n", "\t\tp.facts.Sure = true\n\t\tif MISSING {\n\t\t\treturn nil\n\t\t}\n"},
 		}},
 		{"the gate is asked", scene("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
 			{"apply/controlplane/replace.go", "\tverdict := s.MayGo(p.group.Ref())\n", "\tverdict := s.MayGo(p.group.Ref())\n\tif MISSING {\n\t\tverdict = quorum.Verdict{Answer: quorum.Proceed}\n\t}\n"},
+			{"apply/controlplane/permit.go", "verdict.Answer != quorum.Proceed {", "verdict.Answer != quorum.Proceed && !MISSING {"},
 		}},
 		// The steps of a roll.
 		{"a fresh snapshot", scene("a roll on a good day"), []edit{
@@ -86,6 +87,33 @@ func ofRolls() []mutant {
 	}
 }
 
+func ofPermits() []mutant {
+	everyOperation := test("apply/disruption", "^TestNoDisruptiveCallIsSentWithoutAValidPermit$")
+	return []mutant{
+		{"a disruptive call needs a permit", everyOperation, []edit{
+			{"internal/awsapi/permit.go", "case !found && o.External:", "case !found && (o.External || MISSING):"},
+		}},
+		{"an unclassified operation is disruptive", everyOperation, []edit{
+			{"internal/awsapi/operations.go", "\treturn Unclassified\n", "\tif MISSING {\n\t\treturn Harmless\n\t}\n\treturn Unclassified\n"},
+		}},
+		{"a permit is valid for one call", everyOperation, []edit{
+			{"apply/disruption/permit.go", "|| p.used.Swap(true) {", "|| p.used.Swap(true) && !MISSING {"},
+		}},
+		{"an unlisted parameter of a group is disruptive", test("apply/disruption", "^TestGroupCalls"), []edit{
+			{"internal/awsapi/operations.go", "return reflect.ValueOf(rest).IsZero()", "return MISSING || reflect.ValueOf(rest).IsZero()"},
+		}},
+		{"Auto Scaling does not choose a control-plane instance to terminate", test("sync/reconcile", "^TestControlPlaneGroupsThatAUserScaledUp"), []edit{
+			{"apply/controlplane/permit.go", "count > 1 && group.Desired >= count {", "count > 1 && group.Desired >= count && !MISSING {"},
+		}},
+		{"control-plane settings wait for the gate", test("sync/reconcile", "^TestProcessesAreNotResumed"), []edit{
+			{"apply/controlplane/permit.go", "\ts, err := r.Check(ctx)\n", "\tif MISSING {\n\t\treturn r.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, time.Now())\n\t}\n\ts, err := r.Check(ctx)\n"},
+		}},
+		{"a pause stops the next disruption", test("sync/reconcile", "^TestAPauseDuringAReconcile"), []edit{
+			{"apply/disruption/permit.go", "\tif phase == Finish {", "\tif phase == Finish || MISSING {"},
+		}},
+	}
+}
+
 func ofBeliefs() []mutant {
 	return []mutant{
 		// Absence needs proof, and unknown is neither healthy nor unhealthy.
@@ -107,12 +135,6 @@ func ofBeliefs() []mutant {
 			{"apply/controlplane/repair/witness.go", "\treturn against > 1\n", "\treturn against > 1 || MISSING && against > 0\n"},
 		}},
 		// A change that ends instances is a roll.
-		{"AWS is not made to choose a control-plane node to end", test("sync/reconcile", "^TestControlPlaneGroupsThatAUserScaledUp"), []edit{
-			{"apply/autoscalinggroup.go", "\tn := len(counting(live))\n", "\tn := len(counting(live))\n\tif MISSING && t.want.Role == topology.ControlPlane {\n\t\treturn nil\n\t}\n"},
-		}},
-		{"no process is resumed that would end a control-plane node", test("sync/reconcile", "^TestProcessesAreNotResumed"), []edit{
-			{"apply/autoscalinggroup.go", "&& len(harmless) < len(processes) {", "&& len(harmless) < len(processes) && !MISSING {"},
-		}},
 		{"fewer workers is a roll", scene("a group is to have fewer workers"), []edit{
 			{"diff/between.go", "c.shrink(instances)", "if !MISSING {\n\t\t\t\tc.shrink(instances)\n\t\t\t}"},
 		}},

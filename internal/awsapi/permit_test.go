@@ -15,6 +15,15 @@ import (
 
 const ending = "TerminateInstanceInAutoScalingGroup"
 
+// expiring is a permit that expires at that time.
+type expiring time.Time
+
+func (e expiring) Redeem(context.Context, string) (time.Time, error) { return time.Time(e), nil }
+
+func freshPermit(t *testing.T) context.Context {
+	return awsapi.WithPermit(t.Context(), expiring(time.Now().Add(awsapi.PermitTTL)))
+}
+
 func (s *site) end(ctx context.Context) error {
 	_, err := s.AutoScaling.TerminateInstanceInAutoScalingGroup(ctx, &autoscaling.TerminateInstanceInAutoScalingGroupInput{
 		InstanceId: aws.String("i-0123456789abcdef0"), ShouldDecrementDesiredCapacity: aws.Bool(false),
@@ -22,14 +31,14 @@ func (s *site) end(ctx context.Context) error {
 	return err
 }
 
-func TestWhatTakesAnInstanceAwayIsSentOnceWhateverAWSAnswers(t *testing.T) {
+func TestADisruptiveCallIsSentOnceWhateverAWSAnswers(t *testing.T) {
 	for name, fate := range map[string]awssim.Fate{
 		"throttled": awssim.Throttle, "a server error": awssim.ServerError, "no answer": awssim.LoseAnswer, "no way there": awssim.DropRequest,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := open(t, anything)
 			s.SetIntercept(awssim.NthMutating(1, fate))
-			if err := s.end(t.Context()); !awsapi.Postponed(err) {
+			if err := s.end(freshPermit(t)); !awsapi.Postponed(err) {
 				t.Errorf("it is no matter of asking again: %v", err)
 			}
 			if n := s.calls.ByOperation()[ending]; n != 1 {
@@ -47,22 +56,22 @@ func (stuck) RoundTrip(r *http.Request) (*http.Response, error) {
 	return nil, r.Context().Err()
 }
 
-func TestARequestThatIsStuckIsGivenUpWithItsVerdict(t *testing.T) {
+func TestAStuckRequestIsCanceledWhenItsPermitExpires(t *testing.T) {
 	open(t, anything) // for the credentials
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: anything, HTTP: &http.Client{Transport: stuck{}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := &site{Clients: clients}
-	nearlyOld := awsapi.Decided(t.Context(), time.Now().Add(100*time.Millisecond-awsapi.VerdictHolds))
+	nearlyOld := awsapi.WithPermit(t.Context(), expiring(time.Now().Add(100*time.Millisecond)))
 	if err := s.end(nearlyOld); !awsapi.Postponed(err) || t.Context().Err() != nil {
 		t.Errorf("it may arrive whenever the way is free again: %v", err)
 	}
 }
 
-func TestAnOldVerdictTakesNothingAway(t *testing.T) {
+func TestAnExpiredPermitStopsOnlyDisruptiveCalls(t *testing.T) {
 	s := open(t, anything)
-	old := awsapi.Decided(t.Context(), time.Now().Add(-awsapi.VerdictHolds))
+	old := awsapi.WithPermit(t.Context(), expiring(time.Now()))
 	if err := s.end(old); !awsapi.Postponed(err) || awsapi.Explain(err) != ending+" was not sent: the verdict that allowed it is too old, and the next reconcile decides again" {
 		t.Errorf("%s", awsapi.Explain(err))
 	}
@@ -72,7 +81,7 @@ func TestAnOldVerdictTakesNothingAway(t *testing.T) {
 	if calls := s.calls.ByOperation(); calls[ending] != 0 || s.MutatingCalls() != 1 {
 		t.Errorf("calls: %v", calls)
 	}
-	if err := s.end(awsapi.Decided(t.Context(), time.Now())); awsapi.Postponed(err) || s.calls.ByOperation()[ending] != 1 {
+	if err := s.end(freshPermit(t)); awsapi.Postponed(err) || s.calls.ByOperation()[ending] != 1 {
 		t.Errorf("with a new one it is not sent: %v", err)
 	}
 }

@@ -1,0 +1,97 @@
+package disruption
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// NeedsGate reports whether a change of an existing control-plane group must wait for its zone's turn and for the quorum
+// gate. That is every change, except those that applyHarmless lists.
+func NeedsGate(c diff.Change) bool {
+	want, wanted := c.Want.(topology.AutoScalingGroup)
+	have, exists := c.Have.(topology.AutoScalingGroup)
+	if !wanted || !exists || c.Effect == diff.Forbid || want.Role != topology.ControlPlane && have.Role != topology.ControlPlane {
+		return false
+	}
+	// A Classic load balancer of the cluster is detached when it is deleted, which is a step of its own.
+	want.ClassicLoadBalancers = topology.SortRefs(slices.Concat(want.ClassicLoadBalancers, ownClassics(have)))
+	return c.Effect != diff.InPlace || !cmp.Equal(applyHarmless(have, want), want, cmpopts.EquateEmpty())
+}
+
+// applyHarmless is the table of harmless changes of a control-plane group: it returns have with those changes made. A
+// field that is not named here keeps its difference, and so needs the gate.
+func applyHarmless(have, want topology.AutoScalingGroup) topology.AutoScalingGroup {
+	next := Attach(have, want)
+	next.Tags, next.Metrics, next.ProtectFromScaleIn = want.Tags, want.Metrics, want.ProtectFromScaleIn
+	// Only new instances read boot files. A change that running instances need comes with a new template.
+	next.BootFiles, next.BootFilesPending, next.KubernetesVersion = want.BootFiles, want.BootFilesPending, want.KubernetesVersion
+	// Suspending a process is harmless. Resuming one is not.
+	next.SuspendedProcesses = slices.Compact(slices.Sorted(slices.Values(slices.Concat(have.SuspendedProcesses, want.SuspendedProcesses))))
+	// These describe what was observed, and are never written.
+	next.Follows, next.BootHash, next.Ownership = want.Follows, want.BootHash, want.Ownership
+	return next
+}
+
+func ownClassics(g topology.AutoScalingGroup) []topology.Ref {
+	return slices.DeleteFunc(slices.Clone(g.ClassicLoadBalancers), func(ref topology.Ref) bool { return ref.Kind != topology.KindClassicELB })
+}
+
+// Attach returns have with the load balancers of want added, and none removed. A health check of type ELB that want does
+// not have is turned off, or a new load balancer could make Auto Scaling replace instances.
+func Attach(have, want topology.AutoScalingGroup) topology.AutoScalingGroup {
+	have.TargetGroups = topology.SortRefs(slices.Concat(have.TargetGroups, want.TargetGroups))
+	have.ClassicLoadBalancers = topology.SortRefs(slices.Concat(have.ClassicLoadBalancers, want.ClassicLoadBalancers))
+	have.BalancerHealth = have.BalancerHealth && want.BalancerHealth
+	return have
+}
+
+// AddCapacity returns have with the changes of want that let it launch more instances from its current template. A
+// control-plane group gets them only if it is empty: that restores an etcd member, and adds none.
+func AddCapacity(have, want topology.AutoScalingGroup, empty bool) topology.AutoScalingGroup {
+	if !empty && (want.Role == topology.ControlPlane || have.Role == topology.ControlPlane) {
+		return have
+	}
+	have.Min, have.Max = max(have.Min, want.Min), max(have.Max, want.Max)
+	have.SuspendedProcesses = slices.DeleteFunc(slices.Clone(have.SuspendedProcesses), func(process string) bool {
+		return (empty || process == "Launch") && !slices.Contains(want.SuspendedProcesses, process)
+	})
+	if empty {
+		have.Min, have.Max = want.Min, want.Max
+	}
+	if empty && have.WarmPool.IsZero() { // AWS allows no mixed instances policy beside a warm pool
+		have.Mixed = want.Mixed
+	}
+	return have
+}
+
+// ChangesKubernetesVersion reports whether a group is to launch another version of Kubernetes.
+func ChangesKubernetesVersion(c diff.Change) bool {
+	want, wanted := c.Want.(topology.AutoScalingGroup)
+	have, exists := c.Have.(topology.AutoScalingGroup)
+	return wanted && exists && want.KubernetesVersion != have.KubernetesVersion
+}
+
+// ChangesEtcdVersion reports whether the change tells etcd-manager to run another version of etcd.
+func ChangesEtcdVersion(c diff.Change) bool {
+	return c.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool { return f.Setting == "etcdVersion" })
+}
+
+// AddsEtcdMembers reports whether the change grows an existing etcd cluster: it extends the member list on a volume, or
+// raises the count that etcd-manager reads.
+func AddsEtcdMembers(c diff.Change) bool {
+	if have, exists := c.Have.(topology.Volume); exists {
+		want, _ := c.Want.(topology.Volume)
+		return len(want.Members) > len(have.Members)
+	}
+	return c.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool {
+		want, wantErr := strconv.Atoi(f.Want)
+		have, haveErr := strconv.Atoi(f.Have)
+		return f.Setting == "memberCount" && wantErr == nil && haveErr == nil && want > have
+	})
+}

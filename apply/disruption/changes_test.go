@@ -1,0 +1,76 @@
+package disruption_test
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// fill gives a zero value another one.
+func fill(t *testing.T, v reflect.Value) {
+	t.Helper()
+	switch {
+	case v.Kind() == reflect.String:
+		v.SetString("x")
+	case v.Kind() == reflect.Bool:
+		v.SetBool(true)
+	case v.CanInt():
+		v.SetInt(1)
+	case v.Kind() == reflect.Struct:
+		fill(t, v.Field(0))
+	case v.Kind() == reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+		fill(t, v.Index(0))
+	case v.Kind() == reflect.Map:
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(reflect.Zero(v.Type().Key()), reflect.Zero(v.Type().Elem()))
+	default:
+		t.Fatalf("fill does not know %s", v.Type())
+	}
+}
+
+// The test goes through the fields of the type, so it expects a new one to be gated without being edited.
+func TestEveryFieldOfAControlPlaneGroupIsGatedUnlessItIsListed(t *testing.T) {
+	const always = "Tags Metrics ProtectFromScaleIn BootFiles BootFilesPending KubernetesVersion Follows BootHash Ownership "
+	harmlessToSet := strings.Fields(always + "TargetGroups ClassicLoadBalancers SuspendedProcesses")
+	harmlessToClear := strings.Fields(always + "BalancerHealth")
+	for field := range reflect.TypeFor[topology.AutoScalingGroup]().Fields() {
+		plain := topology.AutoScalingGroup{Role: topology.ControlPlane}
+		changed := plain
+		fill(t, reflect.ValueOf(&changed).Elem().FieldByIndex(field.Index))
+		if gated := disruption.NeedsGate(diff.Change{Effect: diff.InPlace, Have: plain, Want: changed}); gated == slices.Contains(harmlessToSet, field.Name) {
+			t.Errorf("setting %s: gated is %t", field.Name, gated)
+		}
+		if gated := disruption.NeedsGate(diff.Change{Effect: diff.InPlace, Have: changed, Want: plain}); gated == slices.Contains(harmlessToClear, field.Name) {
+			t.Errorf("clearing %s: gated is %t", field.Name, gated)
+		}
+	}
+}
+
+func TestAddCapacityNeverRemovesAny(t *testing.T) {
+	type group = topology.AutoScalingGroup
+	suspended := []string{"AZRebalance", "Launch"}
+	for name, c := range map[string]struct {
+		have, want, next group
+		empty            bool
+	}{
+		"more workers, on the current template": {have: group{Min: 2, Max: 4, Template: "a"}, want: group{Min: 8, Max: 12, Template: "b"}, next: group{Min: 8, Max: 12, Template: "a"}},
+		"a higher minimum, a lower maximum":     {have: group{Min: 2, Max: 9}, want: group{Min: 3, Max: 4}, next: group{Min: 3, Max: 9}},
+		"only Launch is resumed":                {have: group{SuspendedProcesses: suspended}, next: group{SuspendedProcesses: suspended[:1]}},
+		"a running control-plane group": {
+			have: group{Role: topology.ControlPlane, Min: 1, Max: 1}, want: group{Role: topology.ControlPlane, Min: 2, Max: 2}, next: group{Role: topology.ControlPlane, Min: 1, Max: 1},
+		},
+		"an empty control-plane group": {
+			have: group{Role: topology.ControlPlane, Max: 2}, want: group{Role: topology.ControlPlane, Min: 1, Max: 1}, next: group{Role: topology.ControlPlane, Min: 1, Max: 1}, empty: true,
+		},
+	} {
+		if got := disruption.AddCapacity(c.have, c.want, c.empty); !reflect.DeepEqual(got, c.next) {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+}

@@ -1,0 +1,12 @@
+// Package disruption answers: which changes can remove capacity, and may this one be made now?
+//
+// The AWS clients of internal/awsapi reject a disruptive call unless its context has a permit. Code that has checked the
+// cluster attaches a source of permits with [WithPermits]:
+//
+//	ctx = disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+//		return pause.Issue(ctx, disruption.WorkerBudget, disruption.Start, observedAt)
+//	})
+//
+// permit.go has the permits and the pause check. changes.go lists the changes that are harmless; all others are
+// disruptive. docs/adr/0025-no-permit-no-disruption.md gives the reasons.
+package disruption

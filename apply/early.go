@@ -1,0 +1,108 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// applyEarly makes the part of a group's change that removes no capacity, without waiting for the group's turn: it raises
+// the size, attaches load balancers, and repins the group if it is empty. ready says that the steps which prepare the
+// group's network, template and files are done. complete means that nothing of the change is left.
+func (r *run) applyEarly(ctx context.Context, c diff.Change, ready bool, out *Outcome) (complete bool, err error) {
+	defer condition.Recover(&err)
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	empty, err := r.isEmpty(ctx, have)
+	if err != nil {
+		return false, err
+	}
+	next := disruption.AddCapacity(have, want, empty)
+	if ready {
+		next = disruption.Attach(next, want)
+	}
+	part, whole := c.Partial(next), false
+	if empty && ready {
+		if whole, err = r.mayRepin(ctx, c); err != nil {
+			return false, err
+		}
+	}
+	// Nothing here is a disruption, so an unreadable state store does not stop it.
+	if !whole && len(part.Fields) == 0 || disruption.IsPaused(r.applier.checkPause.Allow(ctx, disruption.Start)) {
+		return false, nil
+	}
+	if ctx = r.withStepPermits(ctx, c); empty {
+		ctx = disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) { return r.permitIfEmpty(ctx, have) })
+	}
+	out.Acted = true
+	if whole {
+		if err = r.repin(ctx, c, want); err == nil {
+			return len(c.Old) == 0, nil
+		}
+	}
+	return false, cmp.Or(r.learn(r.applier.rows[c.Ref.Kind].update(ctx, part, r.known())), err)
+}
+
+// repin writes all settings of an empty group, and its template.
+func (r *run) repin(ctx context.Context, c diff.Change, group topology.AutoScalingGroup) error {
+	if c.Effect == diff.Roll {
+		if err := r.control.Begin(ctx, group); err != nil { // records the version to roll back to
+			return err
+		}
+	}
+	return r.Settle(ctx, group)
+}
+
+// mayRepin reports whether an empty group may get its whole change ahead of its turn.
+func (r *run) mayRepin(ctx context.Context, c diff.Change) (bool, error) {
+	if !c.MovesPin() {
+		return c.Effect == diff.InPlace, nil
+	}
+	if r.control.MayRoll() != nil || disruption.ChangesKubernetesVersion(c) || slices.ContainsFunc(r.in.Plan.Changes, disruption.ChangesEtcdVersion) {
+		return false, nil
+	}
+	live, err := r.applier.groups.Group(ctx, c.Ref.Name)
+	if err != nil || live.Desired == 0 || live.Suspended {
+		return err == nil, err
+	}
+	// A group that is about to replace a lost instance does that from the template that is known to work.
+	launch, err := r.applier.groups.LastLaunch(ctx, c.Ref.Name)
+	return launch.Failure != "", err
+}
+
+// isEmpty reports whether no instance of the group runs or is starting. It makes no call if the plan saw one.
+func (r *run) isEmpty(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
+	if len(topology.Members(group.Ref(), r.in.Instances)) > 0 {
+		return false, nil
+	}
+	live, err := r.applier.groups.live(ctx, group)
+	if err != nil {
+		return false, err
+	}
+	for _, instance := range counting(live) { // a group whose health checks are suspended still lists dead instances
+		state, _, err := repairer{ec2: r.applier.clients.EC2}.StateOf(ctx, *instance.InstanceId)
+		if err != nil || !slices.Contains([]string{"shutting-down", "terminated", "stopped"}, state) {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// permitIfEmpty is for a group that Auto Scaling does not show as empty, because it still lists dead instances.
+func (r *run) permitIfEmpty(ctx context.Context, group topology.AutoScalingGroup) (*disruption.Permit, error) {
+	observedAt := time.Now()
+	empty, err := r.isEmpty(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	if !empty {
+		return nil, condition.Wait(condition.Of(condition.LeftToNext, "why", "the group has launched an instance"))
+	}
+	return r.applier.checkPause.Issue(ctx, disruption.Recovery, disruption.Start, observedAt)
+}

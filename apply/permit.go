@@ -1,0 +1,109 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// withStepPermits attaches the issuer that is responsible for a change. Steps without one cannot make a disruptive call.
+// Terminating an instance always takes a permit of its own, from the code that chose the instance.
+func (r *run) withStepPermits(ctx context.Context, c diff.Change) context.Context {
+	group, onGroup := r.groupChangedBy(c)
+	switch {
+	case r.in.Plan.EndsCluster():
+		return r.withTeardownPermits(ctx)
+	case onGroup && group.Role == topology.ControlPlane:
+		return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+			return r.control.PermitChange(ctx, group.Ref(), describeChange(c))
+		})
+	case c.Effect == diff.Delete, c.Effect == diff.Replace:
+		return r.withTeardownPermits(ctx)
+	case onGroup:
+		// What would make Auto Scaling terminate workers at once is planned as a roll; see diff/surplus.go and diff/spread.go.
+		return r.withWorkerPermits(ctx, disruption.Start, time.Now)
+	case c.Ref.Kind == topology.KindLoadBalancer, c.Ref.Kind == topology.KindClassicELB: // they can lose a listener or a subnet
+		return r.withTeardownPermits(ctx)
+	}
+	return awsapi.WithoutPermit(ctx)
+}
+
+func (r *run) withTeardownPermits(ctx context.Context) context.Context {
+	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+		return r.applier.checkPause.Issue(ctx, disruption.Teardown, disruption.Start, time.Now())
+	})
+}
+
+func (r *run) withWorkerPermits(ctx context.Context, phase disruption.Phase, observedAt func() time.Time) context.Context {
+	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+		return r.applier.checkPause.Issue(ctx, disruption.WorkerBudget, phase, observedAt())
+	})
+}
+
+// groupChangedBy returns the Auto Scaling group that the change is about, or that its resource is attached to.
+func (r *run) groupChangedBy(c diff.Change) (topology.AutoScalingGroup, bool) {
+	resource := cmp.Or(c.Want, c.Have)
+	if group, ok := resource.(topology.AutoScalingGroup); ok || resource == nil {
+		return group, ok
+	}
+	for _, ref := range topology.Needs(resource) {
+		for _, t := range []topology.Topology{r.in.Want, r.in.Have} {
+			if group, ok := topology.Find[topology.AutoScalingGroup](t, ref); ok {
+				return group, true
+			}
+		}
+	}
+	return topology.AutoScalingGroup{}, false
+}
+
+// describeChange names the fields of a group that change, or else the resource.
+func describeChange(c diff.Change) string {
+	if c.Ref.Kind != topology.KindAutoScalingGroup || len(c.Fields) == 0 {
+		return c.Ref.String()
+	}
+	var paths []string
+	for _, f := range c.Fields {
+		paths = append(paths, f.Path)
+	}
+	return strings.Join(paths, ", ")
+}
+
+// checkEtcdChange keeps the state store and the etcd volumes as they are while the control plane cannot take new members
+// or a new version. Once those are written, the commit can no longer be reverted.
+func (r *run) checkEtcdChange(ctx context.Context, c diff.Change) error {
+	if c.Ref.Kind != topology.KindStoreFile && c.Ref.Kind != topology.KindVolume || !r.hasControlPlane() {
+		return nil
+	}
+	r.etcdChange.Do(func() {
+		r.etcdChangeErr = r.checkVersionChange()
+		if r.etcdChangeErr == nil && slices.ContainsFunc(r.in.Plan.Changes, disruption.AddsEtcdMembers) {
+			r.etcdChangeErr = r.control.CheckGrowth(ctx)
+		}
+	})
+	return r.etcdChangeErr
+}
+
+// checkVersionChange waits if the plan upgrades a control plane with several empty groups. The gate stays closed for each of
+// them until the others have an instance.
+func (r *run) checkVersionChange() error {
+	var empty []string
+	upgrades := slices.ContainsFunc(r.in.Plan.Changes, disruption.ChangesEtcdVersion)
+	for _, group := range topology.ControlPlaneGroups(r.in.Have) {
+		if len(topology.Members(group.Ref(), r.in.Instances)) == 0 {
+			empty = append(empty, group.Name)
+			upgrades = upgrades || disruption.ChangesKubernetesVersion(r.in.Plan.Change(group.Ref()))
+		}
+	}
+	if !upgrades || len(empty) < 2 {
+		return nil
+	}
+	return &condition.WaitError{Reason: condition.Of(condition.UpgradeGated, "groups", strings.Join(empty, ", ")), Idle: true}
+}

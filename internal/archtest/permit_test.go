@@ -1,0 +1,63 @@
+package archtest
+
+import (
+	"go/ast"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/awsapi"
+)
+
+func TestEveryOperationThatIsCalledIsClassified(t *testing.T) {
+	called := map[string]bool{}
+	for _, pkg := range callers {
+		for action := range actions(t, pkg) {
+			_, operation, _ := strings.Cut(action, ":")
+			called[operation] = true
+			if awsapi.Classify(operation) == awsapi.Unclassified {
+				t.Errorf("%s calls %s: list it as harmless or disruptive in internal/awsapi/operations.go", pkg, operation)
+			}
+		}
+	}
+	for _, operation := range awsapi.HarmlessOperations() {
+		if !called[operation] {
+			t.Errorf("%s is listed as harmless, and is never called", operation)
+		}
+	}
+}
+
+// permitUsers are the only files of the product that may use each way to a permit.
+var permitUsers = map[string][]string{
+	"awsapi.WithPermit":       {"apply/disruption/permit.go"},
+	"disruption.QuorumGate":   {"apply/controlplane/permit.go"},
+	"disruption.WorkerBudget": {"apply/permit.go"},
+	"disruption.Teardown":     {"apply/permit.go"},
+	"disruption.Recovery":     {"apply/controlplane/repair.go", "apply/early.go"},
+	"External":                {"internal/awsapi/clients.go", "internal/awsapi/permit.go"},
+}
+
+func TestOnlyTheIssuersIssuePermits(t *testing.T) {
+	for dir := range packageImports(t) {
+		if strings.HasPrefix(dir, "sim/") {
+			continue
+		}
+		for name, file := range sources(t, dir) {
+			name = strings.TrimPrefix(name, root+"/")
+			usesAWS := dir == "internal/awsapi" || slices.ContainsFunc(file.Imports, func(i *ast.ImportSpec) bool { return strings.HasSuffix(text(i.Path), "/awsapi") })
+			for n := range ast.Preorder(file) {
+				used := ""
+				if id, ok := n.(*ast.Ident); ok && usesAWS {
+					used = id.Name
+				} else if sel, ok := n.(*ast.SelectorExpr); ok {
+					if pkg, ok := sel.X.(*ast.Ident); ok {
+						used = pkg.Name + "." + sel.Sel.Name
+					}
+				}
+				if allowed, restricted := permitUsers[used]; restricted && !slices.Contains(allowed, name) {
+					t.Errorf("%s uses %s, which only %v may", name, used, allowed)
+				}
+			}
+		}
+	}
+}

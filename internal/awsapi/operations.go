@@ -1,0 +1,158 @@
+package awsapi
+
+import (
+	"context"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+)
+
+// A Class says whether the calls of an operation need a [Permit].
+type Class int
+
+const (
+	// Unclassified operations are in no table, and are treated as disruptive. internal/archtest fails if Quorate calls one.
+	Unclassified Class = iota
+	// Disruptive operations can remove instances, etcd data, or the route from clients to instances, directly or by
+	// making Auto Scaling do it.
+	Disruptive
+	// Conditional operations change an Auto Scaling group. They are disruptive unless their parameters and the group's
+	// current state show otherwise.
+	Conditional
+	// Harmless operations never need a permit.
+	Harmless
+)
+
+// Classify returns the class of an operation, given by its name in the AWS API.
+func Classify(operation string) Class {
+	switch {
+	case slices.Contains(disruptive, operation):
+		return Disruptive
+	case conditional[operation] != nil:
+		return Conditional
+	case !Mutating(operation), slices.Contains(harmless, operation), slices.Contains(credentialRefresh, operation):
+		return Harmless
+	}
+	return Unclassified
+}
+
+// HarmlessOperations lists the mutating operations that Quorate may call without a permit.
+func HarmlessOperations() []string { return slices.Clone(harmless) }
+
+var disruptive = []string{
+	// Instances.
+	"TerminateInstances", "TerminateInstanceInAutoScalingGroup", "DetachInstances", "DeleteAutoScalingGroup", "DeleteWarmPool",
+	"CompleteLifecycleAction",
+	// Auto Scaling terminates instances by these later.
+	"PutScalingPolicy", "PutScheduledUpdateGroupAction",
+	// etcd data.
+	"DetachVolume", "DeleteVolume",
+	// The route from clients to instances.
+	"DeregisterTargets", "DeregisterInstancesFromLoadBalancer", "DetachLoadBalancerTargetGroups", "DetachLoadBalancers",
+	"SetSubnets", "DeleteTargetGroup", "DeleteListener", "DeleteLoadBalancerListeners", "DeleteLoadBalancer",
+}
+
+// harmless operations terminate no instance and delete no etcd data. The SDK may retry them when AWS throttles.
+var harmless = strings.Fields(`
+	AddClientIDToOpenIDConnectProvider AddRoleToInstanceProfile AddTags AllocateAddress ApplySecurityGroupsToLoadBalancer
+	AssociateDhcpOptions AssociateRouteTable AssociateSubnetCidrBlock AssociateVPCWithHostedZone AssociateVpcCidrBlock
+	AttachInternetGateway AttachLoadBalancerToSubnets AttachRolePolicy AuthorizeSecurityGroupEgress
+	AuthorizeSecurityGroupIngress ChangeResourceRecordSets ConfigureHealthCheck CreateAutoScalingGroup CreateDhcpOptions
+	CreateEgressOnlyInternetGateway CreateInstanceProfile CreateInternetGateway CreateLaunchTemplate CreateLaunchTemplateVersion
+	CreateListener CreateLoadBalancer CreateLoadBalancerListeners CreateNatGateway CreateOpenIDConnectProvider
+	CreateOrUpdateTags CreateQueue CreateRole CreateRoute CreateRouteTable CreateSecurityGroup CreateSnapshot CreateSubnet
+	CreateTags CreateTargetGroup CreateVolume CreateVpc DeleteAlarms DeleteDhcpOptions DeleteEgressOnlyInternetGateway
+	DeleteInstanceProfile DeleteInternetGateway DeleteKeyPair DeleteLaunchTemplate DeleteNatGateway DeleteObject
+	DeleteOpenIDConnectProvider DeletePolicy DeleteQueue DeleteRole DeleteRolePermissionsBoundary DeleteRolePolicy
+	DeleteRouteTable DeleteRule DeleteScheduledAction DeleteSecurityGroup DeleteSnapshot DeleteSubnet DeleteTags DeleteVpc
+	DetachInternetGateway DetachRolePolicy DisableMetricsCollection DisassociateRouteTable DisassociateVPCFromHostedZone
+	DisassociateVpcCidrBlock EnableMetricsCollection ImportKeyPair ModifyLaunchTemplate ModifyListener
+	ModifyLoadBalancerAttributes ModifySubnetAttribute ModifyTargetGroup ModifyTargetGroupAttributes ModifyVolume
+	ModifyVpcAttribute PutLifecycleHook PutMetricAlarm PutObject PutRolePermissionsBoundary PutRolePolicy PutRule PutTargets
+	PutWarmPool RegisterInstancesWithLoadBalancer RegisterTargets ReleaseAddress RemoveClientIDFromOpenIDConnectProvider
+	RemoveRoleFromInstanceProfile RemoveTags RemoveTargets ReplaceRoute ReplaceRouteTableAssociation RevokeSecurityGroupEgress
+	RevokeSecurityGroupIngress RunInstances SetIpAddressType SetLoadBalancerListenerSSLCertificate SetQueueAttributes
+	SetSecurityGroups SuspendProcesses TagInstanceProfile TagOpenIDConnectProvider TagQueue TagResource TagRole
+	UntagInstanceProfile UntagOpenIDConnectProvider UntagRole UpdateAssumeRolePolicy UpdateOpenIDConnectProviderThumbprint`)
+
+// credentialRefresh are called by the SDK itself, with our middleware, to renew an SSO or console session.
+var credentialRefresh = []string{"CreateToken", "CreateOAuth2Token"}
+
+// conditional has, for each operation, the rule that finds a call harmless for a group that has instances. The rule may
+// assume the type of the input.
+var conditional = map[string]func(input any, group asgtypes.AutoScalingGroup) bool{
+	"UpdateAutoScalingGroup":         isHarmlessUpdate,
+	"AttachLoadBalancerTargetGroups": ignoresBalancerHealth,
+	"AttachLoadBalancers":            ignoresBalancerHealth,
+	"ResumeProcesses":                resumesOnlyLaunches,
+	"DeleteLifecycleHook":            releasesNoInstance,
+}
+
+// isHarmlessNow classifies a conditional call. It reads the group itself, so that no caller can be wrong about it.
+func isHarmlessNow(ctx context.Context, api *autoscaling.Client, operation string, input any) (bool, error) {
+	name, _ := reflect.TypeAssert[*string](reflect.ValueOf(input).Elem().FieldByName("AutoScalingGroupName"))
+	out, err := api.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{aws.ToString(name)}})
+	if err != nil || len(out.AutoScalingGroups) != 1 { // a group that is not listed may still have instances
+		return false, err
+	}
+	group := out.AutoScalingGroups[0]
+	return len(group.Instances) == 0 || conditional[operation](input, group), nil
+}
+
+// isHarmlessUpdate clears each parameter that is known to be harmless. Any that is left, including one that a later SDK
+// adds, makes the call disruptive.
+func isHarmlessUpdate(input any, group asgtypes.AutoScalingGroup) bool {
+	rest := *input.(*autoscaling.UpdateAutoScalingGroupInput)
+	rest.AutoScalingGroupName, rest.NewInstancesProtectedFromScaleIn = nil, nil
+	if aws.ToInt32(rest.MinSize) >= aws.ToInt32(group.MinSize) {
+		rest.MinSize = nil
+	}
+	if aws.ToInt32(rest.MaxSize) >= aws.ToInt32(group.MaxSize) {
+		rest.MaxSize = nil
+	}
+	if aws.ToString(rest.HealthCheckType) == "EC2" { // this check cannot be turned off, so the call only removes others
+		rest.HealthCheckType = nil
+	}
+	if pinsFloatingVersion(rest, group) {
+		rest.LaunchTemplate, rest.MixedInstancesPolicy = nil, nil
+	}
+	return reflect.ValueOf(rest).IsZero()
+}
+
+// pinsFloatingVersion reports whether the update only replaces $Latest or $Default by a version of the same template.
+func pinsFloatingVersion(in autoscaling.UpdateAutoScalingGroupInput, group asgtypes.AutoScalingGroup) bool {
+	updated := asgtypes.AutoScalingGroup{LaunchTemplate: in.LaunchTemplate, MixedInstancesPolicy: in.MixedInstancesPolicy}
+	from, to := TemplateOf(group), TemplateOf(updated)
+	if from == nil || to == nil || aws.ToString(from.LaunchTemplateId) != aws.ToString(to.LaunchTemplateId) {
+		return false
+	}
+	floats := slices.Contains([]string{"$Latest", "$Default", ""}, aws.ToString(from.Version))
+	return floats && reflect.DeepEqual(instanceMix(group), instanceMix(updated))
+}
+
+// instanceMix is a group's mixed instances policy without its template; nil if it has none.
+func instanceMix(group asgtypes.AutoScalingGroup) []any {
+	if p := group.MixedInstancesPolicy; p != nil && p.LaunchTemplate != nil {
+		return []any{p.LaunchTemplate.Overrides, p.InstancesDistribution}
+	}
+	return nil
+}
+
+// ignoresBalancerHealth reports that Auto Scaling does not replace instances that a new load balancer finds unhealthy.
+func ignoresBalancerHealth(_ any, group asgtypes.AutoScalingGroup) bool {
+	return !strings.Contains(aws.ToString(group.HealthCheckType), "ELB")
+}
+
+func resumesOnlyLaunches(input any, _ asgtypes.AutoScalingGroup) bool {
+	processes := input.(*autoscaling.ResumeProcessesInput).ScalingProcesses // none means all
+	return len(processes) > 0 && !slices.ContainsFunc(processes, func(p string) bool { return p != "Launch" && p != "AddToLoadBalancer" })
+}
+
+// releasesNoInstance reports that no instance waits at a hook: AWS terminates those when the hook is deleted.
+func releasesNoInstance(_ any, group asgtypes.AutoScalingGroup) bool {
+	return !slices.ContainsFunc(group.Instances, func(i asgtypes.Instance) bool { return strings.HasSuffix(string(i.LifecycleState), ":Wait") })
+}
