@@ -291,6 +291,10 @@ days: $(KUBERNETES) ## Live through a few days on which members come, go and bre
 contract: $(RENDERER) ## Compare the simulated AWS with moto, an independent one
 	CI=true go test -count=1 -timeout 10m -v -run '^TestContract' $(call with,'^func TestContract')
 
+.PHONY: bench-takeover
+bench-takeover: $(RENDERER) ## Measure how long a standby needs after kill -9 of the leader, with 10,000 past statuses
+	go test -run '^$$' -bench Takeover -benchtime 1x ./cmd/quorate
+
 .PHONY: bench
 bench: ## Run all benchmarks
 	go test -run '^$$' -bench . -benchmem $(call with,'^func Benchmark')

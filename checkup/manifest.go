@@ -21,7 +21,7 @@ func leased(f Facts) []Finding {
 func manifest(f Facts) []Finding {
 	var found []Finding
 	if f.Cluster.Policy.Paused != "" {
-		found = append(found, warning("", "it is paused: "+f.Cluster.Policy.Paused, "remove the annotation quorate.dev/paused when the reason is gone"))
+		found = append(found, warning("", "it is paused: "+f.Cluster.Policy.Paused, "when the reason is gone, run quorate resume, or remove quorate.dev/paused"))
 	}
 	for _, c := range f.Plan.Forbidden() {
 		found = append(found, failure(c.Ref.String(), "the manifest asks for what is not allowed, so nothing is applied: "+c.Reason.String(), "change the manifest; quorate plan tells the way out").of(c.Reason))

@@ -19,7 +19,7 @@ var (
 	LeftToNext        = code("LeftToNext", Service, "{why}; the next reconcile goes on from there", "AWS has to be observed again first.", "")
 	LeftoversInTheWay = code("LeftoversInTheWay", Operator, "in the way: {leftovers}; then {then}", "Something that Quorate did not make depends on what is to be deleted.", "remove it; quorate plan lists what is left over")
 	OnlyPlanned       = code("OnlyPlanned", Operator, "{plan} to be carried out, and this service only plans", "It runs with --plan-only.", "run quorate apply, or use kops")
-	Paused            = code("Paused", Author, "paused: {why}", "Nothing new is begun. What was begun comes to its next safe point.", "remove quorate.dev/paused or comment /quorate resume")
+	Paused            = code("Paused", Operator, "paused: {why}", "Nothing new is begun. What was begun comes to its next safe point.", "run quorate resume, or remove quorate.dev/paused")
 	ReconcileCrashed  = code("ReconcileCrashed", Operator, "the reconcile ended in a bug of quorate, and changed nothing more: {bug}", "Other clusters are not affected. The service's log has the whole sentence.", "report the bug")
 	ServiceStopping   = code("ServiceStopping", Service, "the service is stopping; the next reconcile continues here", "Calls in progress were finished.", "")
 	UpgradeSteps      = code("UpgradeSteps", Service, "Kubernetes goes one minor version at a time: {step}", "API servers skip no minor version.", "")

@@ -118,7 +118,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 		want    []told
 	}{
 		"paused": {func(f *Facts) { f.Cluster.Policy.Paused = "the sale"; f.toRoll("nodes") }, []told{
-			{What: "paused: the sale", Who: condition.Author, Action: "remove quorate.dev/paused or comment /quorate resume"},
+			{What: "paused: the sale", Who: condition.Operator, Action: "run quorate resume, or remove quorate.dev/paused"},
 			{What: "workers: 0 of 2 instances are as wanted", Who: condition.Service},
 		}},
 		"forbidden": {func(f *Facts) {

@@ -64,7 +64,7 @@ serviceAccount:
   # eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/quorate
   annotations: {}
 
-# A volume for each: the mirror, the pages of runs, and what is not posted yet. They stay when the release is deleted.
+# A volume for each: a cache with the mirror and the pages of runs. They stay when the release is deleted.
 persistence:
   storageClass: ""
   # ReadWriteOncePod where the driver of the volume knows it: then Kubernetes, too, sees to it that one pod has it.

@@ -97,7 +97,7 @@ func (s *webFlags) register(c *cobra.Command) {
 	f.StringVar(&s.secretFile, "oidc-client-secret-file", "", "file with its secret there")
 	f.StringVar(&s.signIn.GroupsClaim, "oidc-groups-claim", "groups", "claim that lists a user's groups")
 	f.StringSliceVar(&s.signIn.Viewers, "viewers", nil, "groups that may see the pages; \"*\" is all who can sign in")
-	f.StringSliceVar(&s.signIn.Operators, "operators", nil, "groups that may also press Check now")
+	f.StringSliceVar(&s.signIn.Operators, "operators", nil, "groups that may also press Check now, Pause and Resume")
 	f.StringSliceVar(&s.names, "listen-name", nil, "further name that browsers may ask --listen by, besides localhost, addresses and that of --public-url")
 	cli.AddCheck(c, func() (wrong error) {
 		s.base, wrong = publicURL(s.public)

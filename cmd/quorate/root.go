@@ -31,6 +31,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 		{"Plan and apply manifests:", []*cobra.Command{importCommand(), validateCommand(), planCommand(), applyCommand(), topologyCommand(), pricesCommand()}},
 		{"Run the service, and read its audit trail:", []*cobra.Command{runCommand(), historyCommand(), auditCommand()}},
 		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), explainCommand()}},
+		{"Stop and continue changes:", []*cobra.Command{pauseCommand(), resumeCommand()}},
 		{"Edit keys and secrets:", []*cobra.Command{secretCommand(), rotateCommand()}},
 		{"Get started:", []*cobra.Command{demoCommand(), simCommand(), iamPolicyCommand()}},
 	} {

@@ -59,6 +59,8 @@ func conversations(dir string, setup func(*testscript.Env) error) testscript.Par
 			"alerts":                 alertsCommand,
 			"browse":                 browseCommand,
 			"see":                    seeCommand,
+			"type":                   typeCommand,
+			"press":                  pressCommand,
 			"shoot":                  shootCommand,
 			"metrics-are-documented": metricsCommand,
 		},

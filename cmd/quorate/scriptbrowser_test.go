@@ -64,6 +64,23 @@ func seeCommand(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
+// typeCommand is: type SELECTOR TEXT
+func typeCommand(ts *testscript.TestScript, neg bool, args []string) {
+	usage(ts, !neg && len(args) == 2, "type SELECTOR TEXT")
+	ts.Value(viewer{}).(*viewer).page.Type(args[0], args[1])
+}
+
+// pressCommand is: press SELECTOR
+//
+// It submits a form by its button, and waits for the page that follows.
+func pressCommand(ts *testscript.TestScript, neg bool, args []string) {
+	usage(ts, !neg && len(args) == 1, "press SELECTOR")
+	page := ts.Value(viewer{}).(*viewer).page
+	page.Click(args[0])
+	page.Until("!window.opened && document.readyState === 'complete'")
+	page.Eval("window.opened = true")
+}
+
 // shootCommand is: shoot NAME WIDTH light|dark
 //
 // It keeps a picture of the open page.

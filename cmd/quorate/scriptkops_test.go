@@ -78,7 +78,7 @@ exec cat "$kept"
 
 // install puts quorate into a folder with its own kops beside it, as people do, and with other programs. Scripts are
 // set up to find them. They share what kops made of a manifest.
-func install(t *testing.T, others map[string]string) func(*testscript.Env) error {
+func install(t testing.TB, others map[string]string) func(*testscript.Env) error {
 	t.Helper()
 	made := t.TempDir()
 	bin := installed(t, others, made)
@@ -96,7 +96,7 @@ func install(t *testing.T, others map[string]string) func(*testscript.Env) error
 }
 
 // installed is the folder with the programs; made is where the keys of clusters are kept.
-func installed(t *testing.T, others map[string]string, made string) string {
+func installed(t testing.TB, others map[string]string, made string) string {
 	t.Helper()
 	bin := t.TempDir()
 	for name, program := range others {

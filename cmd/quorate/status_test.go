@@ -55,7 +55,7 @@ func TestStatusAsksARunningService(t *testing.T) {
 		token, args, want string
 		fails             bool
 	}{
-		"all clusters":            {"hush", "/", `shop +eu-west-1 +1.34.2 +9f2c41d +3/3 +blocked +author +paused: sale; remove quorate.dev/paused .*\nedge .* 2/3 +in progress .*i-0b.*\ndev .* ready +\n`, false},
+		"all clusters":            {"hush", "/", `shop +eu-west-1 +1.34.2 +9f2c41d +3/3 +blocked +operator +paused: sale; run quorate resume, .*\nedge .* 2/3 +in progress .*i-0b.*\ndev .* ready +\n`, false},
 		"the remedy first":        {"hush", "/ --cluster lab", `operator +commit a fix, or terminate the instance: two instances`, false},
 		"one cluster":             {"hush", "/ --cluster dev --wait 1h", `WHY\ndev `, false},
 		"not ready in time":       {"hush", "/ --wait 1ns", `shop is blocked: paused: sale`, true},

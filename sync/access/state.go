@@ -23,6 +23,24 @@ func (p *Provider) ClusterStore(ctx context.Context, cluster desired.Cluster) (*
 	return state.New(notes, cluster.Name+"/"), nil
 }
 
+// ClusterExists reports whether the state store has any object of the cluster, from Quorate or from kops. It only lists.
+func (p *Provider) ClusterExists(ctx context.Context, cluster desired.Cluster) (bool, error) {
+	notes, err := p.Notes(ctx, cluster)
+	if err != nil {
+		return false, err
+	}
+	objects, err := notes.List(ctx, cluster.Name+"/")
+	if err != nil || len(objects) > 0 {
+		return err == nil, err
+	}
+	store, err := p.Buckets(cluster).Open(ctx, cluster.ConfigBase)
+	if err != nil {
+		return false, err
+	}
+	objects, err = store.Objects(ctx, "config", "")
+	return len(objects) > 0, err
+}
+
 // CallerARN identifies the user's own credentials, before any role is assumed: all sessions of that role have one name.
 func (p *Provider) CallerARN(ctx context.Context, region string) (string, error) {
 	o := p.options("", region)

@@ -173,6 +173,28 @@ func TestADamagedMirrorIsClonedAgain(t *testing.T) {
 	}
 }
 
+func TestAMirrorThatIsDeletedInUseIsClonedAgain(t *testing.T) {
+	o := newOrigin(t)
+	first := o.commit(someFiles)
+	r := open(t, o.dir)
+	head(t, r)
+	for _, move := range []bool{false, true} {
+		if err := os.RemoveAll(r.cfg.Dir); err != nil {
+			t.Fatal(err)
+		}
+		want := Commit{Hash: first, Author: "Ada"}
+		if move {
+			want.Hash, want.Previous = o.commit(map[string]string{"a.yaml": "a: 1"}), first
+		}
+		if diff := cmp.Diff(want, head(t, r)); diff != "" {
+			t.Errorf("head (-want +got):\n%s", diff)
+		}
+		if _, err := openWith(t, r.cfg).File(first, "clusters/ha.yaml"); err != nil {
+			t.Errorf("the mirror on disk: %v", err)
+		}
+	}
+}
+
 func TestDamageFoundWhileReadingIsRepairedAtTheNextPoll(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commit(someFiles)

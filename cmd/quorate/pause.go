@@ -1,0 +1,202 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/user"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/topology"
+)
+
+const findingTheStore = `The cluster is found in --state-store. Without that flag its manifest is
+searched for in the current folder or in --file, and need not be valid. Without
+a manifest, stateStore of quorate.yaml or $KOPS_STATE_STORE is used. Neither Git
+nor a running service is needed.`
+
+func pauseCommand() *cobra.Command {
+	var target pauseTarget
+	var reason string
+	c := &cobra.Command{
+		Use:     "pause CLUSTER --reason TEXT",
+		Short:   "Stop changing a cluster now, in every Quorate process",
+		Example: "  quorate pause ha.example.com --reason 'incident 4711'\n  quorate pause ha.example.com --reason 'incident 4711' --state-store s3://state.example.com",
+		Long: `Pause a cluster until quorate resume. No service and no quorate apply starts
+another change or disruption. A node that is already being replaced is brought
+to a safe point. The service records the pause in the audit log.
+
+` + findingTheStore,
+	}
+	c.Flags().StringVar(&reason, "reason", "", "why, for those who find the cluster paused (required)")
+	cli.AddCheck(c, func() error {
+		if strings.TrimSpace(reason) == "" {
+			return errors.New("--reason is required: say why, for those who find the cluster paused")
+		}
+		return nil
+	})
+	target.register(c, func(ctx context.Context, out io.Writer, found locatedCluster) error {
+		previous, err := found.store.SetPause(ctx, state.Request{Reason: reason, By: found.caller, Source: "cli"})
+		if err != nil {
+			return fmt.Errorf("%s may not be paused: %w", found.name, err)
+		}
+		fmt.Fprintf(out, "%s is paused. No new change starts; a node that is being replaced is brought to a safe point.\n", found.name)
+		if previous != nil {
+			fmt.Fprintf(out, "It was already paused: %s\n", previous)
+		}
+		if found.isNew {
+			fmt.Fprintf(out, "Warning: %s has nothing else of this cluster. If the cluster exists, check configBase in %s.\n", found.storeURL, found.manifest.file)
+		}
+		fmt.Fprintf(out, "To continue: quorate resume %s --state-store %s\n", found.name, found.storeURL)
+		return nil
+	})
+	return c
+}
+
+func resumeCommand() *cobra.Command {
+	var target pauseTarget
+	c := &cobra.Command{
+		Use:     "resume CLUSTER",
+		Short:   "End a pause",
+		Example: "  quorate resume ha.example.com",
+		Long: `End the pause of a cluster, whether it came from quorate pause, the UI or a
+comment. A running service continues within its poll interval. Exits 1 if the
+annotation quorate.dev/paused still pauses the cluster: only a commit ends that.
+
+` + findingTheStore,
+	}
+	target.register(c, func(ctx context.Context, out io.Writer, found locatedCluster) error {
+		ended, err := found.store.Resume(ctx, state.Request{By: found.caller, Source: "cli"})
+		if err != nil {
+			return fmt.Errorf("%s may still be paused: %w", found.name, err)
+		}
+		if ended != nil {
+			fmt.Fprintf(out, "Ended the pause of %s: %s\n", found.name, ended)
+		} else {
+			fmt.Fprintf(out, "%s was not paused by quorate pause, the UI or a comment.\n", found.name)
+		}
+		return found.checkAnnotation(ctx)
+	})
+	return c
+}
+
+// pauseTarget holds the flags that pause and resume share.
+type pauseTarget struct {
+	files              *[]string
+	stateStore, region string
+	access             access.Config
+}
+
+// A locatedCluster is a cluster whose state store was found.
+type locatedCluster struct {
+	name, storeURL string
+	store          *state.Store
+	// manifest is zero if there is none on this host.
+	manifest manifestSummary
+	// isNew says that only the manifest knows the cluster.
+	isNew  bool
+	caller string
+}
+
+func (t *pauseTarget) register(c *cobra.Command, run func(context.Context, io.Writer, locatedCluster) error) {
+	f := c.Flags()
+	t.files = f.StringSliceP("file", "f", nil, "manifest or folder of manifests (default the current folder)")
+	f.StringVar(&t.stateStore, "state-store", "", "kops state store of the cluster, s3://BUCKET; then no manifest is needed")
+	f.StringVar(&t.region, "region", "", "region in which to ask where the bucket is (default that of the manifest, then $AWS_REGION, then us-east-1)")
+	f.StringVar(&t.access.Role, "role-arn", "", "IAM role to assume for the cluster's account")
+	c.Args = func(_ *cobra.Command, args []string) error {
+		if len(args) != 1 || !clusterName.MatchString(args[0]) {
+			return fmt.Errorf("name one cluster, as in: quorate %s ha.example.com", c.Name())
+		}
+		return nil
+	}
+	c.ValidArgsFunction = func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		return names([]string{"."}), cobra.ShellCompDirectiveNoFileComp
+	}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		found, err := t.locate(c.Context(), args[0])
+		if err == nil {
+			err = run(c.Context(), c.OutOrStdout(), found)
+		}
+		if err != nil {
+			return explained(err)
+		}
+		return nil
+	}
+}
+
+var clusterName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{0,252}$`)
+
+// locate fails unless a manifest or the state store knows the cluster: a misspelt name must not seem to pause anything.
+func (t *pauseTarget) locate(ctx context.Context, name string) (locatedCluster, error) {
+	found, paths := locatedCluster{name: name}, *t.files
+	if len(paths) == 0 {
+		paths = []string{"."}
+	}
+	var err error
+	if len(*t.files) > 0 || t.stateStore == "" {
+		if found.manifest, err = findManifest(name, paths); err != nil {
+			return found, err
+		}
+	}
+	base := found.manifest.configBase
+	if store := stateStore(t.stateStore, cmp.Or(found.manifest.file, paths[0])); store != "" && (base == "" || t.stateStore != "") {
+		base = strings.TrimRight(store, "/") + "/" + name
+	}
+	if base == "" {
+		return found, fmt.Errorf("no manifest in %s names the state store of %s; check the name, or give --state-store s3://BUCKET", strings.Join(paths, ", "), name)
+	}
+	found.storeURL = topology.Beside(base)
+	cluster := desired.Cluster{Name: name, ConfigBase: base, Region: cmp.Or(t.region, found.manifest.region, os.Getenv("AWS_REGION"), "us-east-1")}
+	provider := access.New(t.access)
+	exists, err := provider.ClusterExists(ctx, cluster)
+	if err != nil {
+		return found, err
+	}
+	if found.isNew = !exists; !exists && (found.manifest.file == "" || found.manifest.configBase != "" && found.manifest.configBase != base) {
+		return found, fmt.Errorf("there is no cluster %s in %s; check the name and the state store", name, found.storeURL)
+	}
+	found.caller = callerIdentity(ctx, provider, cluster.Region)
+	found.store, err = provider.ClusterStore(ctx, cluster)
+	return found, err
+}
+
+// callerIdentity falls back to the local user: an outage of STS must not disable the stop button.
+func callerIdentity(ctx context.Context, provider *access.Provider, region string) string {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	if arn, err := provider.CallerARN(ctx, region); err == nil {
+		return arn
+	}
+	name := "unknown"
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	return fmt.Sprintf("%s@%s, AWS identity unknown", name, access.Identity("").Host)
+}
+
+// checkAnnotation fails if quorate.dev/paused is set in the manifest on this host or in the last accepted one.
+func (c locatedCluster) checkAnnotation(ctx context.Context) error {
+	accepted, _, err := state.Get[struct{ Paused string }](ctx, c.store, "settings.json")
+	switch {
+	case accepted.Paused != "":
+		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); remove it from the manifest, and push or apply that", c.name, printable.Line(accepted.Paused))
+	case c.manifest.paused != "":
+		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); remove it from %s, and push or apply that", c.name, printable.Line(c.manifest.paused), c.manifest.file)
+	case err != nil:
+		return fmt.Errorf("cannot tell whether the annotation quorate.dev/paused still pauses %s: %w", c.name, err)
+	}
+	return nil
+}

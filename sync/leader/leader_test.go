@@ -1,0 +1,286 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/state"
+)
+
+var errBroken = errors.New("broken")
+
+// An election is a group of services that share a bucket.
+type election struct {
+	t      *testing.T
+	bucket statetest.Bucket
+
+	mu       sync.Mutex
+	services []*service
+	// terms has the name of each leader, in order.
+	terms []string
+}
+
+// A service does what sync.Service does with an Elector.
+type service struct {
+	*Elector
+	kopsstore.Notes
+	name string
+	stop func()
+	term atomic.Pointer[Term]
+	// broken has the needs that fail for this service: "git", "aws", "s3", or "state" for S3 apart from the lease.
+	broken sync.Map
+}
+
+func (s *service) failure(need string) error {
+	if _, broken := s.broken.Load(need); broken {
+		return errBroken
+	}
+	return nil
+}
+
+func (s *service) Get(ctx context.Context, key string) ([]byte, string, error) {
+	if err := s.s3Failure(key); err != nil {
+		return nil, "", err
+	}
+	return s.Notes.Get(ctx, key)
+}
+
+func (s *service) Put(ctx context.Context, key string, data []byte, etag string) (string, error) {
+	if err := s.s3Failure(key); err != nil {
+		return "", err
+	}
+	return s.Notes.Put(ctx, key, data, etag)
+}
+
+func (s *service) s3Failure(key string) error {
+	if strings.HasSuffix(key, "/leader.json") {
+		return s.failure("s3")
+	}
+	return errors.Join(s.failure("s3"), s.failure("state"))
+}
+
+func (s *service) check(context.Context) map[string]error {
+	return map[string]error{"git": s.failure("git"), "aws": s.failure("aws")}
+}
+
+func (e *election) start(name, dir string, broken ...string) *service {
+	s := &service{name: name, Notes: &e.bucket}
+	for _, need := range broken {
+		s.broken.Store(need, true)
+	}
+	s.Elector = New(Config{
+		Identity: lease.Holder{Host: name}, LeaseTime: lease.Time, Now: time.Now, StateDir: dir, OnStandby: func(string) {}, Log: slog.New(slog.DiscardHandler),
+		Open: func(context.Context, Location) (kopsstore.Notes, error) { return s, nil },
+	})
+	candidacy := Candidacy{Source: "repo", Check: s.check, Locations: func(context.Context) (map[string]Location, error) {
+		if err := s.failure("git"); err != nil {
+			return map[string]Location{}, err
+		}
+		return map[string]Location{"s3://state": {Cluster: "a", ConfigBase: "s3://state/a"}}, nil
+	}}
+	ctx, cancel := context.WithCancel(e.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for term := s.Await(ctx, candidacy); term != nil; term = s.Await(ctx, candidacy) {
+			e.work(s, term)
+			term.End(ctx)
+		}
+	})
+	s.stop = func() { cancel(); running.Wait() }
+	e.t.Cleanup(s.stop)
+	e.mu.Lock()
+	e.services = append(e.services, s)
+	e.mu.Unlock()
+	time.Sleep(time.Second)
+	return s
+}
+
+func (e *election) work(s *service, term *Term) {
+	if _, err := term.State.Open("doc.json"); err != nil {
+		term.Resign(err)
+		return
+	}
+	if term.lease != nil {
+		e.mu.Lock()
+		e.terms = append(e.terms, s.name)
+		e.mu.Unlock()
+	}
+	s.term.Store(term)
+	defer s.term.Store(nil)
+	term.Monitor(s.check)
+	for s.Active(term.Context) && sleep(term.Context, time.Second) {
+		e.checkOneWriter()
+	}
+}
+
+func (e *election) checkOneWriter() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	var writers []string
+	for _, s := range e.services {
+		if held, err := s.Lease(); err == nil && time.Now().Before(held.Until()) {
+			writers = append(writers, s.name)
+		}
+	}
+	if len(writers) > 1 {
+		e.t.Errorf("%v may write at once", writers)
+	}
+}
+
+// expect lets an hour go by, and compares all terms so far. Only the last leader may still be working.
+func (e *election) expect(terms ...string) {
+	e.t.Helper()
+	time.Sleep(time.Hour)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !slices.Equal(e.terms, terms) {
+		e.t.Fatalf("terms: %v, want %v", e.terms, terms)
+	}
+	for _, s := range e.services {
+		if s.term.Load() != nil && s.name != terms[len(terms)-1] {
+			e.t.Errorf("%s still works", s.name)
+		}
+	}
+}
+
+func elect(t *testing.T, test func(t *testing.T, e *election)) {
+	synctest.Test(t, func(t *testing.T) { test(t, &election{t: t}) })
+}
+
+func TestStandbyTakesOverWithTheLeadersState(t *testing.T) {
+	elect(t, func(t *testing.T, e *election) {
+		a, b := e.start("a", t.TempDir()), e.start("b", t.TempDir())
+		e.expect("a")
+		old, _ := a.term.Load().State.Open("doc.json")
+		if err := errors.Join(old.Save("approved"), old.Flush()); err != nil {
+			t.Fatal(err)
+		}
+		a.broken.Store("s3", true) // to others that is kill -9
+		time.Sleep(30 * time.Second)
+		if b.term.Load() == nil {
+			t.Fatal("the standby does not work after 30 s")
+		}
+		a.broken.Clear()
+		if err := errors.Join(old.Save("overwritten"), old.Flush()); err == nil {
+			t.Error("the deposed leader wrote")
+		}
+		e.expect("a", "b")
+		b.stop()
+		e.expect("a", "b", "a")
+		var got string
+		if doc, err := a.term.Load().State.Open("doc.json"); err != nil || doc.Load(&got) != nil || got != "approved" {
+			t.Errorf("the state is %q, %v", got, err)
+		}
+	})
+}
+
+func TestLeaderResignsOnlyForABetterStandby(t *testing.T) {
+	for name, c := range map[string]struct {
+		broken map[string][]string
+		want   []string
+	}{
+		"the leader lost Git":           {map[string][]string{"a": {"git"}, "b": nil}, []string{"a", "b"}},
+		"the leader lost AWS":           {map[string][]string{"a": {"aws"}, "b": nil}, []string{"a", "b"}},
+		"the leader lost S3":            {map[string][]string{"a": {"s3"}, "b": nil}, []string{"a", "b"}},
+		"the leader lost its documents": {map[string][]string{"a": {"state"}, "b": nil}, []string{"a", "b"}},
+		"Git is down for all":           {map[string][]string{"a": {"git"}, "b": {"git"}}, []string{"a"}},
+		"each has its own fault":        {map[string][]string{"a": {"git"}, "b": {"aws"}}, []string{"a"}},
+		"the standby has fewer faults":  {map[string][]string{"a": {"git", "aws"}, "b": {"git"}}, []string{"a", "b"}},
+		"only one standby can work":     {map[string][]string{"a": {"aws"}, "b": {"aws"}, "c": nil}, []string{"a", "c"}},
+		"there is no standby":           {map[string][]string{"a": {"git", "aws", "s3"}}, []string{"a"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			elect(t, func(t *testing.T, e *election) {
+				for _, name := range slices.Sorted(maps.Keys(c.broken)) {
+					e.start(name, t.TempDir())
+				}
+				e.expect("a")
+				for _, s := range e.services {
+					for _, need := range c.broken[s.name] {
+						s.broken.Store(need, true)
+					}
+				}
+				e.expect(c.want...)
+				for _, s := range e.services {
+					s.broken.Clear()
+				}
+				e.expect(c.want...)
+			})
+		})
+	}
+}
+
+func TestShortOutageOfTheLeaderMovesNothing(t *testing.T) {
+	elect(t, func(t *testing.T, e *election) {
+		a := e.start("a", t.TempDir())
+		e.start("b", t.TempDir())
+		for range 10 {
+			a.broken.Store("git", true)
+			time.Sleep(15 * time.Second)
+			a.broken.Clear()
+			time.Sleep(25 * time.Second)
+		}
+		e.expect("a")
+	})
+}
+
+func TestOneServiceLeadsAfterAnOutageOfS3(t *testing.T) {
+	elect(t, func(t *testing.T, e *election) {
+		a, b := e.start("a", t.TempDir()), e.start("b", t.TempDir())
+		e.expect("a")
+		a.broken.Store("s3", true)
+		b.broken.Store("s3", true)
+		e.expect("a")
+		a.broken.Clear()
+		e.expect("a", "a")
+		b.broken.Clear()
+		e.expect("a", "a")
+	})
+}
+
+func TestRestartFindsTheLeaseWithoutGit(t *testing.T) {
+	elect(t, func(t *testing.T, e *election) {
+		dir := t.TempDir()
+		e.start("first", dir).stop()
+		e.start("second", dir, "git")
+		e.expect("first", "second")
+	})
+}
+
+func TestNothingIsConfirmedWhileTheLeaderIsUnknown(t *testing.T) {
+	elect(t, func(t *testing.T, e *election) {
+		a := e.start("a", t.TempDir(), "s3")
+		if _, err := a.Lease(); err == nil || !errors.Is(a.term.Load().State.Flush(), errBroken) {
+			t.Errorf("it may change clusters or confirm approvals: %v", err)
+		}
+		a.broken.Clear()
+		e.expect("a")
+	})
+}
+
+func TestLeaderStopsWhenItsStateWasTakenOver(t *testing.T) {
+	elect(t, func(t *testing.T, e *election) {
+		term := e.start("a", t.TempDir()).term.Load()
+		doc, _ := term.State.Open("doc.json")
+		err := state.Update(t.Context(), term.store, "doc.json", func(d *map[string]any) error {
+			(*d)["term"] = "another"
+			return nil
+		})
+		if err := errors.Join(err, doc.Save("late")); err != nil {
+			t.Fatal(err)
+		}
+		e.expect("a", "a")
+	})
+}
