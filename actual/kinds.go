@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"slices"
 
 	"github.com/quorate/quorate/topology"
 )
@@ -79,6 +80,26 @@ func inOrder() []row {
 		order = append(order, rows[kind])
 	}
 	return append(order, strayRoleRow, apiRow, instanceRow, remainsRow)
+}
+
+// healthKinds are those of [Scope.HealthOnly]. What they refer to appears as given.
+var healthKinds = []topology.Kind{
+	topology.KindVolume, topology.KindTargetGroup, topology.KindLoadBalancer, topology.KindClassicELB,
+	topology.KindLaunchTemplate, topology.KindAutoScalingGroup, topology.KindLifecycleHook,
+}
+
+// rows are those of the scope, in the order of [inOrder].
+func (o *observation) rows() []row {
+	if !o.scope.HealthOnly {
+		return inOrder()
+	}
+	var order []row
+	for _, kind := range topology.Kinds() {
+		if slices.Contains(healthKinds, kind) {
+			order = append(order, rows[kind])
+		}
+	}
+	return append(order, instanceRow)
 }
 
 // foundElsewhere is the conversion of what becomes no resource, and of what [Store] finds later.

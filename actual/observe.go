@@ -48,6 +48,9 @@ type Scope struct {
 	// Ends asks also for what stands in the way of the cluster's end, and for what stays
 	// after it; see leftovers.go.
 	Ends bool
+	// HealthOnly observes only what health checks and repairs need: instances, their groups and launch templates, etcd
+	// volumes and load balancers. It needs no other field but Cluster and Region.
+	HealthOnly bool
 }
 
 // State is what AWS has of a cluster at one moment.
@@ -123,7 +126,7 @@ func Observe(ctx context.Context, c awsapi.Clients, s Scope) (State, error) {
 
 // round observes all kinds that belong to one round side by side.
 func (o *observation) round(ctx context.Context, round int) error {
-	_, err := awsapi.Each(ctx, inOrder(), func(ctx context.Context, r row) (done bool, err error) {
+	_, err := awsapi.Each(ctx, o.rows(), func(ctx context.Context, r row) (done bool, err error) {
 		if round < len(r.calls) && r.calls[round] != nil {
 			err = r.calls[round](ctx, o)
 		}
@@ -140,7 +143,7 @@ func (o *observation) round(ctx context.Context, round int) error {
 
 // state turns the answers into values, parents before children.
 func (o *observation) state() (State, error) {
-	for _, row := range inOrder() {
+	for _, row := range o.rows() {
 		row.convert(o)
 	}
 	if len(o.problems) > 0 {

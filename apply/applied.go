@@ -19,12 +19,3 @@ func (a *Applier) MarkApplied(ctx context.Context, ids []string, value string) e
 	}
 	return nil
 }
-
-// Note writes an object of the state store's bucket by its URL.
-func (a *Applier) Note(ctx context.Context, url, text string) error {
-	at, err := objectAt(url)
-	if err != nil {
-		return err
-	}
-	return a.boot.store.put(ctx, at, text, false)
-}

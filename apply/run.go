@@ -109,8 +109,6 @@ type Input struct {
 	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun; see desired.Policy.
 	Digest string
 	Paused condition.Condition
-	// Recover says that Have is all of the right cluster. Groups are then repaired even if the plan is refused.
-	Recover bool
 	// Progress, if set, is told each outcome as it comes; it may be called from
 	// several goroutines.
 	Progress func(Outcome)
@@ -118,7 +116,7 @@ type Input struct {
 
 // Run carries the plan as far as it goes now. When ctx ends, no further step begins;
 // the calls in progress are finished, so that nothing is left half-known. Of a plan with
-// a forbidden change no step is made; see [Input.Recover].
+// a forbidden change no step is made; see [Applier.Recover].
 func (a *Applier) Run(ctx context.Context, in Input) Report {
 	if forbidden := in.Plan.Forbidden(); len(forbidden) > 0 {
 		return a.refuse(ctx, in, forbidden)
@@ -156,17 +154,19 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	return report
 }
 
-// refuse makes no step. A roll that was begun still comes to a safe point, by a run that wants what AWS has. So do repairs
-// where a build of kops is missing: a release of Quorate brings that about for every cluster, without a commit.
+// Recover makes no step of any plan. It repairs the cluster, and brings a rollout that was started to a safe point, as if
+// the manifests wanted what AWS has. Of the input it needs only what was observed, and the approved settings.
+func (a *Applier) Recover(ctx context.Context, in Input) Report {
+	in.Plan, in.Steps = diff.Plan{}, nil
+	report := a.Run(ctx, in.onlyBegun())
+	byItself := func(c condition.Condition) bool { return !c.Who.Person() || !c.Until.IsZero() }
+	report.Recovering = report.Acted() || slices.ContainsFunc(report.Waits(), byItself)
+	return report
+}
+
+// refuse fails every forbidden change, and otherwise only recovers.
 func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change) Report {
-	var report Report
-	noBuild := slices.ContainsFunc(forbidden, func(c diff.Change) bool { return c.Reason.Code == condition.KopsVersionUnasked })
-	if in.Recover && (noBuild || a.begun(ctx, in)) {
-		in.Plan, in.Steps = diff.Plan{}, nil
-		report = a.Run(ctx, in.onlyBegun())
-		byItself := func(c condition.Condition) bool { return !c.Who.Person() || !c.Until.IsZero() }
-		report.Recovering = report.Acted() || slices.ContainsFunc(report.Waits(), byItself)
-	}
+	report := a.Recover(ctx, in)
 	for _, c := range forbidden {
 		report.Outcomes = append(report.Outcomes, Outcome{Ref: c.Ref, Effect: c.Effect, State: Failed, Reason: c.Reason.Prefix("not allowed: ")})
 	}

@@ -16,6 +16,9 @@ var placeholders = []string{topology.PlaceholderIPv4, topology.PlaceholderIPv6}
 func dns(f Facts) []Finding {
 	var found []Finding
 	records := topology.Of[topology.DNSRecord](f.Cluster.Topology)
+	if len(records) == 0 && f.Cluster.API != "" {
+		return []Finding{warning(f.Cluster.API, "the records were not checked, because the manifests could not be planned", "run quorate plan")}
+	}
 	if len(records) == 0 {
 		return ok("the cluster publishes no names")
 	}

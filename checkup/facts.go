@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -29,10 +30,12 @@ type Facts struct {
 	Cluster desired.Cluster
 	At      time.Time
 	// State is what AWS has, and Plan what it takes to make the manifest of it.
-	State   actual.State
-	Plan    diff.Plan
-	Steps   []order.Step
-	Control Fact[Control]
+	State actual.State
+	Plan  diff.Plan
+	Steps []order.Step
+	// PlanFailure is why there is no plan, if the cluster was only observed.
+	PlanFailure condition.Condition
+	Control     Fact[Control]
 	// Holder says who holds the cluster's lease; empty if it is free.
 	Holder Fact[string]
 	Groups Fact[[]vitals.Group]

@@ -10,9 +10,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
-	"path"
 	"slices"
-	"strings"
 	gosync "sync"
 	"time"
 
@@ -30,7 +28,7 @@ import (
 
 // Sources are where facts come from. None of them changes anything.
 type Sources struct {
-	// Plan observes AWS and compares; [reconcile.Planner.Plan] does. Nothing else is asked if it fails.
+	// Plan observes AWS and compares; [reconcile.Planner.Inspect] does. Nothing else is asked if it fails.
 	Plan func(context.Context, desired.Cluster) (reconcile.Planned, error)
 	// Advise checks the control plane, and what is wrong with groups; [apply.Watcher.Advise] does.
 	Advise func(context.Context, apply.Input) (controlplane.Status, []repair.Advice, error)
@@ -71,7 +69,7 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 		return Facts{}, err
 	}
 	state := planned.State
-	f := Facts{Cluster: planned.Cluster, State: state, Plan: planned.Plan, Steps: planned.Steps}
+	f := Facts{Cluster: planned.Cluster, State: state, Plan: planned.Plan, Steps: planned.Steps, PlanFailure: planned.PlanFailure}
 	var all gosync.WaitGroup
 	ask := func(question func(), checks ...string) {
 		if slices.ContainsFunc(checks, func(name string) bool { return !slices.Contains(without, name) }) {
@@ -131,8 +129,8 @@ func (s Sources) kubernetes(ctx context.Context) Fact[Kubernetes] {
 // copies asks each backup store once, and for the snapshots of all volumes at once.
 func (s Sources) copies(ctx context.Context, planned reconcile.Planned) []Copies {
 	state := planned.State
-	stores := storesOf(planned.Cluster.Topology, state.Bindings) // the manifests alone do not have kops's files
-	volumes, ids := map[string]string{}, []string{}              // volume id → etcd cluster
+	stores := backupStores(planned.Cluster)
+	volumes, ids := map[string]string{}, []string{} // volume id → etcd cluster
 	for _, v := range topology.Of[topology.Volume](state.Topology) {
 		if id, ok := state.Bindings.ID(v.Ref()); ok && v.EtcdCluster != "" {
 			volumes[id] = v.EtcdCluster
@@ -160,18 +158,11 @@ func (s Sources) copies(ctx context.Context, planned reconcile.Planned) []Copies
 	return stores
 }
 
-// storesOf lists the etcd clusters with their stores, as their managers are told, sorted by name.
-func storesOf(want topology.Topology, ids topology.Bindings) []Copies {
+// backupStores lists the etcd clusters with their backup stores, sorted by name.
+func backupStores(c desired.Cluster) []Copies {
 	byName := map[string]Copies{}
-	for _, f := range topology.Of[topology.StoreFile](want) {
-		store, tells := strings.CutSuffix(f.Path, "/control/etcd-cluster-spec")
-		if !tells {
-			continue
-		}
-		if !strings.Contains(store, "://") {
-			store = ids[topology.Ref{Kind: topology.KindStateStore}] + "/" + store
-		}
-		byName[path.Base(store)] = Copies{Etcd: path.Base(store), Store: store}
+	for _, v := range topology.EtcdVolumes(c.Topology) {
+		byName[v.EtcdCluster] = Copies{Etcd: v.EtcdCluster, Store: c.BackupStore(v.EtcdCluster)}
 	}
 	return slices.SortedFunc(maps.Values(byName), func(a, b Copies) int { return cmp.Compare(a.Etcd, b.Etcd) })
 }

@@ -49,9 +49,9 @@ func silent(f Facts) Sources {
 // withEtcd gives the facts a file that says where etcd keeps its backups, and a volume.
 func withEtcd(t *testing.T, f Facts) Facts {
 	t.Helper()
-	spec := topology.StoreFile{Path: "s3://state/main/control/etcd-cluster-spec", Ownership: topology.Owned}
 	volume := topology.Volume{Name: "a.etcd-main", EtcdCluster: "main", Ownership: topology.Owned}
-	f.Cluster.Topology = topologyOf(t, spec)
+	f.Cluster = desired.Settings{Name: f.Cluster.Name, BackupStores: map[string]string{"main": "s3://state/main"}}.Cluster()
+	f.Cluster.Topology = topologyOf(t, volume)
 	f.State.Topology = topologyOf(t, volume)
 	f.State.Bindings = topology.Bindings{volume.Ref(): "vol-1"}
 	return f
@@ -197,9 +197,9 @@ func TestTheCertificateOfAnAPIServerIsTheOneThatItShows(t *testing.T) {
 }
 
 func TestBackupsAreSearchedForWhereEtcdManagerPutsThem(t *testing.T) {
-	want := topologyOf(t, topology.StoreFile{Path: "backups/etcd/main/control/etcd-cluster-spec"}, topology.StoreFile{Path: "s3://other/events/control/etcd-cluster-spec"},
-		topology.StoreFile{Path: "config"})
-	got := storesOf(want, topology.Bindings{{Kind: topology.KindStateStore}: "s3://state/a.example.com"})
+	cluster := desired.Settings{ConfigBase: "s3://state/a.example.com", BackupStores: map[string]string{"events": "s3://other/events"}}.Cluster()
+	cluster.Topology = topologyOf(t, topology.Volume{Name: "a.etcd-main", EtcdCluster: "main"}, topology.Volume{Name: "a.etcd-events", EtcdCluster: "events"})
+	got := backupStores(cluster)
 	if diff := cmp.Diff([]Copies{{Etcd: "events", Store: "s3://other/events"}, {Etcd: "main", Store: "s3://state/a.example.com/backups/etcd/main"}}, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

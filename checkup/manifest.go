@@ -23,7 +23,13 @@ func manifest(f Facts) []Finding {
 	if f.Cluster.Policy.Paused != "" {
 		found = append(found, warning("", "it is paused: "+f.Cluster.Policy.Paused, "when the reason is gone, run quorate resume, or remove quorate.dev/paused"))
 	}
+	if f.PlanFailure.Code != "" {
+		found = append(found, warning("", f.PlanFailure.String(), "").of(f.PlanFailure))
+	}
 	for _, c := range f.Plan.Forbidden() {
+		if c.Reason.Code == condition.KopsVersionUnasked { // the manifests and the cluster are fine, and the plan is of another kops
+			return append(found, warning("", c.Reason.String(), "").of(c.Reason))
+		}
 		found = append(found, failure(c.Ref.String(), "the manifest asks for what is not allowed, so nothing is applied: "+c.Reason.String(), "change the manifest; quorate plan tells the way out").of(c.Reason))
 	}
 	if n := len(f.Plan.Changes) - len(f.Plan.Forbidden()); n > 0 {

@@ -20,6 +20,7 @@ var (
 	LeftoversInTheWay = code("LeftoversInTheWay", Operator, "in the way: {leftovers}; then {then}", "Something that Quorate did not make depends on what is to be deleted.", "remove it; quorate plan lists what is left over")
 	OnlyPlanned       = code("OnlyPlanned", Operator, "{plan} to be carried out, and this service only plans", "It runs with --plan-only.", "run quorate apply, or use kops")
 	Paused            = code("Paused", Operator, "paused: {why}", "Nothing new is begun. What was begun comes to its next safe point.", "run quorate resume, or remove quorate.dev/paused")
+	StateUnreadable   = code("StateUnreadable", Operator, "no disruption starts, because it is unknown whether the cluster is paused: {why}", "The pause of a cluster is in its state store, which is read before each disruption.", "let Quorate read .quorate in the state store; it continues by itself")
 	ReconcileCrashed  = code("ReconcileCrashed", Operator, "the reconcile ended in a bug of quorate, and changed nothing more: {bug}", "Other clusters are not affected. The service's log has the whole sentence.", "report the bug")
 	ServiceStopping   = code("ServiceStopping", Service, "the service is stopping; the next reconcile continues here", "Calls in progress were finished.", "")
 	UpgradeSteps      = code("UpgradeSteps", Service, "Kubernetes goes one minor version at a time: {step}", "API servers skip no minor version.", "")

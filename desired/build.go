@@ -40,6 +40,8 @@ type Cluster struct {
 	// Unanswered is the digest without an answer to drift: a commit that does no more than answer asks for
 	// nothing new. It is Digest where there is no answer.
 	Unanswered string
+	// SecretsDigest changes with the keysets and secrets in the state store. It is empty before the store was read.
+	SecretsDigest string
 	// KubernetesVersion is as the manifest writes it, or as [Cluster.At] was told.
 	KubernetesVersion string
 	// UpgradeSteps are the versions to go through on the way there, by the minor version that each is of.

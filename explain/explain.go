@@ -62,6 +62,9 @@ func (f Facts) unheld() []condition.Condition {
 
 func (f Facts) forbidden() []condition.Condition {
 	var all []condition.Condition
+	if f.PlanFailure.Code != "" {
+		all = append(all, f.PlanFailure)
+	}
 	for _, c := range f.Plan.Forbidden() {
 		all = append(all, c.Reason.On(c.Ref).Prefix("forbidden: "+c.Ref.String()+": "))
 	}

@@ -53,7 +53,7 @@ func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (prom
 func (s *controller) takeRules(commit gitrepo.Commit, book promotion.Rulebook) []string {
 	var clusters []promotion.Cluster
 	for name, m := range s.clusters {
-		if m.lastValid == "" {
+		if m.skip == nil {
 			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Digest: m.want.Digest})
 		}
 	}

@@ -24,9 +24,12 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/approval/promotion"
@@ -34,7 +37,11 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/topology"
 )
@@ -99,12 +106,13 @@ func converse(t *testing.T, file string) {
 
 // talk is a service, and the repository, the Git host and the AWS around it.
 type talk struct {
-	t     *testing.T
-	state string // file
-	log   *audit.Log
-	zone  *time.Location
-	stop  context.CancelFunc
-	done  chan struct{}
+	backend *pretendedAWS
+	t       *testing.T
+	state   string // file
+	log     *audit.Log
+	zone    *time.Location
+	stop    context.CancelFunc
+	done    chan struct{}
 	// mu guards all below; whoever lets time pass gives it up meanwhile.
 	mu    gosync.Mutex
 	seen  map[string]string // last status by context
@@ -379,18 +387,25 @@ func (k *talk) serve() {
 		cfg.Reviews = nil
 	}
 	progress := promotion.New(cfg)
-	reconciler := reconcile.Reconciler{
-		Planner: reconcile.Planner{Now: time.Now, Kops: sketchtest.New(k.t), Observe: func(_ context.Context, scope actual.Scope) (actual.State, error) {
-			return k.cluster(scope.Cluster).observe()
-		}},
-		NewApplier: func(c desired.Cluster, _ string) reconcile.Applier { return k.cluster(c.Name) },
-		Decision:   progress.Decide,
+	if k.backend == nil {
+		k.backend = &pretendedAWS{talk: k}
+	}
+	reconciler, err := newService(k.t, Config{}).newReconciler(k.backend)
+	if err != nil {
+		k.t.Fatal(err)
+	}
+	run := func(ctx context.Context, t task) reconcile.Result {
+		return reconciler.Run(ctx, reconcile.Request{Cluster: t.cluster, Commit: t.commit, Skip: t.skip, Source: ruled{promotion: progress}, Lease: &lease.Lease{}})
+	}
+	plan := func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
+		planner, _ := k.backend.Planner(ctx, c)
+		return planner.Plan(ctx, c)
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	k.stop, k.done = stop, make(chan struct{})
 	s := newController(alone(controllerConfig{
-		Repository: k, Poster: k, Auditor: k, Schedule: stream, Run: reconciler.Run, Promotion: progress, Log: slog.New(slog.DiscardHandler),
-		Plan: reconciler.Plan, Pending: func() []commitstatus.Status { return nil },
+		Repository: k, Poster: k, Auditor: k, Schedule: stream, Run: run, Promotion: progress, Log: slog.New(slog.DiscardHandler),
+		Plan: plan, Pending: func() []commitstatus.Status { return nil },
 	}))
 	go func() { defer close(k.done); s.Run(ctx) }()
 }
@@ -589,3 +604,62 @@ func (g *pretended) roll(in apply.Input) apply.Report {
 func (g *pretended) waits(in apply.Input, why condition.Condition, acted bool) apply.Report {
 	return apply.Report{Paused: in.Paused, Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Waiting, Reason: why, Acted: acted}}}
 }
+
+// Recover has nothing to repair.
+func (g *pretended) Recover(context.Context, apply.Input) apply.Report { return apply.Report{} }
+
+func (g *pretended) MarkApplied(context.Context, []string, string) error { return nil }
+
+// ruled is a source of manifests with rules.
+type ruled struct {
+	reconcile.Operator
+	promotion *promotion.Promotion
+}
+
+func (r ruled) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
+	return r.promotion.Decide(ctx, req)
+}
+
+// pretendedAWS has clusters that are only values, so that a conversation can last weeks on a fake clock. Its state store
+// keeps nothing.
+type pretendedAWS struct {
+	*talk
+	kopsstore.Notes
+}
+
+func (b *pretendedAWS) Planner(_ context.Context, c desired.Cluster) (reconcile.Planner, error) {
+	return reconcile.Planner{
+		Now: time.Now, Kops: sketchtest.New(b.t), Store: b.ClusterStore,
+		Observe: func(context.Context, actual.Scope) (actual.State, error) {
+			state, err := b.cluster(c.Name).observe()
+			state.Bindings = topology.Bindings{}
+			return state, err
+		},
+		Preflight: func(context.Context, preflight.Input) (preflight.Findings, error) { return preflight.Findings{}, nil },
+		Status: func(context.Context, desired.Cluster, topology.Bindings) (controlplane.Status, error) {
+			return controlplane.Status{}, errors.New("there is no etcd")
+		},
+		Identity: &identity.Checker{Account: func(context.Context) (string, error) { return "", nil }, Store: b.ClusterStore},
+	}, nil
+}
+
+func (b *pretendedAWS) Applier(_ context.Context, c desired.Cluster, _ string, _ *lease.Lease) (reconcile.Applier, error) {
+	return b.cluster(c.Name), nil
+}
+
+func (b *pretendedAWS) Events(context.Context, desired.Cluster) (drift.Events, error) {
+	return nil, nil
+}
+
+func (b *pretendedAWS) ClusterStore(context.Context, desired.Cluster) (*state.Store, error) {
+	return state.New(b, ""), nil
+}
+
+func (*pretendedAWS) Get(_ context.Context, key string) ([]byte, string, error) {
+	if key == "identity.json" {
+		return []byte("{}"), "new", nil
+	}
+	return nil, "", fs.ErrNotExist
+}
+
+func (*pretendedAWS) Put(context.Context, string, []byte, string) (string, error) { return "", nil }

@@ -13,18 +13,14 @@ import (
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
-// Begin notes in the trail what a reconcile may change from now on; it is the Begin of a [reconcile.Reconciler]. The
-// author names who wrote a commit.
-func Begin(trail audit.Recorder, author func(commit string) (string, error)) func(reconcile.Result, string) error {
-	return func(of reconcile.Result, commit string) error {
-		r := audit.Record{Began: of.Planned.At}
-		about(of, &r, of.Planned.Cluster, commit, "")
-		r.Author, _ = author(commit) // a missing name blocks nothing
-		for _, s := range of.Planned.Steps {
-			r.Steps = append(r.Steps, audit.Step{Ref: s.Change.Ref.String(), Effect: s.Change.Effect.String(), State: "unknown", Zone: s.Zone})
-		}
-		return trail.Begin(r)
+// startRecord is the audit record of a reconcile that is about to carry out its plan.
+func startRecord(of reconcile.Result, commit, author string) audit.Record {
+	r := audit.Record{Began: of.Planned.At, Author: author}
+	about(of, &r, of.Planned.Cluster, commit, "")
+	for _, s := range of.Planned.Steps {
+		r.Steps = append(r.Steps, audit.Step{Ref: s.Change.Ref.String(), Effect: s.Change.Effect.String(), State: "unknown", Zone: s.Zone})
 	}
+	return r
 }
 
 // audit ends the trail of a reconcile: with a record if it changed or refused anything.
@@ -32,7 +28,7 @@ func (s *controller) audit(ctx context.Context, commit gitrepo.Commit, reason sc
 	s.writeTrail(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
 		record, tells := recordOf(r)
 		switch {
-		case r.Err != nil:
+		case r.Err != nil && !r.Report.Acted():
 			return s.cfg.Auditor.Interrupt(ctx, want.Name, r.Reason())
 		case !tells:
 			return s.cfg.Auditor.Forget(want.Name)
@@ -64,20 +60,20 @@ func about(r reconcile.Result, record *audit.Record, c desired.Cluster, commit s
 		}
 	}
 	record.Cluster, record.Commit, record.Trigger = c.Name, commit, string(reason)
-	record.Manifest, record.Plan, record.Home = c.Digest, r.Planned.Plan.Digest(), homeOf(r, c)
+	record.Manifest, record.Plan, record.Home = c.Digest, r.Planned.Plan.Digest(), auditedIdentity(r)
 	if d := r.Decision; d != nil {
 		record.PullRequest, record.Approver, record.Override = d.PullRequest, d.Approvers, d.Override
 	}
 }
 
-// homeOf is where the cluster was seen, for the trail; nil if it was not observed, or an operator must say what is true.
-func homeOf(r reconcile.Result, c desired.Cluster) *audit.Home {
+// auditedIdentity is where the cluster was seen, for the trail; nil if it was not observed, or an operator must say what is true.
+func auditedIdentity(r reconcile.Result) *audit.Home {
 	p := r.Planned
-	h := p.Home.Home
+	h := p.Identity.Identity
 	switch {
-	case h.Deleting && !r.BlockedByRules() && c.Policy.Paused == "" && len(p.Plan.Forbidden()) == 0:
+	case h.Deleting && r.Mode == reconcile.Teardown:
 		return &audit.Home{}
-	case h.Account == "" || len(p.Home.Refused) > 0:
+	case h.Account == "" || len(p.Identity.Refused) > 0:
 		return nil
 	}
 	return &audit.Home{Account: h.Account, Region: h.Region, VPC: h.VPC}

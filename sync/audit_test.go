@@ -11,7 +11,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
@@ -20,12 +19,9 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/approval/promotion"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/home"
+	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/topology"
 )
@@ -107,11 +103,11 @@ func TestAReconcileIsRecordedIfItChangedOrRefusedAnything(t *testing.T) {
 	}
 }
 
-func TestOnlyADeletionThatProceedsTakesTheHomeOffTheTrail(t *testing.T) {
-	deleting := reconcile.Planned{Home: home.Result{Home: home.Home{Account: "111111111111", VPC: "vpc-1", Deleting: true}}}
-	for answer, want := range map[rules.Answer]string{rules.Refuse: "vpc-1", rules.Wait: "vpc-1", rules.Proceed: ""} {
+func TestOnlyATeardownRemovesTheIdentityFromTheAuditLog(t *testing.T) {
+	deleting := reconcile.Planned{Identity: identity.Result{Identity: identity.Identity{Account: "111111111111", VPC: "vpc-1", Deleting: true}}}
+	for answer, want := range map[reconcile.Mode]string{reconcile.FinishInFlight: "vpc-1", reconcile.PlanOnly: "vpc-1", reconcile.Teardown: ""} {
 		var record audit.Record
-		about(reconcile.Result{Planned: deleting, Decision: &promotion.Decision{Verdict: rules.Verdict{Answer: answer}}}, &record, desired.Cluster{}, "abc", "")
+		about(reconcile.Result{Planned: deleting, Mode: answer}, &record, desired.Cluster{}, "abc", "")
 		if record.Home == nil || record.Home.VPC != want {
 			t.Errorf("%s: the trail says %+v", answer, record.Home)
 		}
@@ -157,30 +153,6 @@ func TestOnlyARepairThatChangedSomethingIsAStepInTheTrail(t *testing.T) {
 	}
 }
 
-// changer counts the plans it is given to carry out.
-type changer int
-
-func (c *changer) Run(context.Context, apply.Input) apply.Report { *c++; return apply.Report{} }
-
-func TestNothingIsChangedThatCannotBeNoted(t *testing.T) {
-	cluster := sketchtest.Cluster(t, string(examples.HA))
-	for _, full := range []error{nil, errors.New("the disk is full")} {
-		var ran changer
-		c := &clerk{full: full}
-		result := reconcile.Reconciler{
-			Planner:    reconcile.Planner{Now: time.Now, Kops: sketchtest.New(t), Observe: func(context.Context, actual.Scope) (actual.State, error) { return actual.State{}, nil }},
-			NewApplier: func(desired.Cluster, string) reconcile.Applier { return &ran },
-			Begin:      Begin(c, nameless),
-		}.Run(t.Context(), cluster, strings.Repeat("a", 40))
-		if len(c.begun) != 1 || len(c.begun[0].Steps) < 10 || c.begun[0].Plan == "" {
-			t.Errorf("noted beforehand: %+v", c.begun)
-		}
-		if (ran == 0) != (full != nil) || (result.Err == nil) != (full == nil) {
-			t.Errorf("with %v: %d runs, and %v", full, ran, result.Err)
-		}
-	}
-}
-
 func TestTheServiceTellsTheAuditorOfEveryReconcile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		vpc := topology.Ref{Kind: topology.KindVPC, Name: "a.example.com"}
@@ -207,26 +179,13 @@ func TestTheServiceTellsTheAuditorOfEveryReconcile(t *testing.T) {
 	})
 }
 
-// TestAReconcileThatGoesOnIsOnRecordWithWhoIsBehindIt also has a commit whose author nobody can read.
 func TestAReconcileThatGoesOnIsOnRecordWithWhoIsBehindIt(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "one.example.com"}
 	of := reconcile.Result{
 		Planned:  reconcile.Planned{Steps: []order.Step{{Change: diff.Change{Ref: vpc, Effect: diff.Create}}}},
 		Decision: &promotion.Decision{PullRequest: "https://git.example.com/pulls/7", Approvers: "ada, eve", Override: "it burns (ada)"},
 	}
-	for want, author := range map[string]func(string) (string, error){
-		"Bob of abc": func(commit string) (string, error) { return "Bob of " + commit, nil },
-		"":           func(string) (string, error) { return "", errors.New("the commit is gone") },
-	} {
-		c := &clerk{}
-		if err := Begin(c, author)(of, "abc"); err != nil {
-			t.Fatal(err)
-		}
-		if r := c.begun[0]; r.Author != want || r.PullRequest != of.Decision.PullRequest || r.Approver != "ada, eve" || r.Override != "it burns (ada)" {
-			t.Errorf("begun as %+v", r)
-		}
+	if r := startRecord(of, "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.PullRequest != of.Decision.PullRequest || r.Approver != "ada, eve" || r.Override != "it burns (ada)" {
+		t.Errorf("begun as %+v", r)
 	}
 }
-
-// nameless is the author of a commit that names none.
-func nameless(string) (string, error) { return "", nil }

@@ -56,7 +56,8 @@ func TestAClusterThatTwoRepositoriesDescribeIsAppliedFromNeitherUntilOneGivesItU
 
 		green.branch.push("b", map[string]string{"z": named("z.example.com"), "mine": named("x.example.com")})
 		time.Sleep(time.Minute)
-		if ran := append(blue.ran(), green.ran()...); len(ran) > 0 {
+		// The repository that had it goes on repairing it.
+		if ran := append(slices.DeleteFunc(blue.ran(), func(r string) bool { return r == "repair x.example.com" }), green.ran()...); len(ran) > 0 {
 			t.Errorf("applied although two describe it: %v", ran)
 		}
 		for who, s := range map[string]commitstatus.Status{"green": blue.wall.last("quorate/manifests/x"), "blue": green.wall.last("quorate/manifests/mine")} {
@@ -115,7 +116,7 @@ func TestAManifestThatBrokeGivesNothingUp(t *testing.T) {
 		}
 		blue.ran()
 		blue.branch.push("3", map[string]string{"x": "kind: ["})
-		after(t, &blue, time.Minute) // nor does blue go on with its last valid manifests
+		after(t, &blue, time.Minute, "repair x.example.com")
 	})
 }
 

@@ -1,9 +1,9 @@
 package sync
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/git/signature"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/schedule"
@@ -27,7 +28,6 @@ import (
 type Repository interface {
 	Head(ctx context.Context) (gitrepo.Commit, error)
 	Units(commit, dir string) (gitrepo.Listing, error)
-	Landings(older, newer string, touches func(path string) bool) ([]gitrepo.Landing, error)
 }
 
 // controllerConfig is what a controller works with.
@@ -49,8 +49,10 @@ type controllerConfig struct {
 	// Promotion knows the rules of the repository; Run asks it for approval.
 	Promotion *promotion.Promotion
 	Schedule  *schedule.Schedule
-	// Run does one reconcile; [reconcile.Reconciler.Run] does.
-	Run func(ctx context.Context, c desired.Cluster, commit string) reconcile.Result
+	// Inventory stores the clusters that were accepted from this ref.
+	Inventory document
+	// Run does one reconcile.
+	Run func(context.Context, task) reconcile.Result
 	// Judge, if set, says what else is wrong with manifests that have an error.
 	Judge desired.Judge
 	// Plan plans for a cluster without changing anything; [reconcile.Planner.Plan] does.
@@ -63,9 +65,9 @@ type controllerConfig struct {
 	OnResult func(reason schedule.Reason, c desired.Cluster, r reconcile.Result)
 	// OnTurn hears of each turn of the loop, and OnPoll how each poll of the repository ended.
 	OnTurn func()
-	OnPoll func(error)
-	// OnHead hears which commit counts from now on, with the manifests in it by path.
-	OnHead func(gitrepo.Commit, map[string]manifests.Unit)
+	OnPoll func(commit string, err error)
+	// OnHead hears which commit counts from now on, with its manifests by path, and the clusters that are reconciled.
+	OnHead func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string)
 	// Leads is asked before each poll of the repository. Nothing is checked and nothing said while it is false.
 	Leads func(context.Context) bool
 }
@@ -83,20 +85,31 @@ type controller struct {
 	manifests *manifests.Reader
 	tasks     sync.WaitGroup
 
-	mu       sync.Mutex
-	head     gitrepo.Commit
-	refused  string                    // the head of the branch, if it is not applied
-	units    map[string]manifests.Unit // by path
-	clusters map[string]*member        // by name
+	mu        sync.Mutex
+	head      gitrepo.Commit
+	refused   string                    // the head of the branch, if it is not applied
+	units     map[string]manifests.Unit // by path
+	clusters  map[string]*member        // by name
+	inventory map[string]inventoryEntry // by name
+}
+
+// A task is one reconcile of one cluster.
+type task struct {
+	cluster desired.Cluster
+	commit  string
+	// skip, if set, is why there are no manifests to plan.
+	skip error
+	// accepted is where the cluster was last accepted; zero if it never was.
+	accepted leader.Location
 }
 
 // member is a cluster that the head of the branch asks for.
 type member struct {
 	want desired.Cluster
 	unit string
-	// lastValid, if set, is the commit that want is from. Reconciles are about it, and not about the head.
-	lastValid string
-	running   bool
+	// skip, if set, is why the cluster has no valid manifests. want then only says where it is.
+	skip    error
+	running bool
 	// again is the reason for another reconcile right after the one that runs.
 	again schedule.Reason
 	// wait is what its last reconcile waited for; only the reconcile that runs has it in hand.
@@ -112,18 +125,27 @@ type member struct {
 }
 
 func newController(cfg controllerConfig) *controller {
-	return &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge}, clusters: map[string]*member{}}
+	s := &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge}, clusters: map[string]*member{}, inventory: map[string]inventoryEntry{}}
+	s.loadInventory()
+	return s
 }
 
 // Run polls and reconciles until ctx ends. Then it lets the calls in progress finish, posts what it knows, and returns.
 func (s *controller) Run(ctx context.Context) {
+	// Polls have their own goroutine: a Git host that hangs must not delay repairs and rollouts.
+	polls := make(chan schedule.Reason, 1)
+	s.tasks.Go(func() {
+		for reason := range polls {
+			s.cfg.OnTurn()
+			s.pollAndStart(ctx, reason)
+		}
+	})
 	for trigger := range s.cfg.Schedule.Triggers(ctx) {
-		s.cfg.OnTurn()
 		switch trigger.Reason {
 		case schedule.Poll, schedule.Webhook:
-			s.flushTrail(ctx)
-			for _, name := range s.poll(ctx) {
-				s.start(ctx, name, trigger.Reason)
+			select {
+			case polls <- trigger.Reason:
+			default: // one is due already
 			}
 		default:
 			for _, name := range s.named(trigger) {
@@ -131,8 +153,30 @@ func (s *controller) Run(ctx context.Context) {
 			}
 		}
 	}
+	close(polls)
 	s.tasks.Wait()
 }
+
+// pollAndStart reconciles the clusters whose manifests changed. Until a commit could be read, it falls back on the inventory.
+func (s *controller) pollAndStart(ctx context.Context, reason schedule.Reason) {
+	if ctx.Err() != nil || !s.cfg.Leads(ctx) {
+		return
+	}
+	s.flushTrail(ctx)
+	changed, err := s.poll(ctx)
+	if ctx.Err() != nil {
+		return
+	}
+	for _, name := range append(changed, s.withoutRepository(cmp.Or(err, errNoCommit))...) {
+		s.start(ctx, name, reason)
+	}
+	s.mu.Lock()
+	head := s.head.Hash
+	s.mu.Unlock()
+	s.cfg.OnPoll(head, err)
+}
+
+var errNoCommit = errors.New("the head of the branch was not accepted; see its commit status")
 
 // named are the clusters that a trigger is about. Those that have a drift schedule of their own are not
 // checked with all others.
@@ -181,56 +225,71 @@ func (s *controller) work(ctx context.Context, m *member, reason schedule.Reason
 
 func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.Reason) {
 	s.mu.Lock()
-	want, head, began := m.want, s.head, time.Now()
-	valid := m.lastValid == ""
-	if !valid {
-		want.Policy.Paused = fmt.Sprintf("until a commit corrects the invalid manifests of %.10s", head.Hash)
-		head = gitrepo.Commit{Hash: m.lastValid}
-	}
-	commit, gone := head.Hash, s.clusters[want.Name] != m
+	entry, head, began := s.inventory[m.want.Name], s.head, time.Now()
+	t := task{cluster: m.want, commit: head.Hash, skip: m.skip, accepted: entry.Location}
+	gone := s.clusters[m.want.Name] != m
 	s.mu.Unlock()
 	if gone {
-		return // its manifest went while it waited for its turn, and that is told
+		return // its manifest was removed while it waited for its turn, and that is reported
 	}
-	if valid && reason != schedule.Drift && reason != schedule.Retry {
-		s.say(ctx, commitstatus.Status{Commit: commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.observed})
+	want := t.cluster
+	if t.skip == nil && reason != schedule.Drift && reason != schedule.Retry {
+		s.say(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.observed})
 	}
 	m.observed = true
-	result := s.guarded(ctx, want, commit)
+	result := s.guarded(ctx, t)
+	s.recordAccepted(m, t, result)
+	state, text := s.reportResult(ctx, m, t, result)
+	head.Hash = cmp.Or(head.Hash, entry.Commit) // a repair is audited also without Git
+	s.audit(ctx, head, reason, want, result, began)
+	s.plan(want.Name, result)
+	if t.skip == nil {
+		s.learn(ctx, head, want, result)
+	}
+	if state == commitstatus.Error { // a status may have no room for all of it
+		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
+	}
+	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", head.Hash, "trigger", reason, "mode", result.Mode, "state", state,
+		"changes", len(result.Planned.Plan.Changes), "text", text, "code", result.Why().Code)
+	s.cfg.OnResult(reason, want, result)
+}
+
+// reportResult posts the statuses of a reconcile, and returns that of the commit.
+func (s *controller) reportResult(ctx context.Context, m *member, t task, result reconcile.Result) (commitstatus.State, string) {
+	want, commit := t.cluster, t.commit
 	m.wait = m.wait.after(result, time.Now())
 	state, text := result.Status(time.Since(m.wait.since))
 	if ctx.Err() != nil && errors.Is(result.Err, context.Canceled) {
 		state, text = commitstatus.Pending, commitstatus.Describe(condition.Of(condition.ServiceStopping))
 	}
 	s.mu.Lock()
-	gone = s.clusters[want.Name] != m
+	gone := s.clusters[want.Name] != m
 	s.mu.Unlock()
 	if state == commitstatus.Pending && gone {
 		state, text = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
 	}
+	if result.Hold.Code == condition.NewerCommit {
+		return state, text // the next reconcile reports on that commit; this one keeps its status
+	}
+	if t.skip != nil {
+		if commit != "" {
+			s.post(ctx, commit, want.Name, state, text)
+		}
+		return state, text
+	}
 	if state != commitstatus.Success || m.changesOf != commit || m.changes == "" { // a success that stands costs no request
 		m.changesOf, m.changes = commit, s.changes(ctx, want, state, commit)
 	}
-	if valid { // a pause must not overwrite what an earlier commit was told: it may have been refused
-		s.post(ctx, commit, want.Name, state, m.changes+text)
-		s.endPending(ctx, commit, want, state, text)
-		s.tellDrift(ctx, m, commit, want, result)
-	}
-	s.audit(ctx, head, reason, want, result, began)
-	s.plan(want.Name, result)
-	s.learn(ctx, head, want, result)
-	if state == commitstatus.Error { // a status may have no room for all of it
-		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
-	}
-	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", commit, "trigger", reason, "state", state,
-		"changes", len(result.Planned.Plan.Changes), "text", m.changes+text, "code", result.Why().Code)
-	s.cfg.OnResult(reason, want, result)
+	s.post(ctx, commit, want.Name, state, m.changes+text)
+	s.endPending(ctx, commit, want, state, text)
+	s.tellDrift(ctx, m, commit, want, result)
+	return state, m.changes + text
 }
 
 // guarded keeps a bug in one cluster's reconcile from ending the whole service.
-func (s *controller) guarded(ctx context.Context, want desired.Cluster, commit string) (result reconcile.Result) {
+func (s *controller) guarded(ctx context.Context, t task) (result reconcile.Result) {
 	defer condition.Recover(&result.Err)
-	return s.cfg.Run(ctx, want, commit)
+	return s.cfg.Run(ctx, t)
 }
 
 // plan says when the cluster is run next, by how this reconcile ended. What a person must
@@ -243,7 +302,7 @@ func (s *controller) plan(cluster string, r reconcile.Result) {
 		s.cfg.Schedule.Waits(cluster)
 	case r.Failed():
 		s.cfg.Schedule.Fails(cluster)
-	case r.Decision.Until.IsZero(): // the rules answer otherwise when another cluster's reconcile changes what they go by
+	case r.Decision == nil || r.Decision.Until.IsZero(): // the rules answer otherwise when another cluster's reconcile changes what they go by
 		s.cfg.Schedule.Settles(cluster)
 	default:
 		s.cfg.Schedule.At(cluster, r.Decision.Until)

@@ -2,6 +2,7 @@ package sync
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -123,9 +124,10 @@ type world struct {
 	// answer is what a reconcile of the cluster ends in; converged if there is none.
 	answer map[string]func() reconcile.Result
 	// left is what a check finds of a cluster.
-	left    reconcile.Planned
-	stop    context.CancelFunc
-	auditor audit.Recorder
+	left      reconcile.Planned
+	stop      context.CancelFunc
+	auditor   audit.Recorder
+	inventory memoryDocument
 }
 
 func serve(t *testing.T, w *world) {
@@ -147,7 +149,7 @@ func (w *world) config(t *testing.T, stream *schedule.Schedule) controllerConfig
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	return alone(controllerConfig{
-		Repository: &w.branch, Poster: &w.wall, Pending: w.wall.pending, Schedule: stream, Run: w.run, Plan: w.plan, Log: log,
+		Repository: &w.branch, Poster: &w.wall, Pending: w.wall.pending, Schedule: stream, Run: w.run, Inventory: &w.inventory, Plan: w.plan, Log: log,
 		Promotion: promotion.New(promotion.Config{History: &w.branch, Branch: "main", State: statetest.Document(t, filepath.Join(t.TempDir(), "promotion.json")), Log: log}),
 	})
 }
@@ -155,16 +157,38 @@ func (w *world) config(t *testing.T, stream *schedule.Schedule) controllerConfig
 // alone is for a service that always leads, shares no slots, and has no listener.
 func alone(cfg controllerConfig) controllerConfig {
 	cfg.Slots, cfg.Leads = NewSlots(4), func(context.Context) bool { return true }
-	cfg.OnTurn, cfg.OnPoll = func() {}, func(error) {}
-	cfg.OnHead = func(gitrepo.Commit, map[string]manifests.Unit) {}
+	cfg.OnTurn, cfg.OnPoll = func() {}, func(string, error) {}
+	cfg.OnHead = func(gitrepo.Commit, map[string]manifests.Unit, []string) {}
+	if cfg.Inventory == nil {
+		cfg.Inventory = &memoryDocument{}
+	}
 	cfg.OnResult = func(schedule.Reason, desired.Cluster, reconcile.Result) {}
 	return cfg
 }
 
-func (w *world) run(_ context.Context, c desired.Cluster, commit string) reconcile.Result {
+type memoryDocument struct{ data []byte }
+
+func (d *memoryDocument) Load(value any) error {
+	if d.data == nil {
+		return nil
+	}
+	return json.Unmarshal(d.data, value)
+}
+
+func (d *memoryDocument) Save(value any) (err error) {
+	d.data, err = json.Marshal(value)
+	return err
+}
+
+func (w *world) run(_ context.Context, t task) reconcile.Result {
+	c := t.cluster
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.runs = append(w.runs, commit[:1]+" "+c.Name)
+	if t.skip != nil {
+		w.runs = append(w.runs, "repair "+c.Name)
+		return reconcile.Result{Err: t.skip}
+	}
+	w.runs = append(w.runs, t.commit[:1]+" "+c.Name)
 	if answer := w.answer[c.Name]; answer != nil {
 		return answer()
 	}
@@ -415,33 +439,58 @@ func TestABrokenManifestStopsOnlyItsOwnCluster(t *testing.T) {
 	})
 }
 
-func TestAClusterWithInvalidManifestsIsRunAtItsLastValidCommit(t *testing.T) {
+func TestAClusterWithInvalidManifestsIsStillRepaired(t *testing.T) {
 	type units = map[string]string
 	const typo = "kind: ["
-	valid := named("one.example.com")
+	valid, repaired := named("one.example.com"), []string{"repair one.example.com"}
 	for name, c := range map[string]struct {
 		commits []units
-		runs    []string
+		runs    []string // after the last commit, and again after a restart
 	}{
-		"after a typo":                     {[]units{{"one": valid}, {"one": typo}}, []string{"a one.example.com"}},
-		"after two":                        {[]units{{"one": valid}, {"one": valid + "#"}, {"one": typo}, {"one": typo + "["}}, []string{"b one.example.com"}},
-		"in a folder of one-file clusters": {[]units{{"all/one.yaml": valid}, {"all": typo}}, []string{"a one.example.com"}},
+		"after a typo":                     {[]units{{"one": valid}, {"one": typo}}, repaired},
+		"after two":                        {[]units{{"one": valid}, {"one": typo}, {"one": typo + "["}}, repaired},
+		"in a folder of one-file clusters": {[]units{{"all/one.yaml": valid}, {"all": typo}}, repaired},
+		"with a twin":                      {[]units{{"one": valid}, {"one": valid, "copy": valid}}, repaired},
 		"not if it was removed in between": {[]units{{"one": valid}, {}, {"one": typo}}, nil},
-		"not if it has moved":              {[]units{{"one": valid}, {"one": typo, "new": valid}}, []string{"b one.example.com"}},
-		"not if it has a twin":             {[]units{{"one": valid}, {"one": valid, "copy": valid}}, nil},
-		"not if its twin has a typo, too":  {[]units{{"one": valid, "copy": valid}, {"one": typo, "copy": typo}}, nil},
+		"not if it was never accepted":     {[]units{{"one": valid, "copy": valid}, {"one": typo, "copy": typo}}, nil},
+		"it is applied if it has moved":    {[]units{{"one": valid}, {"one": typo, "new": valid}}, []string{"b one.example.com"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := &world{}
 				for i, commit := range c.commits {
+					w.ran()
 					w.branch.push(string(rune('a'+i)), commit)
+					if i == 0 {
+						serve(t, w)
+					}
+					time.Sleep(40 * time.Second)
+					synctest.Wait()
 				}
+				if d := cmp.Diff(c.runs, slices.Compact(w.ran())); d != "" {
+					t.Errorf("reconciles (-want +got):\n%s", d)
+				}
+				w.stop()
+				synctest.Wait()
 				serve(t, w)
 				after(t, w, time.Second, c.runs...)
 			})
 		})
 	}
+}
+
+func TestClustersAreRepairedAfterARestartWhileGitIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{}
+		w.branch.push("a", map[string]string{"one": named("one.example.com")})
+		serve(t, w)
+		after(t, w, time.Second, "a one.example.com")
+		w.stop()
+		synctest.Wait()
+		w.branch.err = errors.New("connection refused")
+		serve(t, w)
+		after(t, w, time.Second, "repair one.example.com")
+	})
 }
 
 func TestAForbiddenChangeIsRefusedAndNotTriedOverAndOver(t *testing.T) {

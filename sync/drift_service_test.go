@@ -69,9 +69,8 @@ func TestACorrectionIsOnRecordAsDrift(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				planned := reconcile.Planned{Drift: c.report, Steps: steps}
-				begun := &clerk{}
-				if err := Begin(begun, nameless)(reconcile.Result{Planned: planned}, "a"); err != nil || len(begun.begun) != 1 || begun.begun[0].Trigger != c.begun {
-					t.Errorf("begun as %+v, %v", begun.begun, err)
+				if begun := startRecord(reconcile.Result{Planned: planned}, "a", ""); begun.Trigger != c.begun {
+					t.Errorf("begun as %+v", begun)
 				}
 				ended := &clerk{}
 				w := &world{auditor: ended, answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {

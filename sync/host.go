@@ -57,6 +57,7 @@ func (s *Service) startWebhookServer(ctx context.Context, handler http.Handler) 
 		return nil, fmt.Errorf("listen for webhooks: %w", err)
 	}
 	s.log.Info("listening for webhooks", "address", listener.Addr().String())
+	s.cfg.Listeners.OnListenWebhooks("http://" + listener.Addr().String())
 	return serveHTTP(ctx, listener, handler), nil
 }
 

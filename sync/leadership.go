@@ -1,9 +1,11 @@
 package sync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -77,7 +79,8 @@ func locationOf(c desired.Cluster) leader.Location {
 	return leader.Location{Cluster: c.Name, Region: c.Region, ConfigBase: c.ConfigBase}
 }
 
-// locations are the state stores of all clusters, by URL.
+// locations are the state stores of all clusters, by URL. Without Git or valid manifests they come from the cached
+// inventory, or else from the operator.
 func (s *Service) locations(ctx context.Context, repos []*repository) (map[string]leader.Location, error) {
 	found := map[string]leader.Location{}
 	var failed error
@@ -87,6 +90,20 @@ func (s *Service) locations(ctx context.Context, repos []*repository) (map[strin
 		for _, c := range clusters {
 			found[locationOf(c).Store()] = locationOf(c)
 		}
+	}
+	if len(found) > 0 {
+		return found, failed
+	}
+	for _, r := range repos {
+		var inventory map[string]inventoryEntry
+		_ = r.inventory.Load(&inventory) // it is a cache
+		for _, entry := range inventory {
+			found[entry.Store()] = entry.Location
+		}
+	}
+	if store := strings.TrimSuffix(s.cfg.StateStore, "/"); len(found) == 0 && store != "" {
+		at := leader.Location{Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), "us-east-1"), ConfigBase: store + "/any"}
+		found[at.Store()] = at
 	}
 	return found, failed
 }

@@ -12,12 +12,22 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/topology"
 )
 
-// acquireLease takes the lease of a cluster for a reconcile, unless the last one kept it.
+// acquireLease takes the lease of a cluster for a reconcile, unless the last one kept it. The commit is empty for a
+// reconcile that only repairs.
 func (r *repository) acquireLease(ctx context.Context, c desired.Cluster, commit string) (*lease.Lease, error) {
+	held, err := r.takeLease(ctx, c, commit)
+	if err == nil && commit != "" {
+		r.leased.Store(c.Name, commit)
+	}
+	return held, err
+}
+
+func (r *repository) takeLease(ctx context.Context, c desired.Cluster, commit string) (*lease.Lease, error) {
 	s := r.service
 	if s.elector.Deposed(ctx) {
 		return nil, context.Canceled
@@ -26,14 +36,24 @@ func (r *repository) acquireLease(ctx context.Context, c desired.Cluster, commit
 	if err != nil {
 		return nil, err
 	}
-	if kept := s.leases.take(c.Name); kept != nil {
-		kept.For(commit)
-		return kept, nil
+	if kept := s.leases.take(locationOf(c)); kept != nil && (kept.applies || commit == "") {
+		if commit != "" {
+			kept.For(commit)
+		}
+		return kept.Lease, nil
+	} else if kept != nil { // it was taken without a check of the order of commits
+		_ = kept.Release(ctx) // one that cannot be released expires
 	}
-	by := access.Identity("quorate run")
-	held, err := s.access.AcquireLease(ctx, c, lease.Claim{Holder: by, Commit: commit, Source: r.source(), Under: under, Admit: func(ctx context.Context, before lease.Record) error {
-		if err := s.elector.Announce(ctx, locationOf(c)); err != nil || before.Commit == "" || before.Commit == commit || before.Holder == by {
+	by, source := access.Identity("quorate run"), ""
+	if commit != "" {
+		source = r.source()
+	}
+	held, err := s.access.AcquireLease(ctx, c, lease.Claim{Holder: by, Commit: commit, Source: source, Under: under, Admit: func(ctx context.Context, before lease.Record) error {
+		if err := s.elector.Announce(ctx, locationOf(c)); err != nil || commit == "" || before.Commit == "" || before.Commit == commit {
 			return err
+		}
+		if own, _ := r.leased.Load(c.Name); own == before.Commit && before.Source == source {
+			return nil // this process applied that commit; its branch may have been reset since
 		}
 		return r.checkCommitOrder(ctx, c, commit, before)
 	}})
@@ -63,32 +83,34 @@ func (r *repository) checkCommitOrder(ctx context.Context, c desired.Cluster, co
 
 // releaseLease gives a lease back after a reconcile. While work is in progress it is kept, so that no other process gets
 // in between two reconciles.
-func (s *Service) releaseLease(ctx context.Context, cluster string, held *lease.Lease, inProgress bool) {
+func (s *Service) releaseLease(ctx context.Context, c desired.Cluster, commit string, held *lease.Lease, inProgress bool) {
 	if inProgress && ctx.Err() == nil {
-		s.leases.put(cluster, held)
+		s.leases.put(locationOf(c), held, commit != "")
 		return
 	}
 	if err := held.Release(ctx); err != nil {
-		s.log.Warn("the lease could not be given back, and ends by itself", "cluster", cluster, "error", err, "after", access.LeaseTime().Round(time.Second))
+		s.log.Warn("the lease could not be given back, and ends by itself", "cluster", c.Name, "error", err, "after", access.LeaseTime().Round(time.Second))
 	}
 }
 
 // leaseCache has the leases that are kept between reconciles, by cluster.
 type leaseCache struct {
 	mu     sync.Mutex
-	leases map[string]*cachedLease
+	leases map[leader.Location]*cachedLease
 }
 
 type cachedLease struct {
 	*lease.Lease
 	idle *time.Timer
+	// applies is false if the last reconcile only repaired.
+	applies bool
 }
 
 // leaseIdleTimeout is how long a lease is kept without a reconcile: the cluster's manifest may have been removed.
 const leaseIdleTimeout = 2 * time.Minute
 
 // take returns the kept lease; nil if there is none, or it was lost.
-func (c *leaseCache) take(cluster string) *lease.Lease {
+func (c *leaseCache) take(cluster leader.Location) *cachedLease {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	kept := c.leases[cluster]
@@ -100,17 +122,17 @@ func (c *leaseCache) take(cluster string) *lease.Lease {
 	case <-kept.Lost():
 		return nil
 	default:
-		return kept.Lease
+		return kept
 	}
 }
 
-func (c *leaseCache) put(cluster string, held *lease.Lease) {
+func (c *leaseCache) put(cluster leader.Location, held *lease.Lease, applies bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.leases == nil {
-		c.leases = map[string]*cachedLease{}
+		c.leases = map[leader.Location]*cachedLease{}
 	}
-	kept := &cachedLease{Lease: held}
+	kept := &cachedLease{Lease: held, applies: applies}
 	kept.idle = time.AfterFunc(leaseIdleTimeout, func() {
 		c.mu.Lock()
 		if c.leases[cluster] == kept {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -17,19 +16,20 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// poll asks for the head of the branch, and returns the clusters whose manifests changed.
-func (s *controller) poll(ctx context.Context) []string {
-	if !s.cfg.Leads(ctx) {
-		return nil
-	}
+// poll reads the head of the branch, and returns the clusters whose manifests changed. The error is Git's.
+func (s *controller) poll(ctx context.Context) ([]string, error) {
 	commit, err := s.cfg.Repository.Head(ctx)
-	s.cfg.OnPoll(err)
 	if err != nil {
 		if ctx.Err() == nil {
 			s.cfg.Log.Error("cannot poll the repository", "error", err)
 		}
-		return nil
+		return nil, err
 	}
+	return s.advance(ctx, commit), nil
+}
+
+// advance moves to a commit, if it may be applied.
+func (s *controller) advance(ctx context.Context, commit gitrepo.Commit) []string {
 	s.mu.Lock()
 	unmoved := commit.Hash == s.head.Hash || commit.Hash == s.refused
 	s.mu.Unlock()
@@ -82,67 +82,24 @@ func (s *controller) take(ctx context.Context, commit gitrepo.Commit, book promo
 		old, _ = s.manifests.At(commit.Previous, book.Rules.StateStore)
 		s.keepOwn(old)
 	}
-	s.fallBack(commit.Hash, book.Rules.StateStore, units)
 	s.keepOwn(units)
 	if err := s.refuseRivals(units); err != nil {
 		s.cfg.Log.Error("nothing is taken from this commit, for it cannot be noted what it describes", "commit", commit.Hash, "error", err)
 		return nil
 	}
-	s.report(ctx, commit.Hash, old, units)
-	s.cfg.OnHead(commit, units)
+	s.mu.Lock()
+	members := s.members(units)
+	s.mu.Unlock()
+	s.report(ctx, commit.Hash, old, units, members)
+	s.cfg.OnHead(commit, units, slices.Sorted(maps.Keys(members)))
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	changed := s.replace(units)
+	changed := s.replace(units, members)
 	s.head, s.units = commit, units
 	changed = append(changed, s.takeRules(commit, book)...)
 	slices.Sort(changed)
 	return slices.Compact(changed)
-}
-
-// maxInvalid bounds the invalid versions of a unit that are read in search of a valid one.
-const maxInvalid = 10
-
-// fallBack gives each unit with errors the clusters of its last valid version, so that a typo strands no roll and stops no
-// repair (ADR 24). They come from Git, where a restarted service and a standby find them, too.
-func (s *controller) fallBack(commit, store string, units map[string]manifests.Unit) {
-	described := manifests.Paths(units)
-	for path, u := range units {
-		elsewhere := func(c desired.Cluster) bool {
-			return slices.ContainsFunc(described[c.Name], func(other string) bool { return other != path })
-		}
-		if len(u.Errors()) == 0 || slices.ContainsFunc(u.Clusters, elsewhere) {
-			continue
-		}
-		if clusters, at, err := s.lastValid(commit, store, path); err != nil {
-			s.cfg.Log.Error("cannot read the last valid manifests, so their clusters are not repaired", "path", path, "error", err)
-		} else if len(clusters) > 0 {
-			u.Clusters, u.LastValid = slices.DeleteFunc(slices.Clone(clusters), elsewhere), at
-			units[path] = u
-		}
-	}
-}
-
-// lastValid are the clusters of a unit at the newest earlier commit where it has no error.
-func (s *controller) lastValid(commit, store, unit string) (_ []desired.Cluster, at string, err error) {
-	for range maxInvalid {
-		last, err := s.cfg.Repository.Landings("", commit, promotion.Cluster{Unit: unit}.Has)
-		if err != nil || len(last) == 0 || last[0].Parent == "" {
-			return nil, "", err
-		}
-		commit = last[0].Parent
-		units, err := s.manifests.At(commit, store)
-		var all manifests.Unit
-		for at, u := range units {
-			if at == unit || gitrepo.IsYAML(at) && path.Dir(at) == unit { // a broken file makes one unit of a folder of one-file clusters
-				all.Clusters, all.Problems = append(all.Clusters, u.Clusters...), append(all.Problems, u.Problems...)
-			}
-		}
-		if len(all.Errors()) == 0 {
-			return all.Clusters, commit, err
-		}
-	}
-	return nil, "", fmt.Errorf("its last %d versions are invalid", maxInvalid)
 }
 
 // keepOwn drops the clusters that are followed elsewhere, and the units that hold no others.
@@ -178,7 +135,7 @@ func (s *controller) refuseRivals(units map[string]manifests.Unit) error {
 
 // report posts what is wrong with the manifests of the commit: problems, and
 // clusters whose manifest is gone.
-func (s *controller) report(ctx context.Context, commit string, old, units map[string]manifests.Unit) {
+func (s *controller) report(ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]member) {
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		status := commitstatus.Status{Commit: commit, Context: "quorate/manifests/" + word(path), State: commitstatus.Success, Description: "the manifests are valid"}
 		if refused := units[path].Errors(); len(refused) > 0 {
@@ -192,34 +149,40 @@ func (s *controller) report(ctx context.Context, commit string, old, units map[s
 		s.say(ctx, status)
 	}
 	now, before := manifests.Clusters(units), manifests.Clusters(old)
-	for name, paths := range manifests.Paths(old) {
-		if _, stays := now[name]; !stays && len(units[paths[0]].Errors()) == 0 { // manifests with errors may still describe it
-			s.tasks.Go(func() { s.tellVanished(ctx, commit, before[name]) })
+	s.mu.Lock()
+	for name, m := range s.clusters {
+		if _, described := before[name]; !described {
+			before[name] = m.want // its manifests were invalid, or could not be read
+		}
+	}
+	s.mu.Unlock()
+	paths := manifests.Paths(old)
+	for name, c := range before {
+		_, described := now[name]
+		_, held := members[name]
+		invalid := slices.ContainsFunc(paths[name], func(path string) bool { return len(units[path].Errors()) > 0 }) // they may still describe it
+		if !described && !held && !invalid {
+			s.tasks.Go(func() { s.tellVanished(ctx, commit, c) })
 		}
 	}
 }
 
-// replace installs the clusters of the units and returns those whose manifest is new
-// or changed. A cluster at work goes on with what it began, and is run again after.
-func (s *controller) replace(units map[string]manifests.Unit) []string {
+// replace installs the members and returns those whose manifests are new or changed. A running reconcile goes on with
+// what it began, and is followed by another.
+func (s *controller) replace(units map[string]manifests.Unit, members map[string]member) []string {
 	var changed []string
 	clusters := map[string]*member{}
-	for path, u := range units {
-		if len(u.Errors()) > 0 && u.LastValid == "" {
-			continue
+	for name, next := range members {
+		m, known := s.clusters[name]
+		if !known {
+			m = &member{}
 		}
-		for _, c := range u.Clusters {
-			m, known := s.clusters[c.Name]
-			if !known {
-				m = &member{}
-			}
-			if !known || m.unit != path || s.units[path].Hash != u.Hash {
-				changed = append(changed, c.Name)
-			}
-			m.want, m.unit, m.lastValid = c, path, u.LastValid
-			clusters[c.Name] = m
-			s.checkDrift(c.Name, c.Policy.DriftSchedule)
+		if !known || m.unit != next.unit || s.units[next.unit].Hash != units[next.unit].Hash || (m.skip == nil) != (next.skip == nil) {
+			changed = append(changed, name)
 		}
+		m.want, m.unit, m.skip = next.want, next.unit, next.skip
+		clusters[name] = m
+		s.checkDrift(name, m.want.Policy.DriftSchedule)
 	}
 	for name := range s.clusters {
 		if clusters[name] == nil {
@@ -228,6 +191,8 @@ func (s *controller) replace(units map[string]manifests.Unit) []string {
 		}
 	}
 	s.clusters = clusters
+	maps.DeleteFunc(s.inventory, func(name string, _ inventoryEntry) bool { return clusters[name] == nil })
+	s.saveInventory()
 	return changed
 }
 

@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"path/filepath"
 	"time"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/drift"
-	"github.com/quorate/quorate/sync/reconcile/home"
+	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
 
@@ -26,90 +26,84 @@ func (r *repository) plan(ctx context.Context, c desired.Cluster) (reconcile.Pla
 }
 
 // reconcile runs one reconcile, and publishes the result to the UI, the metrics and the notifier.
-func (r *repository) reconcile(ctx context.Context, c desired.Cluster, commit string) reconcile.Result {
-	s, began := r.service, time.Now()
-	result := r.reconcileUnderLease(ctx, c, commit)
+func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
+	s, c, began := r.service, t.cluster, time.Now()
+	result := r.reconcileUnderLease(ctx, reconcile.Request{Cluster: r.approvals.WithRollouts(c), Commit: t.commit, Skip: t.skip})
+	if t.skip == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c) && !result.Mode.Proceeds() && !errors.Is(result.Err, lease.ErrHeld) {
+		// The commit points to another region or state store, perhaps by a typo. The cluster is still where it was.
+		result.Report = r.reconcileUnderLease(ctx, reconcile.Request{Cluster: clusterAt(t.accepted), Skip: condition.Fail(result.Hold)}).Report
+	}
 	if result.Err == nil {
 		r.blocked.Store(c.Name, blockedPlan{c.Digest, result.Blockers()})
 	}
 	s.metrics.Reconciler(c.Name, result, time.Since(began), time.Now(), r.schedule.Due(c.Name))
-	s.board.Reconciled(c.Name, r.describeCommit(commit), result)
-	if !errors.Is(result.Err, lease.ErrHeld) && !errors.Is(result.Err, context.Canceled) {
+	s.board.Reconciled(c.Name, r.describeCommit(t.commit), result)
+	switch {
+	case result.HealthKnown():
+		s.health.Observed(c.Name, nil)
+	case !errors.Is(result.Err, lease.ErrHeld) && !errors.Is(result.Err, context.Canceled):
 		s.health.Observed(c.Name, result.Err)
 	}
 	if s.notifier != nil {
-		s.notifier.Reconciled(c.Name, commit, result)
+		s.notifier.Reconciled(c.Name, t.commit, result)
 	}
 	return result
 }
 
-func (r *repository) reconcileUnderLease(ctx context.Context, c desired.Cluster, commit string) (result reconcile.Result) {
+// reconcileUnderLease still observes the cluster's health if the lease cannot be had.
+func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Request) (result reconcile.Result) {
 	s := r.service
-	var held *lease.Lease
-	var err error
-	if s.cfg.PlanOnly {
-		c.Policy.Paused, c.Policy.Drift = "", desired.DriftPolicy(desired.ReportDrift)
-	} else {
-		c = r.approvals.WithRollouts(c)
-		if held, err = r.acquireLease(ctx, c, commit); err != nil {
-			return reconcile.Result{Err: err}
+	req.Source = r
+	if req.Skip != nil {
+		req.Commit = "" // it is not applied, so the lease must not name it
+	}
+	if !s.cfg.PlanOnly {
+		held, err := r.acquireLease(ctx, req.Cluster, req.Commit)
+		if err != nil {
+			req.Skip = err
+		} else {
+			req.Lease = held
+			defer func() { s.releaseLease(ctx, req.Cluster, req.Commit, held, result.InProgress()) }()
 		}
-		defer func() { s.releaseLease(ctx, c.Name, held, result.InProgress()) }()
 	}
-	reconciler, err := s.newReconciler(ctx, c, commit, held)
-	if err != nil {
-		return reconcile.Result{Err: err}
-	}
-	events, err := s.access.Events(ctx, c)
-	if err != nil {
-		return reconcile.Result{Err: err}
-	}
-	reconciler.Drift = &drift.Keeper{Dir: filepath.Join(s.cfg.StateDir, "drift"), Log: s.log, Events: events, ReadOnly: s.cfg.PlanOnly}
-	if s.cfg.PlanOnly {
-		if !s.access.CanProbeEtcd(ctx, c) {
-			reconciler.Status = nil // without a certificate no member answers, and an alert would report lost quorum
-		}
-		return reconciler.Run(ctx, c, commit)
-	}
-	reconciler.Home.Trail = func(ctx context.Context, cluster string) (home.Home, error) {
-		h, err := r.auditLog.Home(ctx, cluster)
-		return home.Home{Account: h.Account, Region: h.Region, VPC: h.VPC}, err
-	}
-	reconciler.OnPlan = func(p reconcile.Planned) {
-		s.board.Planned(p)
-		s.cfg.Listeners.OnPlan(p)
-	}
-	reconciler.Progress = func(cluster string, o apply.Outcome) {
-		s.board.Progress(cluster, o)
-		s.logStep(cluster, o)
-		s.cfg.Listeners.OnStep(cluster, o)
-	}
-	reconciler.Decision, reconciler.Begin = r.promotion.Decide, Begin(r.auditor(), r.git.Author)
-	return reconciler.Run(ctx, c, commit)
+	return s.reconciler.Run(ctx, req)
 }
 
-// newReconciler is the one place where a reconciler is built.
-func (s *Service) newReconciler(ctx context.Context, c desired.Cluster, commit string, held *lease.Lease) (reconcile.Reconciler, error) {
-	planner, err := s.access.Planner(ctx, c)
-	if err != nil || s.cfg.PlanOnly {
-		return reconcile.Reconciler{Planner: planner}, err
-	}
-	applier, err := s.access.Applier(ctx, c, commit, held)
-	if err != nil {
-		return reconcile.Reconciler{}, err
-	}
-	planner.Home.Write = applier.Note
-	return reconcile.Reconciler{
-		Planner: planner, Mark: applier.MarkApplied,
-		NewApplier: func(desired.Cluster, string) reconcile.Applier { return applier },
-	}, nil
+// EvaluateRules applies quorate.yaml.
+func (r *repository) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
+	return r.promotion.Decide(ctx, req)
 }
 
-// logStep logs each finished step. Waits are logged once, at the end of the reconcile.
-func (s *Service) logStep(cluster string, o apply.Outcome) {
+// RecordStart opens the audit record of a reconcile.
+func (r *repository) RecordStart(result reconcile.Result, commit string) error {
+	author, _ := r.git.Author(commit) // a missing name blocks nothing
+	return r.auditor().Begin(startRecord(result, commit, author))
+}
+
+// AuditedIdentity is where the audit log last saw the cluster. A plan-only service has no audit log.
+func (r *repository) AuditedIdentity(ctx context.Context, cluster string) (identity.Identity, error) {
+	if r.service.cfg.PlanOnly {
+		return identity.Identity{}, nil
+	}
+	h, err := r.auditLog.Home(ctx, cluster)
+	return identity.Identity{Account: h.Account, Region: h.Region, VPC: h.VPC}, err
+}
+
+// TracksDrift is true for every repository.
+func (*repository) TracksDrift() bool { return true }
+
+func (s *Service) onPlan(p reconcile.Planned) {
+	s.board.Planned(p)
+	s.cfg.Listeners.OnPlan(p)
+}
+
+// onStep logs each finished step. Waits are logged once, at the end of the reconcile.
+func (s *Service) onStep(cluster string, o apply.Outcome) {
+	s.board.Progress(cluster, o)
 	level := slog.LevelDebug
 	if o.State == apply.Done {
 		level = slog.LevelInfo
 	}
 	s.log.Log(context.Background(), level, "step", "cluster", cluster, "effect", o.Effect, "ref", o.Ref, "state", o.State, "reason", o.Reason.String(), "code", o.Reason.Code, "took", o.Took)
+	s.cfg.Listeners.OnStep(cluster, o)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -49,6 +48,7 @@ type repository struct {
 	auditLog   *audit.Log
 	signatures *signature.Verifier
 	schedule   *schedule.Schedule
+	inventory  *state.Document
 	claimant   *Claimant // nil for the only repository
 	// owns says which clusters follow this ref; nil for all. pinned are the refs that the others follow: each has its own
 	// mirror, signatures, rules and schedule, and shares the rest.
@@ -62,11 +62,12 @@ type repository struct {
 	reviews   *review.Service
 	approvals *approval.Store
 	blocked   *sync.Map // of blockedPlan, by cluster name
+	leased    *sync.Map // the commit that this term last held each cluster's lease for
 }
 
 // openRepository opens a repository and its documents, without contacting Git.
 func (s *Service) openRepository(of repositories.Repository, slots Slots, session *state.Session) (*repository, error) {
-	r := &repository{Repository: of, service: s, dir: s.cfg.StateDir, log: s.log, slots: slots, session: session, blocked: &sync.Map{}}
+	r := &repository{Repository: of, service: s, dir: s.cfg.StateDir, log: s.log, slots: slots, session: session, blocked: &sync.Map{}, leased: &sync.Map{}}
 	if r.Name != "" {
 		r.dir, r.log = filepath.Join(r.dir, "repositories", r.Name), s.log.With("repository", r.Name)
 	}
@@ -141,6 +142,9 @@ func (r *repository) openRef() (err error) {
 		return err
 	}
 	if r.signatures, err = r.openSignatures(); err != nil {
+		return err
+	}
+	if r.inventory, err = r.openDocument(fmt.Sprintf("clusters-%.6x.json", sha256.Sum256([]byte(r.source())))); err != nil {
 		return err
 	}
 	r.schedule, err = schedule.New(r.service.cfg.Schedule)
@@ -250,15 +254,14 @@ func (r *repository) runController(ctx context.Context) {
 	c := newController(controllerConfig{
 		Repository: r.git, Path: r.Path, Own: r.owns, Claimant: r.claimant, Pending: r.spool.Pending, Auditor: r.auditor(), Signatures: r.signatures, Promotion: r.promotion,
 		Poster:   notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
-		Schedule: r.schedule, Judge: r.validateWithKops, Run: r.reconcile, Plan: r.plan, Slots: r.slots, Log: r.log, OnResult: r.resultHandler(),
+		Schedule: r.schedule, Judge: r.validateWithKops, Run: r.reconcile, Inventory: r.inventory, Plan: r.plan, Slots: r.slots, Log: r.log, OnResult: r.resultHandler(),
 		OnTurn: func() { s.health.Turn(r.title()) },
-		OnPoll: func(err error) {
-			if !errors.Is(err, context.Canceled) {
-				s.health.Read(r.title(), err)
-			}
+		OnPoll: func(commit string, err error) {
+			s.health.Read(r.title(), err)
+			s.cfg.Listeners.OnPoll(commit, err)
 		},
-		OnHead: func(commit gitrepo.Commit, units map[string]manifests.Unit) {
-			s.board.Follow(r.title(), r.describeCommit(commit.Hash), units)
+		OnHead: func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
+			s.board.Follow(r.title(), r.describeCommit(commit.Hash), units, clusters...)
 		},
 		Leads: s.active,
 	})

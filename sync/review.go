@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/explain"
@@ -92,20 +91,13 @@ func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider
 		return reconcile.Planned{}, err
 	}
 	planner.Prices = s.cfg.Prices
-	if !trustedStore {
-		planner.Kops, planner.Home = untrustedStore{planner.Kops}, nil
+	if trustedStore {
+		return planner.Plan(ctx, c)
 	}
-	return planner.Plan(ctx, c)
-}
-
-// untrustedStore is kops for a state store that only a pull request names.
-type untrustedStore struct{ reconcile.Kops }
-
-func (untrustedStore) Complete(_ context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error) {
 	if len(c.Elsewhere()) > 0 {
-		return c, state, fmt.Errorf("no merged manifest names all of the configBase, keyStore and secretStore of %s, so none is read; plan it with quorate plan", c.Name)
+		return reconcile.Planned{}, fmt.Errorf("no merged manifest names all of the configBase, keyStore and secretStore of %s, so none is read; plan it with quorate plan", c.Name)
 	}
-	return c, state, fmt.Errorf("no merged manifest names the state store of %s, so it is not read; merge its address into %s first: stateStore: %s",
+	return reconcile.Planned{}, fmt.Errorf("no merged manifest names the state store of %s, so it is not read; merge its address into %s first: stateStore: %s",
 		c.Name, rules.File, strings.TrimSuffix(c.ConfigBase, "/"+c.Name))
 }
 

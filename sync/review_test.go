@@ -40,7 +40,7 @@ func TestTheServiceExplainsWhatBlockedItsLastReconcile(t *testing.T) {
 		t.Fatal(err)
 	}
 	reconciled := exampleCluster(t)
-	if result := w.reconcile(t.Context(), reconciled, strings.Repeat("1", 40)); result.Err != nil {
+	if result := w.reconcile(t.Context(), task{cluster: reconciled, commit: strings.Repeat("1", 40)}); result.Err != nil {
 		t.Fatal(result.Err)
 	}
 	edited := reconciled

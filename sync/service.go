@@ -38,6 +38,9 @@ type Config struct {
 	Schedule         schedule.Config
 	// StateDir is the local directory for Git mirrors and caches; empty for quorate in the user's cache directory.
 	StateDir string
+	// StateStore, if set, is the URL of a state store of the clusters. A service that starts with an empty StateDir while
+	// Git is down finds its state there.
+	StateStore string
 	// Parallel is how many clusters are reconciled at once; zero means 4.
 	Parallel int
 	// PlanOnly posts what would be done. No client of such a service can write to AWS.
@@ -65,8 +68,10 @@ type Listeners struct {
 	OnStep   func(cluster string, o apply.Outcome)
 	OnResult func(schedule.Reason, desired.Cluster, reconcile.Result)
 	OnStatus func(commitstatus.Status)
-	// OnListen gets the URL of the web UI.
-	OnListen func(url string)
+	// OnPoll is called after each poll, with the commit that counts and Git's error.
+	OnPoll func(commit string, err error)
+	// OnListen gets the URL of the web UI, and OnListenWebhooks that for webhooks.
+	OnListen, OnListenWebhooks func(url string)
 }
 
 func (l Listeners) withDefaults() Listeners {
@@ -82,6 +87,12 @@ func (l Listeners) withDefaults() Listeners {
 	if l.OnStatus == nil {
 		l.OnStatus = func(commitstatus.Status) {}
 	}
+	if l.OnPoll == nil {
+		l.OnPoll = func(string, error) {}
+	}
+	if l.OnListenWebhooks == nil {
+		l.OnListenWebhooks = func(string) {}
+	}
 	if l.OnListen == nil {
 		l.OnListen = func(string) {}
 	}
@@ -90,11 +101,12 @@ func (l Listeners) withDefaults() Listeners {
 
 // A Service reconciles clusters: those of its repositories in [Service.Run], or one by hand in a [Session].
 type Service struct {
-	cfg     Config
-	log     *slog.Logger
-	access  *access.Provider
-	elector *leader.Elector
-	leases  leaseCache
+	cfg        Config
+	log        *slog.Logger
+	access     *access.Provider
+	reconciler *reconcile.Reconciler
+	elector    *leader.Elector
+	leases     leaseCache
 
 	health  *web.Health
 	board   *web.Board
@@ -124,7 +136,13 @@ func New(cfg Config) (*Service, error) {
 		metrics: metrics.New(cfg.Version),
 	}
 	cfg.Access.ReadOnly = cfg.PlanOnly
-	cfg.Access.OnAnswer = func(a awsapi.Answer) { s.metrics.Called(a.Service, a.Operation, a.Throttled) }
+	onAnswer := cfg.Access.OnAnswer
+	cfg.Access.OnAnswer = func(a awsapi.Answer) {
+		s.metrics.Called(a.Service, a.Operation, a.Throttled)
+		if onAnswer != nil {
+			onAnswer(a)
+		}
+	}
 	s.cfg, s.access = cfg, access.New(cfg.Access)
 	s.elector = leader.New(leader.Config{
 		Identity: access.Identity("quorate run"), WebAddress: cfg.Web.Address, WebhookAddress: cfg.WebhookAddress,
@@ -133,7 +151,13 @@ func New(cfg Config) (*Service, error) {
 			return s.access.Notes(ctx, desired.Cluster{Name: at.Cluster, Region: at.Region, ConfigBase: at.ConfigBase})
 		},
 	})
-	return s, nil
+	var err error
+	s.reconciler, err = s.newReconciler(s.access)
+	return s, err
+}
+
+func (s *Service) newReconciler(backend reconcile.Backend) (*reconcile.Reconciler, error) {
+	return reconcile.New(reconcile.Config{Backend: backend, PlanOnly: s.cfg.PlanOnly, CacheDir: s.cfg.StateDir, OnPlan: s.onPlan, OnStep: s.onStep, Log: s.log})
 }
 
 // Run watches the repositories until ctx ends. It then lets the AWS calls in progress finish, and returns nil. An error
@@ -237,8 +261,8 @@ func (s *Service) lockStateDir(ctx context.Context) (unlock func(), err error) {
 	}
 }
 
-// requestCheck polls the repositories, and reconciles the cluster now.
-func (s *Service) requestCheck(cluster, by string) {
+// RequestCheck polls the repositories, and reconciles the cluster now. by names who asks, for the log.
+func (s *Service) RequestCheck(cluster, by string) {
 	s.log.Info("a check was asked for", "cluster", cluster, "by", by)
 	repos := s.repos.Load()
 	if repos == nil {

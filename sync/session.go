@@ -15,8 +15,11 @@ type Session struct {
 	lease   *lease.Lease
 }
 
-// OpenSession takes the lease of a cluster. The error wraps [lease.ErrHeld] if another process has it.
+// OpenSession takes the lease of a cluster, unless the service is plan-only. The error wraps [lease.ErrHeld] if another process has it.
 func (s *Service) OpenSession(ctx context.Context, c desired.Cluster) (*Session, error) {
+	if s.cfg.PlanOnly {
+		return &Session{service: s}, nil
+	}
 	held, err := s.access.AcquireLease(ctx, c, lease.Claim{Holder: access.Identity("quorate apply"), Commit: c.Digest})
 	if err != nil {
 		return nil, err
@@ -25,7 +28,12 @@ func (s *Service) OpenSession(ctx context.Context, c desired.Cluster) (*Session,
 }
 
 // Close releases the lease. One that cannot be released expires.
-func (s *Session) Close(ctx context.Context) error { return s.lease.Release(ctx) }
+func (s *Session) Close(ctx context.Context) error {
+	if s.lease == nil {
+		return nil
+	}
+	return s.lease.Release(ctx)
+}
 
 // Plan plans for the cluster, with costs, and changes nothing.
 func (s *Session) Plan(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
@@ -37,14 +45,9 @@ func (s *Session) Plan(ctx context.Context, c desired.Cluster) (reconcile.Planne
 	return planner.Plan(ctx, c)
 }
 
-// Reconcile runs one reconcile. The manifests' digest stands in for a commit.
-func (s *Session) Reconcile(ctx context.Context, c desired.Cluster) reconcile.Result {
-	reconciler, err := s.service.newReconciler(ctx, c, c.Digest, s.lease)
-	if err != nil {
-		return reconcile.Result{Err: err}
-	}
-	reconciler.OnPlan, reconciler.Progress = s.service.cfg.Listeners.OnPlan, s.service.cfg.Listeners.OnStep
-	return reconciler.Run(ctx, c, c.Digest)
+// Reconcile runs one reconcile of manifests from the source. The commit identifies their version.
+func (s *Session) Reconcile(ctx context.Context, c desired.Cluster, commit string, source reconcile.Source) reconcile.Result {
+	return s.service.reconciler.Run(ctx, reconcile.Request{Cluster: c, Commit: commit, Source: source, Lease: s.lease})
 }
 
 // Calls counts the AWS requests that the service has sent.

@@ -77,7 +77,7 @@ func TestTheEndOfAClusterIsToldWithWhatIsKept(t *testing.T) {
 }
 
 func TestAnUnobservedClusterIsNotCalledGone(t *testing.T) {
-	s := newController(controllerConfig{Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
+	s := newController(controllerConfig{Inventory: &memoryDocument{}, Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
 		return reconcile.Planned{}, errors.New("no credentials")
 	}})
 	if state, text := s.vanished(t.Context(), desired.Cluster{Policy: desired.Policy{Deletion: true}}); state != commitstatus.Error || !strings.Contains(text, "no credentials") {

@@ -45,7 +45,7 @@ func (s *Service) startWebServer() (stop func(), err error) {
 	s.cfg.Listeners.OnListen("http://" + listener.Addr().String())
 	s.elector.Web.SetHandler(web.Handler(web.Config{
 		Health: s.health, Board: s.board, Plans: s.plans, Metrics: s.metrics.Handler(), Public: cfg.PublicURL,
-		SignIn: cfg.SignIn, Check: s.requestCheck, Names: append(serviceNames(listener.Addr()), cfg.HostNames...),
+		SignIn: cfg.SignIn, Check: s.RequestCheck, Names: append(serviceNames(listener.Addr()), cfg.HostNames...),
 		Pause: s.pauseButton((*state.Store).SetPause), Resume: s.pauseButton((*state.Store).Resume),
 	}))
 	return serveHTTP(context.Background(), listener, &s.elector.Web), nil // until the last reconcile has finished
@@ -132,6 +132,9 @@ func (s *Service) publishPlan(p review.Page) (one, all string) {
 
 // describeCommit leaves author and subject empty if they cannot be read.
 func (r *repository) describeCommit(commit string) web.Commit {
+	if commit == "" {
+		return web.Commit{} // and do not wait for a mirror that is being fetched
+	}
 	author, subject, _ := r.git.About(commit)
 	return web.Commit{Hash: commit, Subject: subject, Author: author}
 }

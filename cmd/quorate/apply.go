@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"time"
 
@@ -13,7 +14,6 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync"
@@ -74,10 +74,7 @@ func (a *application) connect(reach access.Config) error {
 	if err != nil {
 		return err
 	}
-	log, err := cli.NewLogger(a.c)
-	if err != nil {
-		return err
-	}
+	log := slog.New(slog.DiscardHandler) // the progress display says it all
 	a.service, err = sync.New(sync.Config{Access: reach, Prices: known, Version: versionText(), Log: log, Listeners: sync.Listeners{
 		OnPlan: func(p reconcile.Planned) { a.shown.reconcile(len(p.Steps)) },
 		OnStep: func(_ string, o apply.Outcome) { a.shown.outcome(o) },
@@ -164,7 +161,7 @@ func (a *application) ask(ctx context.Context) (bool, error) {
 func (a *application) reconciles(ctx context.Context, session *sync.Session) (reconcile.Result, error) {
 	moved, last := time.Now(), condition.Condition{}
 	for {
-		result := session.Reconcile(ctx, a.cluster)
+		result := session.Reconcile(ctx, a.cluster, a.cluster.Digest, reconcile.Operator{})
 		report := result.Report
 		switch {
 		case ctx.Err() != nil:

@@ -138,7 +138,7 @@ func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desir
 	if !status.Ready() || slices.ContainsFunc(slices.Collect(maps.Values(planned.State.Facts.Marks)), rolls) {
 		return nil, errors.New("no keyset is changed until the last roll has ended and the control plane is ready; run quorate explain")
 	}
-	kops, err := provider.Renderer()
+	kops, err := provider.KopsProgram()
 	if err != nil {
 		return nil, err
 	}

@@ -39,6 +39,7 @@ repositories are listed in a file, each with its own credentials.`,
 	f := c.Flags()
 	f.StringVar(&cfg.RepositoriesFile, "repositories", "", "file that lists several repositories, rather than --repo; see docs/watching.md")
 	f.StringVar(&cfg.StateDir, "state", "", "cache folder for Git mirrors and pages; it may be deleted at any time (default in the user's cache)")
+	f.StringVar(&cfg.StateStore, "state-store", "", "state store of the clusters, s3://BUCKET: where to find the service's state if Git is down and --state is empty")
 	f.DurationVar(&cfg.Schedule.Poll, "poll", 30*time.Second, "time between polls of the repository")
 	f.StringVar(&cfg.Schedule.Drift, "drift", "*/10 * * * *", "cron schedule of the checks for drift")
 	f.DurationVar(&cfg.Schedule.Soon, "soon", 5*time.Second, "time until a cluster that waits is reconciled again")

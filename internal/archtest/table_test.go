@@ -52,7 +52,7 @@ var table = map[string]row{
 	"apply/controlplane/quorum":  {[]string{"condition"}, "the one door that matters is small enough to be checked exhaustively, and stays so"},
 
 	"sync": {
-		[]string{"actual", "apply", "checkup", "condition", "desired", "explain", "internal/awsapi", "internal/durable", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
+		[]string{"apply", "checkup", "condition", "desired", "explain", "internal/awsapi", "internal/durable", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
 		"it builds the service from its parts; AWS, etcd and Kubernetes are reached through sync/access",
 	},
 	"sync/access": {
@@ -74,7 +74,7 @@ var table = map[string]row{
 	"sync/reconcile": {
 		[]string{
 			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/kube", "apply/order", "condition", "desired", "desired/rendering", "diff", "internal/prices", "internal/printable",
-			"preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "topology",
+			"preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
 	},
@@ -82,9 +82,9 @@ var table = map[string]row{
 		[]string{"actual", "desired", "desired/rendering", "internal/kopskeys", "internal/kopsstore", "topology"},
 		"it joins what kops says of a cluster with what is there; planning and applying take both as any other topology",
 	},
-	"sync/reconcile/drift": {[]string{"condition", "desired", "diff", "internal/durable", "sync/hosts/commitstatus", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
-	"sync/reconcile/home":  {[]string{"actual", "condition", "desired", "internal/kopsstore", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
-	"sync/reconcile/lease": {nil, "who may work on a cluster is decided without knowing what the work is, or where the lease is kept"},
+	"sync/reconcile/drift":    {[]string{"condition", "desired", "diff", "internal/durable", "sync/hosts/commitstatus", "sync/state", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
+	"sync/reconcile/identity": {[]string{"actual", "condition", "desired", "internal/kopsstore", "sync/state", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
+	"sync/reconcile/lease":    {nil, "who may work on a cluster is decided without knowing what the work is, or where the lease is kept"},
 
 	"sync/git/gitrepo":      {[]string{"internal/printable"}, "it knows Git and files, not what the files mean"},
 	"sync/git/manifests":    {[]string{"condition", "desired", "desired/kopsspec", "sync/git/gitrepo"}, "it reads what a commit says, and does not know who asks"},
@@ -164,8 +164,8 @@ var table = map[string]row{
 	},
 	"sim/chaos": {
 		[]string{
-			"actual", "apply/...", "desired/...", "preflight", "sync/...", "topology",
-			"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sim/chaos/observer", "internal/kopskeys", "internal/kopsstore",
+			"actual", "apply/...", "desired/...", "sync/...", "topology",
+			"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sim/chaos/observer",
 		},
 		"it wires the service as the command line does, and everything that can go wrong around it",
 	},
@@ -232,7 +232,7 @@ var outsiders = []struct {
 }{
 	{
 		"github.com/aws/",
-		[]string{"actual", "actual/history", "actual/vitals", "apply", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/demo", "internal/instancetypes", "internal/kopsstore", "sim/kopstest", "internal/pricelist", "preflight"},
+		[]string{"actual", "actual/history", "actual/vitals", "apply", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/chaos", "sim/demo", "internal/instancetypes", "internal/kopsstore", "sim/kopstest", "internal/pricelist", "preflight"},
 		"AWS types stay at the edges: in between, everything is a topology value",
 	},
 	{

@@ -5,11 +5,11 @@
 // the roll must halt, report that, and continue when resumed. Package observer judges the run independently.
 //
 // Start with [Player.Play], which runs one day. plan.go selects the faults and course.go the commits. stage.go is the
-// simulated region, reused between days. service.go and turns.go run the service under test; inject.go and callfaults.go
+// simulated region, reused between days. service.go runs the service under test, built by sync.New; inject.go and callfaults.go
 // inject the faults. Simulated time stops while the host is overloaded (clock.go), so load only makes a run slower.
 //
 // Two cheaper fixtures test single rules. A ring (ring.go) is the gate alone, with real etcd clusters of one to five
 // members. A table (table.go) is a cluster with a manual clock, on which a scene (scene.go) injects a fault just when a
-// rule decides. In the scenes of scenegit.go the service also follows a Git host, obeys quorate.yaml, takes webhooks and
-// shows pages (tablegit.go); days have none of these. The command in mutate disables one rule at a time and checks that a test fails.
+// rule decides. In the scenes of scenegit.go the service also obeys quorate.yaml, takes webhooks and
+// serves the UI (tablegit.go). The command in mutate disables one rule at a time and checks that a test fails.
 package chaos

@@ -76,13 +76,13 @@ func (h *gitHost) git(ctx context.Context, args ...string) (string, error) {
 func (h *gitHost) commit(ctx context.Context, file, text string) (hash string, err error) {
 	if path := filepath.Join(h.dir, file); text == "" {
 		err = os.Remove(path)
-	} else {
-		err = os.WriteFile(path, []byte(text), 0o600)
+	} else if err = os.WriteFile(path+".new", []byte(text), 0o600); err == nil {
+		err = os.Rename(path+".new", path) // an operator may be reading it
 	}
 	if err != nil {
 		return "", err
 	}
-	for _, args := range [][]string{{"add", "--all"}, {"commit", "--message", "Change " + file}} {
+	for _, args := range [][]string{{"add", "--all"}, {"commit", "--allow-empty", "--message", "Change " + file}} {
 		if _, err := h.git(ctx, args...); err != nil {
 			return "", err
 		}

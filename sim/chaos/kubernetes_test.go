@@ -209,18 +209,14 @@ func workloads(t *testing.T, k8s *kubetest.ControlPlane) map[string]workload {
 // rollAll makes passes until the manifest is what AWS has.
 func rollAll(t *testing.T, d *day, k8s *kubetest.ControlPlane, text string) {
 	t.Helper()
-	w, err := d.wired(t.Context())
+	session, c, err := d.openSession(t.Context(), text, kube.New(k8s.Client, d.clock.Now))
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.nodes = kube.New(k8s.Client, d.clock.Now)
-	c, err := build([]byte(text))
-	if err != nil {
-		t.Fatal(err)
-	}
+	defer session.Close(t.Context())
 	deadline, last := time.Now().Add(5*time.Minute), ""
 	for {
-		r := w.reconcile(t.Context(), c, "large")
+		r := session.Reconcile(t.Context(), c, "large", committed{})
 		if reason := r.Report.Reason(); reason != last {
 			last = reason
 			t.Logf("%8s %s %s", time.Since(d.began).Round(time.Second), r.Report.State(), reason)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -132,8 +133,12 @@ func (d *day) hurt(ctx context.Context) (end func()) {
 
 // commit makes a manifest what the services see, and from now on wait for.
 func (d *day) commit(text string) error {
+	c, err := build([]byte(text))
+	if err != nil {
+		return err
+	}
 	d.mu.Lock()
-	d.commitID = fingerprint([]byte(text))
+	d.commitID = c.Digest
 	for _, old := range []chan struct{}{d.converged, d.halted} {
 		select {
 		case <-old:
@@ -217,7 +222,7 @@ func (d *day) employ() error {
 func (d *day) servant(name string, wrong time.Duration) *servant {
 	s := &servant{
 		name: name, url: d.url, hear: d.hear, stderr: d.stderr,
-		task: assignment{Manifest: d.manifest(), Kops: d.kops, Clock: d.time(), Wrong: wrong, Pause: reconcilePause, Round: election},
+		task: assignment{Repository: d.git.dir, StateDir: filepath.Join(d.dir, fmt.Sprint("state-", d.days, "-", name)), Kops: d.kops, Clock: d.time(), Wrong: wrong},
 	}
 	proxy, stop, err := socks.Listen("127.0.0.1:0", d.hazards.dialer(d.Nodes.DialContext, func() { d.watch.Asked(name) }))
 	if err != nil {

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/sync/access"
 )
 
 // servant is a service that runs as a process of its own, and is started again when it was killed.
@@ -47,7 +49,8 @@ func (s *servant) start() error {
 	}
 	cmd := exec.CommandContext(context.Background(), program) // it lives until it is killed
 	cmd.Env = append(os.Environ(), serviceVariable+"=1", "AWS_ENDPOINT_URL="+s.url, fmt.Sprintf("AWS_ACCESS_KEY_ID=%s.%d", s.name, len(s.lives)),
-		"AWS_SECRET_ACCESS_KEY=chaos", "AWS_EC2_METADATA_DISABLED=true", "AWS_CA_BUNDLE=")
+		"AWS_SECRET_ACCESS_KEY=chaos", "AWS_EC2_METADATA_DISABLED=true", "AWS_CA_BUNDLE=",
+		access.LeaseTimeVariable+"="+leaseTime.String(), access.ClockSkewVariable+"="+s.task.Wrong.String())
 	cmd.Stderr = s.stderr
 	input, err := cmd.StdinPipe()
 	if err != nil {

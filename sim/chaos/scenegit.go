@@ -28,7 +28,7 @@ func fromGit(play func(context.Context, *table, *following) error) func(context.
 	}
 }
 
-// strictRules refuse every roll that is pushed: plain Git knows of no approvals.
+// strictRules refuse every roll that is pushed: no pull request approves it.
 const strictRules = `apiVersion: quorate.dev/v1
 kind: Rules
 environments:

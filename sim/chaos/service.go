@@ -7,14 +7,22 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/url"
 	"os"
+	"path/filepath"
 	"time"
+
+	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/repositories"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/schedule"
 
 	"golang.org/x/net/proxy"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/chaos/observer"
 )
 
@@ -23,21 +31,27 @@ const serviceVariable = "QUORATE_CHAOS_SERVICE"
 
 // assignment is what the service reads from its standard input, whose end is its own end too.
 type assignment struct {
-	Manifest string // the file that stands for the repository: what is in it is the commit
-	Kops     Kops
-	Proxy    string // address of the SOCKS5 server in front of the instances
-	Clock    string // the file that tells the region's time
+	Repository string // a directory
+	StateDir   string
+	Kops       Kops
+	Proxy      string // address of the SOCKS5 server in front of the instances
+	Clock      string // the file that tells the region's time
 	// Wrong is by how much the clock of its computer is wrong.
 	Wrong time.Duration
-	// Alone is set for who applies by hand: he asks for no leadership.
+	// Alone is set for an operator who applies by hand, and takes no part in the election.
 	Alone bool
-	Pause time.Duration // between two reconciles
-	Round time.Duration // between the two rounds of questions to etcd
 }
+
+const (
+	// leaseTime is three minutes of the region's time: a computer that is busy with etcd must be able to renew a lease in it.
+	leaseTime = 3 * time.Second
+	// pollInterval is the service's default of 30 s, in the region's time.
+	pollInterval = 30 * time.Second / speed
+)
 
 // told is what the service says of each reconcile, one line each.
 type told struct {
-	Commit    string
+	Commit    string // the digest of its manifest
 	State     string
 	Reason    string
 	Err       string
@@ -69,16 +83,9 @@ func Main() (code int, isService bool) {
 	return 0, true
 }
 
-// serve runs passes until ctx ends. It is wired as the run command is, except that its clock and its
-// patience are scaled to the region's time.
+// serve is quorate run, with its clock and its intervals scaled to the region's time.
 func (a assignment) serve(ctx context.Context, out *json.Encoder) error {
 	clock, err := openWatch(a.Clock, 0)
-	if err != nil {
-		return err
-	}
-	turns := a.newTurns()
-	defer turns.end(ctx)
-	look, change, err := a.clients(ctx, turns)
 	if err != nil {
 		return err
 	}
@@ -86,46 +93,55 @@ func (a assignment) serve(ctx context.Context, out *json.Encoder) error {
 	if err != nil {
 		return err
 	}
-	w := wiring{look: look, change: change, guard: turns.guard, kops: a.Kops.keeping(a.Kops.renderer()), dial: dial, round: a.Round, now: clock.now}
-	for ctx.Err() == nil {
-		c, commit, err := a.manifest()
+	env := a.Kops.environment(a.Kops.renderer(), dial, clock.now)
+	report := func(_ schedule.Reason, c desired.Cluster, r reconcile.Result) {
+		t := told{Commit: c.Digest, Converged: r.Converged()}
+		if r.Err != nil {
+			t.Err = r.Err.Error()
+		} else {
+			t.State, t.Reason, t.Stopped = string(r.Report.State()), r.Report.Reason(), r.Report.Stopped() && !r.Report.Acted()
+		}
+		if ctx.Err() == nil {
+			_ = out.Encode(t) // the reader is gone when the day is over
+		}
+	}
+	if a.Alone {
+		return a.apply(ctx, env, report)
+	}
+	service, err := sync.New(sync.Config{
+		Repository: repositories.Repository{Git: gitrepo.Config{URL: a.Repository}}, StateDir: a.StateDir,
+		Schedule: schedule.Config{Poll: pollInterval, Soon: reconcilePause, FirstRetry: reconcilePause, MaxRetry: time.Second, Drift: "@every 1s", DriftJitter: time.Millisecond},
+		Access:   access.Config{UseKeys: true, Environment: env}, Listeners: sync.Listeners{OnResult: report}, Log: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		return err
+	}
+	return service.Run(ctx)
+}
+
+// apply is an operator who runs quorate apply on the working tree again and again.
+func (a assignment) apply(ctx context.Context, env access.Environment, report func(schedule.Reason, desired.Cluster, reconcile.Result)) error {
+	for ; ctx.Err() == nil; wait(ctx, reconcilePause) {
+		text, err := os.ReadFile(filepath.Join(a.Repository, manifestFile))
 		if err != nil {
 			return err
 		}
-		if turns.take(ctx, c, commit) {
-			t := a.reconcile(ctx, w, c, commit)
-			if t.Converged || t.Stopped {
-				turns.release(ctx)
-			}
-			if err := out.Encode(t); err != nil {
-				return err
-			}
+		c, err := build(text)
+		if err != nil {
+			return err
 		}
-		wait(ctx, a.Pause)
+		session, err := openSession(ctx, c, env, sync.Listeners{})
+		if err != nil {
+			continue // a service has the lease, or a fault hit the request
+		}
+		for done := false; !done && ctx.Err() == nil; wait(ctx, reconcilePause) {
+			r := session.Reconcile(ctx, c, c.Digest, reconcile.Operator{})
+			report("", c, r)
+			done = !r.InProgress()
+		}
+		_ = session.Close(ctx) // a lease that cannot be released expires
 	}
 	return nil
-}
-
-func (a assignment) reconcile(ctx context.Context, w wiring, c desired.Cluster, commit string) told {
-	r := w.reconcile(ctx, c, commit)
-	t := told{Commit: commit, Converged: r.Converged()}
-	if r.Err != nil {
-		t.Err = r.Err.Error()
-		return t
-	}
-	t.State, t.Reason, t.Stopped = string(r.Report.State()), r.Report.Reason(), r.Report.Stopped() && !r.Report.Acted()
-	return t
-}
-
-func (a assignment) clients(ctx context.Context, t *turns) (look, change awsapi.Clients, err error) {
-	// The SDK's patience of twenty seconds, in the region's time.
-	o := awsapi.Options{Region: region, MaxBackoff: 20 * time.Second / speed}
-	if look, err = awsapi.Load(ctx, o); err != nil {
-		return look, change, err
-	}
-	o.Guard, o.Until = t.guard, t.until
-	change, err = awsapi.Load(ctx, o)
-	return look, change, err
 }
 
 func (a assignment) dialer() (observer.Dial, error) {
@@ -134,15 +150,6 @@ func (a assignment) dialer() (observer.Dial, error) {
 		return nil, err
 	}
 	return d.(proxy.ContextDialer).DialContext, nil
-}
-
-func (a assignment) manifest() (desired.Cluster, string, error) {
-	text, err := os.ReadFile(a.Manifest)
-	if err != nil {
-		return desired.Cluster{}, "", err
-	}
-	c, err := build(text)
-	return c, fingerprint(text), err
 }
 
 func build(text []byte) (desired.Cluster, error) {

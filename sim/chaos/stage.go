@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -10,6 +11,9 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/desired"
+	quoratesync "github.com/quorate/quorate/sync"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired/rendering"
@@ -56,6 +60,7 @@ type Stage struct {
 	dir      string
 	kops     Kops
 	asked    *rendering.Renderer // by this process
+	git      *gitHost
 	clock    *clock
 	network  simnet.Network
 	hazards  *hazards
@@ -86,6 +91,9 @@ func NewStage(k Kops) (*Stage, error) {
 }
 
 func (s *Stage) furnish() (err error) {
+	if s.git, err = newGitHost(context.Background(), s.dir); err != nil {
+		return err
+	}
 	if s.clock, err = newClock(s.time(), speed); err != nil {
 		return err
 	}
@@ -154,43 +162,42 @@ func (s *Stage) Clients(ctx context.Context) (awsapi.Clients, error) {
 	})
 }
 
-// wired is the service within this process, in peace.
-func (s *Stage) wired(ctx context.Context) (wiring, error) {
-	clients, err := s.Clients(ctx)
-	return wiring{look: clients, change: clients, guard: anything, kops: s.kops.keeping(s.asked), dial: s.Nodes.DialContext, round: election, now: s.clock.Now}, err
-}
-
-// Reconciler makes one pass over a manifest.
-func (s *Stage) Reconciler(ctx context.Context, text string) (reconcile.Result, error) {
-	w, err := s.wired(ctx)
-	if err != nil {
-		return reconcile.Result{}, err
-	}
-	return s.reconcile(ctx, w, text)
-}
-
-func (s *Stage) reconcile(ctx context.Context, w wiring, text string) (reconcile.Result, error) {
+// openSession is an operator in this process, whom no fault of calls hits. nodes is nil without a Kubernetes API.
+func (s *Stage) openSession(ctx context.Context, text string, nodes apply.Nodes) (*quoratesync.Session, desired.Cluster, error) {
 	c, err := build([]byte(text))
 	if err != nil {
-		return reconcile.Result{}, err
+		return nil, c, err
 	}
-	r := w.reconcile(ctx, c, fingerprint([]byte(text)))
-	return r, r.Err
+	env := s.kops.environment(s.asked, s.Nodes.DialContext, s.clock.Now)
+	env.HTTP, env.MaxBackoff, env.Kubernetes = &http.Client{Transport: s}, time.Millisecond, func() apply.Nodes { return nodes }
+	session, err := openSession(ctx, c, env, quoratesync.Listeners{})
+	return session, c, err
 }
 
-// Build makes passes until the region is what the manifest says.
+// Reconcile runs one reconcile of a manifest.
+func (s *Stage) Reconcile(ctx context.Context, text string) (reconcile.Result, error) {
+	session, c, err := s.openSession(ctx, text, nil)
+	if err != nil {
+		return reconcile.Result{}, err
+	}
+	r := session.Reconcile(ctx, c, c.Digest, committed{})
+	return r, errors.Join(r.Err, session.Close(ctx))
+}
+
+// Build reconciles until the region is what the manifest says.
 func (s *Stage) Build(ctx context.Context, text string) error {
-	w, err := s.wired(ctx)
+	session, c, err := s.openSession(ctx, text, nil)
 	if err != nil {
 		return err
 	}
+	defer session.Close(ctx)
 	for end, last := s.clock.Now().Add(buildLimit), ""; ; {
-		r, err := s.reconcile(ctx, w, text)
+		r := session.Reconcile(ctx, c, c.Digest, committed{})
 		switch {
 		case ctx.Err() != nil || s.clock.Now().After(end):
 			return fmt.Errorf("the region does not become what the manifest says: %s", last)
-		case err != nil:
-			return fmt.Errorf("build the cluster: %w", err)
+		case r.Err != nil:
+			return fmt.Errorf("build the cluster: %w", r.Err)
 		case r.Converged():
 			return nil
 		case r.Report.State() == apply.Failed:
@@ -203,15 +210,11 @@ func (s *Stage) Build(ctx context.Context, text string) error {
 
 // commit makes a manifest what the services see.
 func (s *Stage) commit(text string) error {
-	next := s.manifest() + ".new"
-	if err := os.WriteFile(next, []byte(text), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(next, s.manifest())
+	_, err := s.git.commit(context.Background(), manifestFile, text)
+	return err
 }
 
-func (s *Stage) manifest() string { return filepath.Join(s.dir, "cluster.yaml") }
-func (s *Stage) time() string     { return filepath.Join(s.dir, "time") }
+func (s *Stage) time() string { return filepath.Join(s.dir, "time") }
 
 // Members are the ids of those members that have a vote, follow their leader and have caught up, by etcd cluster and name.
 func (s *Stage) Members(ctx context.Context) map[string]map[string]uint64 {

@@ -14,7 +14,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	quoratesync "github.com/quorate/quorate/sync"
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
@@ -39,6 +42,9 @@ type table struct {
 	closers  []func()
 	// following, if set, takes the commits from Git, and not from text.
 	following *following
+	// session reconciles text otherwise. planning is set until its plan is made.
+	session  *quoratesync.Session
+	planning atomic.Bool
 
 	text   string
 	last   reconcile.Result
@@ -108,7 +114,8 @@ func newTable(ctx context.Context, k Kops) (*table, error) {
 }
 
 func (t *table) close() {
-	t.watch = t.observer.Follow() // whoever ends now is nobody's fault
+	t.watch = t.observer.Follow()            // whoever ends now is nobody's fault
+	_ = t.closeSession(context.Background()) // the region is about to go
 	for _, end := range slices.Backward(t.closers) {
 		end()
 	}

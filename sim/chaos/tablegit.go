@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -14,34 +15,34 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/hosts/webhook"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
-	syncstate "github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/view/metrics"
-	"github.com/quorate/quorate/sync/view/web"
 )
 
 const manifestFile, rulesFile = "cluster.yaml", "quorate.yaml"
 
-// following is the service around the reconciles of a table, joined as the run command joins it: it follows a Git host,
-// obeys the rules there, takes webhooks and shows pages. No timer moves it. It polls when a webhook tells it to, and
-// reconciles when the table lends it the only slot.
+// following is quorate run on a table: it follows a Git host, obeys the rules there, takes webhooks and serves the UI. No
+// timer moves it. After each reconcile it is held until the table asks for the next.
 type following struct {
 	table        *table
 	host         *gitHost
+	service      *sync.Service
 	hooks, pages string // URLs
 
-	schedule  *schedule.Schedule
-	promotion *promotion.Promotion
-	slot      sync.Slots
-	// polled is raised when all that a poll found is taken, and reconciled when a reconcile's status is posted.
-	polled, reconciled chan struct{}
+	results chan reconcile.Result
+	resume  chan struct{}
+	polls   chan poll
+	// held is set while the service waits for resume.
+	held bool
+}
+
+type poll struct {
+	commit string
+	err    error
 }
 
 // follow puts the table's manifest into a repository, and returns when the service has found the cluster as that says.
@@ -50,78 +51,71 @@ func (t *table) follow(ctx context.Context) (*following, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := h.commit(ctx, manifestFile, t.text); err != nil {
+	f := &following{table: t, host: h, results: make(chan reconcile.Result), resume: make(chan struct{}), polls: make(chan poll, 100)}
+	if t.commit, err = h.commit(ctx, manifestFile, t.text); err != nil {
 		return nil, err
 	}
-	f := &following{table: t, host: h, slot: sync.NewSlots(1), polled: make(chan struct{}, 1), reconciled: make(chan struct{}, 1)}
-	cfg, err := f.wire(filepath.Join(t.dir, "state"))
-	if err != nil {
-		return nil, err
-	}
-	f.slot <- struct{}{}
 	running, stop := context.WithCancel(ctx)
+	cfg, err := f.config(running)
+	if err == nil {
+		f.service, err = sync.New(cfg)
+	}
+	if err = errors.Join(err, t.closeSession(ctx)); err != nil {
+		stop()
+		return nil, err
+	}
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
-		sync.NewLoop(cfg).Run(running)
+		if err := f.service.Run(running); err != nil {
+			t.tell(err.Error())
+		}
 	}()
-	t.following, t.closers = f, append(t.closers, func() { stop(); <-f.slot; <-stopped })
-	if err := expect(ctx, f.polled, "the first poll"); err != nil {
-		return nil, err
-	}
+	t.following, t.closers = f, append(t.closers, func() { stop(); <-stopped })
 	return f, t.await(ctx, "the service follows the repository", t.well)
 }
 
-func (f *following) wire(state string) (cfg sync.LoopConfig, err error) {
+func (f *following) config(ctx context.Context) (sync.Config, error) {
 	const never = 24 * time.Hour
-	if f.schedule, err = schedule.New(schedule.Config{Poll: never, Soon: never, FirstRetry: never, MaxRetry: never, Drift: "0 0 29 2 *"}); err != nil {
-		return cfg, err
+	t, secret := f.table, filepath.Join(f.table.dir, "webhook-secret")
+	listeners := t.listeners()
+	listeners.OnListen, listeners.OnListenWebhooks = func(url string) { f.pages = url }, func(url string) { f.hooks = url }
+	listeners.OnPoll = func(commit string, err error) {
+		select {
+		case f.polls <- poll{commit, err}:
+		default: // nobody has waited for a hundred polls
+		}
 	}
-	repo, err := gitrepo.Open(gitrepo.Config{URL: f.listen(f.host) + "/" + gitRepository, Dir: filepath.Join(state, "git"), Auth: gitrepo.Auth{Token: gitToken}})
-	if err != nil {
-		return cfg, err
+	listeners.OnResult = func(_ schedule.Reason, _ desired.Cluster, r reconcile.Result) {
+		select {
+		case f.results <- r:
+		case <-ctx.Done():
+		}
+		select {
+		case <-f.resume:
+		case <-ctx.Done():
+		}
 	}
-	log := slog.New(slog.NewTextHandler(teller(f.table.tell), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	progress, err := syncstate.NewSession(context.Background(), syncstate.SessionConfig{CacheDir: state, Log: log}).Open("promotion.json")
-	if err != nil {
-		return cfg, err
+	return sync.Config{
+		Repository: repositories.Repository{
+			Git:  gitrepo.Config{URL: f.listen(f.host) + "/" + gitRepository, Auth: gitrepo.Auth{Token: gitToken}},
+			Host: host.Config{Kind: host.GitHub, URL: f.listen(http.HandlerFunc(hostAPI)), TokenFile: secret}, WebhookSecretFile: secret,
+		},
+		Schedule: schedule.Config{Poll: never, Soon: never, FirstRetry: never, MaxRetry: never, Drift: "0 0 29 2 *"},
+		StateDir: filepath.Join(t.dir, "state"), Access: access.Config{Environment: t.environment()},
+		Web: sync.WebConfig{Address: "127.0.0.1:0"}, WebhookAddress: "127.0.0.1:0", Listeners: listeners,
+		Log: slog.New(slog.NewTextHandler(teller(t.tell), &slog.HandlerOptions{Level: slog.LevelWarn})),
+	}, os.WriteFile(secret, []byte(webhookSecret), 0o600)
+}
+
+// hostAPI is that of a Git host without pull requests, which takes every status.
+func hostAPI(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	if r.Method == http.MethodGet && (strings.HasSuffix(r.URL.Path, "/pulls") || strings.HasSuffix(r.URL.Path, "/statuses")) {
+		fmt.Fprint(w, "[]")
+	} else {
+		fmt.Fprint(w, "{}")
 	}
-	f.promotion = promotion.New(promotion.Config{History: repo, Branch: "main", State: progress, Log: log})
-	board, counts := web.NewBoard(filepath.Join(state, "runs"), log), metrics.New("chaos")
-	f.pages = f.listen(web.Handler(web.Config{Health: web.NewHealth(state, never), Board: board, Plans: web.NewPlans(filepath.Join(state, "plans"), log), Metrics: counts.Handler()}))
-	f.hooks = f.listen(webhook.New(webhook.Config{
-		Kind: host.GitHub, Repository: gitRepository, Log: log,
-		Secret: func() (string, error) { return webhookSecret, nil }, Deliver: func(host.Heard) { f.schedule.Wake("") },
-	}))
-	polling := false
-	return sync.LoopConfig{
-		Repository: repo, Poster: commitstatus.NewNotes(repo), Promotion: f.promotion, Schedule: f.schedule, Slots: f.slot, Log: log,
-		Leads: func(context.Context) bool { return true }, Pending: func() []commitstatus.Status { return nil },
-		Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
-			return reconcile.Planned{}, errors.New("no scene removes the manifest of a deleted cluster")
-		},
-		Run: func(ctx context.Context, c desired.Cluster, commit string) reconcile.Result {
-			if ctx.Err() != nil { // the table is being cleared
-				return reconcile.Result{Err: ctx.Err()}
-			}
-			r := f.table.run(ctx, c, commit, f.promotion.Decide)
-			board.Reconciled(c.Name, web.Commit{Hash: commit}, r)
-			counts.Reconciler(c.Name, r, 0, time.Now(), time.Time{})
-			return r
-		},
-		OnHead: func(c gitrepo.Commit, units map[string]manifests.Unit) {
-			board.Follow("", web.Commit{Hash: c.Hash}, units)
-		},
-		// A poll is over when the loop takes its next turn, so one is made due.
-		OnPoll: func(error) { polling = true; f.schedule.At(clusterName, time.Time{}) },
-		OnTurn: func() {
-			if polling {
-				polling = false
-				raise(f.polled)
-			}
-		},
-		OnResult: func(schedule.Reason, desired.Cluster, reconcile.Result) { raise(f.reconciled) },
-	}, board.Open()
 }
 
 // listen has no timeouts: a slow stranger stays until the scene ends.
@@ -131,20 +125,28 @@ func (f *following) listen(h http.Handler) (url string) {
 	return server.URL
 }
 
-// reconcile lets the service reconcile the commit that it knows, and takes the slot back.
+// reconcile lets the service reconcile the commit that it knows.
 func (f *following) reconcile(ctx context.Context) error {
-	select {
-	case <-f.reconciled: // it made two with the last loan
-	default:
+	ctx, cancel := context.WithTimeout(ctx, hangLimit)
+	defer cancel()
+	defer f.table.watchCalls(ctx)()
+	if f.held {
+		f.service.RequestCheck(clusterName, "the scene")
+		f.resume <- struct{}{}
 	}
-	f.schedule.At(clusterName, time.Time{})
-	<-f.slot
-	defer func() { f.slot <- struct{}{} }()
-	return expect(ctx, f.reconciled, "a reconcile")
+	select {
+	case r := <-f.results:
+		f.held = true
+		f.table.record(r)
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("wait for a reconcile: %w", ctx.Err())
+	}
 }
 
 // push commits a file, or its deletion, and sends the webhook. It returns when the service has polled.
 func (f *following) push(ctx context.Context, file, text string) error {
+	redirected := f.host.redirected.Load()
 	commit, err := f.host.commit(ctx, file, text)
 	if err != nil {
 		return err
@@ -162,22 +164,22 @@ func (f *following) push(ctx context.Context, file, text string) error {
 		f.table.watch.Tell(observer.KeptOut, "the delivery about %s was answered with %s", file, answer.Status)
 		return nil
 	}
-	return expect(ctx, f.polled, "the poll after a webhook")
+	ctx, cancel := context.WithTimeout(ctx, hangLimit)
+	defer cancel()
+	for {
+		select {
+		case p := <-f.polls:
+			if f.table.commit = p.commit; p.commit == commit || f.host.redirected.Load() > redirected {
+				return nil
+			}
+		case <-ctx.Done():
+			return fmt.Errorf("wait for the poll after a webhook: %w", ctx.Err())
+		}
+	}
 }
 
 // hangLimit only ends a scene in which the service hangs. It is far above what a poll or a reconcile takes.
 const hangLimit = 5 * time.Minute
-
-func expect(ctx context.Context, raised <-chan struct{}, what string) error {
-	ctx, cancel := context.WithTimeout(ctx, hangLimit)
-	defer cancel()
-	select {
-	case <-raised:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("wait for %s: %w", what, ctx.Err())
-	}
-}
 
 // teller makes lines of a log part of a scene's story.
 type teller func(string)

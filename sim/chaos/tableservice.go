@@ -8,23 +8,23 @@ import (
 	"net/http/httptest"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/quorate/quorate/sync"
+
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos/observer"
-	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
-	"github.com/quorate/quorate/sync/reconcile/home"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -71,43 +71,50 @@ func (t *table) reconcile(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.run(ctx, c, fingerprint([]byte(t.text)), nil)
+	if t.session == nil {
+		if t.session, err = openSession(ctx, c, t.environment(), t.listeners()); err != nil {
+			return err
+		}
+	}
+	t.commit = fingerprint([]byte(t.text))
+	defer t.watchCalls(ctx)()
+	t.record(t.session.Reconcile(ctx, c, t.commit, committed{}))
 	return nil
 }
 
-// run reconciles one commit. Without decide, there are no rules.
-func (t *table) run(ctx context.Context, c desired.Cluster, commit string, decide func(context.Context, promotion.Request) promotion.Decision) reconcile.Result {
-	t.commit = commit
-	stores := kopsstore.NewBuckets(region, func(context.Context, string) (awsapi.Clients, error) { return t.clients, nil })
-	applier := apply.New(apply.Config{Clients: t.clients, Cluster: c.Name, CheckPause: apply.NeverPaused, Commit: commit, Etcd: t, Nodes: t, Now: t.clock.Now})
+// environment is the outside world of a table.
+func (t *table) environment() access.Environment {
+	return access.Environment{
+		HTTP: &http.Client{Transport: inProcess{t.region}}, MaxBackoff: time.Millisecond, Now: t.clock.Now,
+		Kops: t.kops, Etcd: t, Kubernetes: func() apply.Nodes { return t },
+	}
+}
+
+func (t *table) listeners() sync.Listeners {
+	return sync.Listeners{OnPlan: func(reconcile.Planned) { t.planning.Store(false) }}
+}
+
+// watchCalls shows the calls of one reconcile to the observer, and lets the scene decide their fate.
+func (t *table) watchCalls(ctx context.Context) (stop func()) {
+	t.planning.Store(true)
 	t.region.SetIntercept(func(call awssim.Call) awssim.Fate { return t.fate(ctx, call) })
-	defer t.region.SetIntercept(nil)
-	t.last = reconcile.Reconciler{
-		Planner: reconcile.Planner{
-			Now: t.clock.Now, Kops: t.kops,
-			Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
-				return actual.Observe(ctx, t.clients, scope)
-			},
-			Preflight: func(ctx context.Context, in preflight.Input) (preflight.Findings, error) {
-				return preflight.Check(ctx, t.clients, in)
-			},
-			Home: &home.Keeper{
-				Account: func(context.Context) (string, error) { return accountID, nil },
-				Gone: func(ctx context.Context, id string) (bool, error) {
-					return actual.Gone(ctx, t.clients, id)
-				},
-				Stores: stores, Write: applier.Note,
-			},
-			Status: func(ctx context.Context, c desired.Cluster, ids topology.Bindings) (controlplane.Status, error) {
-				if t.blind {
-					return controlplane.Status{}, errCutOff
-				}
-				return apply.NewWatcher(apply.WatchConfig{Clients: t.clients, Cluster: c.Name, Etcd: t, Nodes: t, Now: t.clock.Now}).Observe(ctx, c.Topology, ids)
-			},
-		},
-		NewApplier: func(desired.Cluster, string) reconcile.Applier { return applier },
-		Decision:   decide,
-	}.Run(ctx, c, commit)
+	return func() { t.region.SetIntercept(nil) }
+}
+
+// closeSession hands the cluster to another process, which need not wait: reads do not lag on a table.
+func (t *table) closeSession(ctx context.Context) error {
+	if t.session == nil {
+		return nil
+	}
+	err := t.session.Close(ctx)
+	t.session = nil
+	_, deleted := t.clients.S3.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String(bucket), Key: aws.String(".quorate/" + clusterName + "/lease.json")})
+	return errors.Join(err, deleted)
+}
+
+// record tells the result of a reconcile, if it is new.
+func (t *table) record(result reconcile.Result) {
+	t.last = result
 	reason := t.last.Report.Reason()
 	for _, r := range t.last.Report.Repairs {
 		reason += " | " + r.Reason.String()
@@ -119,10 +126,12 @@ func (t *table) run(ctx context.Context, c desired.Cluster, commit string, decid
 		t.said = reason
 		t.tell(t.clock.Now().Format(time.TimeOnly) + " " + reason)
 	}
-	return t.last
 }
 
 func (t *table) fate(ctx context.Context, call awssim.Call) awssim.Fate {
+	if call.Service == "s3" { // leases are renewed in real time, and scenes are about the cluster
+		return awssim.Proceed
+	}
 	by := observer.Caller{Name: "service"}
 	t.watch.Sent(call, by)
 	if t.call != nil {
@@ -150,6 +159,9 @@ func (t *table) Observe(_ context.Context, clusters []health.Cluster) []health.R
 			}
 			if m.Zone == t.cut && m.Address.IsValid() {
 				state, r.Silent[m.Name], r.Reasons[m.Name] = quorum.Unhealthy, true, "it does not answer: no route to host"
+			}
+			if t.blind && t.planning.Load() {
+				state = quorum.Unknown
 			}
 			r.Members = append(r.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: state})
 		}

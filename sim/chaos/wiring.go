@@ -2,33 +2,26 @@ package chaos
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/sync"
+
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/kopskeys"
-	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/kopsnode"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/bootfiles"
-	"github.com/quorate/quorate/sync/reconcile/home"
-	"github.com/quorate/quorate/topology"
 )
 
 // Kops is how kops is asked: the folder of quorate-kops, and the one where its answers are kept, which all days
@@ -82,69 +75,24 @@ func readKeys(file string) (made map[string]string, err error) {
 	return made, json.Unmarshal(text, &made)
 }
 
-// wiring is the service, joined as the run command joins it, but for its clock and its patience.
-type wiring struct {
-	look, change awsapi.Clients
-	guard        awsapi.Guard
-	kops         bootfiles.Renderer
-	dial         observer.Dial // to the instances
-	round        time.Duration // between the two rounds of questions to etcd
-	now          func() time.Time
-	nodes        apply.Nodes // nil without access to Kubernetes
-}
-
-// reconcile runs one reconcile.
-func (w wiring) reconcile(ctx context.Context, c desired.Cluster, commit string) reconcile.Result {
-	stores := kopsstore.NewBuckets(region, func(context.Context, string) (awsapi.Clients, error) { return w.look, nil })
-	account := bootfiles.Account{ID: "123456789012", Partition: "aws"}
-	furnisher := bootfiles.Furnisher{Renderer: w.kops, Stores: stores, Account: func(context.Context) (bootfiles.Account, error) { return account, nil }}
-	certificates, err := certificatesOf(ctx, stores, c)
-	if err != nil {
-		return reconcile.Result{Err: err}
+// environment is the outside world of a day: real etcd members, faster time, and no Kubernetes API.
+func (k Kops) environment(r *rendering.Renderer, dial observer.Dial, now func() time.Time) access.Environment {
+	return access.Environment{
+		Now: now, Dial: dial, Renderer: k.keeping(r), MaxBackoff: 20 * time.Second / speed, ProbeInterval: election, ProbeTimeout: time.Second,
+		Kubernetes: func() apply.Nodes { return nil },
 	}
-	etcd := health.Prober{Guard: health.Guard(w.guard), Dial: w.dial, TLS: certificates, Pause: w.round, Timeout: time.Second}
-	return reconcile.Reconciler{
-		Planner: reconcile.Planner{
-			Now: w.now,
-			Status: func(ctx context.Context, c desired.Cluster, ids topology.Bindings) (controlplane.Status, error) {
-				return apply.NewWatcher(apply.WatchConfig{Clients: w.look, Cluster: c.Name, Etcd: etcd, Nodes: w.nodes, Now: w.now}).Observe(ctx, c.Topology, ids)
-			},
-			Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
-				return actual.Observe(ctx, w.look, scope)
-			},
-			Kops: furnisher,
-			Preflight: func(ctx context.Context, in preflight.Input) (preflight.Findings, error) {
-				return preflight.Check(ctx, w.look, in)
-			},
-			Home: &home.Keeper{
-				Account: func(context.Context) (string, error) { return account.ID, nil },
-				Gone: func(ctx context.Context, id string) (bool, error) {
-					return actual.Gone(ctx, w.look, id)
-				},
-				Stores: stores,
-				Write:  apply.New(apply.Config{Clients: w.change, Cluster: c.Name}).Note,
-			},
-		},
-		NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
-			return apply.New(apply.Config{
-				CheckPause: apply.NeverPaused,
-
-				Clients: w.change, Cluster: c.Name, Commit: commit, Now: w.now, Nodes: w.nodes, Keys: furnisher.Keys(c),
-				Etcd: etcd,
-			})
-		},
-	}.Run(ctx, c, commit)
 }
 
-// certificatesOf lets the members of a cluster be asked; nil as long as there is no authority, and so no member.
-func certificatesOf(ctx context.Context, stores kopsstore.Opener, c desired.Cluster) (*tls.Config, error) {
-	store, err := stores.Open(ctx, c.ConfigBase)
+// openSession takes the cluster's lease with a new service, as quorate apply does.
+func openSession(ctx context.Context, c desired.Cluster, env access.Environment, listeners sync.Listeners) (*sync.Session, error) {
+	service, err := sync.New(sync.Config{Access: access.Config{UseKeys: env.Etcd == nil, Environment: env}, Log: slog.New(slog.DiscardHandler), Listeners: listeners})
 	if err != nil {
 		return nil, err
 	}
-	authority, err := kopskeys.Open(ctx, store, "", kopskeys.Etcd("main"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	return kopskeys.TLS(time.Now, authority), err
+	return service.OpenSession(ctx, c)
 }
+
+// committed is a source of manifests that has no rules, and tracks drift as a repository does.
+type committed struct{ reconcile.Operator }
+
+func (committed) TracksDrift() bool { return true }

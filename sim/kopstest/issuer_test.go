@@ -3,7 +3,6 @@ package kopstest_test
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
@@ -12,11 +11,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -30,9 +27,6 @@ func TestAnIssuerIsPublicInTheRegionOfItsBucketUnlessTheManifestNamesAnother(t *
 	kops.Stores = kopsstore.NewBuckets("us-east-1", func(ctx context.Context, region string) (awsapi.Clients, error) {
 		return awsapi.Load(ctx, awsapi.Options{Region: region})
 	})
-	planner := reconcile.Planner{Now: time.Now, Kops: kops, Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
-		return actual.Observe(ctx, w.Clients, scope)
-	}}
 	manifest := created(t, w, oneZone+" "+noDNS+" --discovery-store=s3://irish")
 	for issuer, tc := range map[string]struct {
 		edit   string
@@ -52,7 +46,7 @@ func TestAnIssuerIsPublicInTheRegionOfItsBucketUnlessTheManifestNamesAnother(t *
 		if len(built) != 1 {
 			t.Fatal(problems)
 		}
-		p := must(planner.Plan(t.Context(), built[0])).of(t)
+		p := must(plan(t.Context(), kops, built[0])).of(t)
 		_, wanted := topology.Find[topology.OIDCProvider](p.Cluster.Topology, topology.OIDCProviderRef(issuer))
 		_, found := topology.Find[topology.OIDCProvider](p.State.Topology, topology.OIDCProviderRef(issuer))
 		if !wanted || !found {

@@ -7,9 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -17,6 +15,7 @@ import (
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sim/kopstest"
 	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
@@ -24,14 +23,7 @@ import (
 // planned is the plan for a cluster by what kops wrote down of it, which must have no problem.
 func planned(t *testing.T, w *kopstest.World, name string) reconcile.Planned {
 	t.Helper()
-	planner := reconcile.Planner{
-		Now: time.Now,
-		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
-			return actual.Observe(ctx, w.Clients, scope)
-		},
-		Kops: furnisher(t, w),
-	}
-	p, err := planner.Plan(t.Context(), imported(t, w, name))
+	p, err := plan(t.Context(), furnisher(t, w), imported(t, w, name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,4 +96,18 @@ func imported(t *testing.T, w *kopstest.World, name string) desired.Cluster {
 		t.Fatalf("%d clusters, want 1", len(clusters))
 	}
 	return clusters[0]
+}
+
+// environment has instances that run nothing.
+func environment(kops bootfiles.Furnisher) access.Environment {
+	return access.Environment{Kops: kops, Etcd: nobody{}}
+}
+
+// plan is quorate plan.
+func plan(ctx context.Context, kops bootfiles.Furnisher, c desired.Cluster) (reconcile.Planned, error) {
+	planner, err := access.New(access.Config{ReadOnly: true, Environment: environment(kops)}).Planner(ctx, c)
+	if err != nil {
+		return reconcile.Planned{}, err
+	}
+	return planner.Plan(ctx, c)
 }

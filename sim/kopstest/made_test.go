@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,11 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/sync"
+
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
@@ -24,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sim/kopstest"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
@@ -57,24 +60,19 @@ func reconciles(t *testing.T, w *kopstest.World, manifest string) (step func() b
 	if len(clusters) != 1 {
 		t.Fatalf("%d clusters, want 1", len(clusters))
 	}
-	kops := furnisher(t, w)
 	// In the last seconds of each quarter of an hour, a reconcile creates nothing (apply/token.go).
 	began := time.Now().Truncate(time.Hour)
-	now := func() time.Time { return began }
-	p := reconcile.Reconciler{
-		Planner: reconcile.Planner{
-			Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
-				return actual.Observe(ctx, w.Clients, scope)
-			},
-			Kops: kops, Now: now,
-		},
-		NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
-			return apply.New(apply.Config{Clients: w.Clients, Cluster: c.Name, CheckPause: apply.NeverPaused, Commit: commit, Etcd: nobody{}, Keys: kops.Keys(c), Now: now})
-		},
+	env := environment(furnisher(t, w))
+	env.Now = func() time.Time { return began }
+	service, err := sync.New(sync.Config{Access: access.Config{Environment: env}, Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
 	}
 	return func() bool {
 		t.Helper()
-		result := p.Run(t.Context(), clusters[0], "c0ffee")
+		session := must(service.OpenSession(t.Context(), clusters[0])).of(t)
+		defer session.Close(t.Context())
+		result := session.Reconcile(t.Context(), clusters[0], "c0ffee", reconcile.Operator{})
 		if result.Err != nil {
 			t.Fatal(result.Err)
 		}

@@ -85,7 +85,7 @@ func shrink(t *testing.T, s *chaos.Stage) {
 		return awssim.Proceed
 	})
 	defer s.Region.SetIntercept(nil)
-	r, err := s.Reconciler(t.Context(), chaos.Masters("abc"))
+	r, err := s.Reconcile(t.Context(), chaos.Masters("abc"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +131,7 @@ func loseVolume(t *testing.T, s *chaos.Stage) {
 	}
 	s.Region.RebootInstance(instances[at].ID)
 	consent := fmt.Sprintf("quorate.dev/lost: %q", lost)
-	r, err := s.Reconciler(t.Context(), chaos.Masters("abcde"))
+	r, err := s.Reconcile(t.Context(), chaos.Masters("abcde"))
 	if forbidden := r.Planned.Plan.Forbidden(); err != nil || len(forbidden) != 1 || !strings.Contains(forbidden[0].Reason.String(), consent) {
 		t.Fatalf("nobody asked for another volume (%v), and what is refused is %v", err, forbidden)
 	}

@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"net/url"
 	"sync"
 	"sync/atomic"
@@ -17,10 +18,13 @@ import (
 	"golang.org/x/net/proxy"
 
 	"github.com/quorate/quorate/actual/history"
+	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
@@ -50,10 +54,23 @@ type Config struct {
 
 // Environment lets the demo and tests replace parts of the outside world. It cannot switch a safeguard off.
 type Environment struct {
+	// HTTP replaces the connection to AWS, and MaxBackoff the longest delay before the SDK retries a call.
+	HTTP       *http.Client
+	MaxBackoff time.Duration
+	// Now replaces AWS's clock.
+	Now func() time.Time
 	// Dial replaces the network between Quorate and the instances.
 	Dial Dialer
-	// Renderer replaces the quorate-kops program beside this binary.
-	Renderer *rendering.Renderer
+	// ProbeInterval and ProbeTimeout scale the probes of etcd members to a faster clock.
+	ProbeInterval, ProbeTimeout time.Duration
+	// Etcd replaces the etcd members.
+	Etcd apply.Etcd
+	// Kubernetes replaces the Kubernetes API. If it returns nil, there is no access to it.
+	Kubernetes func() apply.Nodes
+	// Renderer replaces the quorate-kops program beside this binary. Kops also replaces kops's files in the state store,
+	// for instances that do not boot from them.
+	Renderer bootfiles.Renderer
+	Kops     reconcile.Kops
 }
 
 // A Provider opens the clients of clusters. It is safe for concurrent use.
@@ -71,7 +88,10 @@ type Provider struct {
 
 // New makes a Provider. It makes no network call.
 func New(cfg Config) *Provider {
-	return &Provider{cfg: cfg, calls: &awsapi.Calls{}, clusters: map[string]*clients{}, renderer: cfg.Environment.Renderer}
+	if cfg.Environment.Now == nil {
+		cfg.Environment.Now = awsapi.Now
+	}
+	return &Provider{cfg: cfg, calls: &awsapi.Calls{}, clusters: map[string]*clients{}}
 }
 
 // Calls counts the AWS requests that were sent so far, retries included.
@@ -88,7 +108,10 @@ func (p *Provider) Trim(limit int) {
 }
 
 func (p *Provider) options(cluster, region string) awsapi.Options {
-	return awsapi.Options{Region: region, RoleARN: cmp.Or(p.cfg.Roles[cluster], p.cfg.Role), SessionName: "quorate", Calls: p.calls, OnAnswer: p.cfg.OnAnswer}
+	return awsapi.Options{
+		Region: region, RoleARN: cmp.Or(p.cfg.Roles[cluster], p.cfg.Role), SessionName: "quorate", Calls: p.calls, OnAnswer: p.cfg.OnAnswer,
+		HTTP: p.cfg.Environment.HTTP, MaxBackoff: p.cfg.Environment.MaxBackoff,
+	}
 }
 
 // clients are the SDK clients of one cluster. They are reused with their credentials, because a waiting cluster is

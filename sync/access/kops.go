@@ -12,14 +12,23 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
 // kopsVariables are the environment variables that kops copies into what instances boot from.
 var kopsVariables = []string{"KOPS_BASE_URL", "KOPS_FEATURE_FLAGS", "S3_ENDPOINT", "S3_REGION", "S3_ACCESS_KEY_ID", "S3_SECRET_ACCESS_KEY"}
 
-// Renderer runs the quorate-kops beside this binary, and caches its output in the user's cache directory.
-func (p *Provider) Renderer() (*rendering.Renderer, error) {
+// Renderer runs kops.
+func (p *Provider) Renderer() (bootfiles.Renderer, error) {
+	if replaced := p.cfg.Environment.Renderer; replaced != nil {
+		return replaced, nil
+	}
+	return p.KopsProgram()
+}
+
+// KopsProgram is the quorate-kops beside this binary. It caches its output in the user's cache directory.
+func (p *Provider) KopsProgram() (*rendering.Renderer, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.renderer != nil {
@@ -53,7 +62,11 @@ func NewRenderer(cache string, fetch rendering.Fetch) (*rendering.Renderer, erro
 	return rendering.New(filepath.Dir(program), cache, fetch), nil
 }
 
-func (p *Provider) furnisher(ctx context.Context, cluster desired.Cluster) (*bootfiles.Furnisher, error) {
+// kops renders a cluster with what its state store has.
+func (p *Provider) kops(ctx context.Context, cluster desired.Cluster) (reconcile.Kops, error) {
+	if replaced := p.cfg.Environment.Kops; replaced != nil {
+		return replaced, nil
+	}
 	kops, err := p.Renderer()
 	if err != nil {
 		return nil, err

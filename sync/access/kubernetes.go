@@ -55,7 +55,7 @@ func (p *Provider) kubernetes(ctx context.Context, cluster desired.Cluster) (*ku
 	if err != nil {
 		return nil, fmt.Errorf("open the Kubernetes API of %s: %w", cluster.Name, err)
 	}
-	k := kube.New(client, awsapi.Now)
+	k := kube.New(client, p.cfg.Environment.Now)
 	return &k, nil
 }
 
@@ -113,7 +113,7 @@ type administrator struct {
 }
 
 func (p *Provider) administrator(ctx context.Context, cluster desired.Cluster) (administrator, error) {
-	return cached(p, "kubernetes/"+cluster.Name, func() (administrator, error) {
+	return cached(p, fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer()), func() (administrator, error) {
 		authority, err := p.openCA(ctx, cluster, kopskeys.Kubernetes)
 		if err != nil {
 			return administrator{}, err

@@ -16,8 +16,8 @@ import (
 // simulated regions, whose reads lag less than those of AWS.
 const LeaseTimeVariable = "QUORATE_LEASE_TIME"
 
-// clockSkewVariable moves the clock that leases are measured with, so that tests can show that skew does no harm.
-const clockSkewVariable = "QUORATE_CLOCK_AHEAD"
+// ClockSkewVariable moves the clock that leases are measured with, so that tests can show that skew does no harm.
+const ClockSkewVariable = "QUORATE_CLOCK_AHEAD"
 
 // LeaseTime is how long a lease lasts without renewal.
 func LeaseTime() time.Duration {
@@ -29,7 +29,7 @@ func LeaseTime() time.Duration {
 
 // LeaseClock is the clock that leases are measured with.
 func LeaseClock() time.Time {
-	ahead, _ := time.ParseDuration(os.Getenv(clockSkewVariable)) // zero if unset
+	ahead, _ := time.ParseDuration(os.Getenv(ClockSkewVariable)) // zero if unset
 	return time.Now().Add(ahead)
 }
 

@@ -11,25 +11,27 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/checkup"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/explain"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/home"
+	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
 // Planner observes and plans with clients that cannot change anything.
 func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconcile.Planner, error) {
-	c, err := p.clients(ctx, cluster)
+	c, err := p.connect(ctx, cluster)
 	if err != nil {
 		return reconcile.Planner{}, err
 	}
 	planner := reconcile.Planner{
-		Now: awsapi.Now,
+		Now: p.cfg.Environment.Now, Store: p.ClusterStore,
 		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 			return actual.Observe(ctx, c.reader, scope)
 		},
@@ -37,83 +39,103 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 			in.ReadOnly = p.cfg.ReadOnly
 			return preflight.Check(ctx, c.reader, in)
 		},
-		Home: &home.Keeper{
+		Identity: &identity.Checker{
 			Account: func(ctx context.Context) (string, error) {
 				account, err := p.account(ctx, c.reader.STS, cluster.Name)
 				return account.ID, err
 			},
 			Gone:   func(ctx context.Context, id string) (bool, error) { return actual.Gone(ctx, c.reader, id) },
-			Stores: c.stores,
+			Stores: c.stores, Store: p.ClusterStore,
 		},
 		Status: func(ctx context.Context, cluster desired.Cluster, ids topology.Bindings) (controlplane.Status, error) {
-			conn, err := p.connect(ctx, cluster)
-			if err != nil {
-				return controlplane.Status{}, err
-			}
-			return conn.watcher(cluster).Observe(ctx, cluster.Topology, ids)
+			return p.watcher(c, cluster).Observe(ctx, cluster.Topology, ids)
 		},
+		CanProbeEtcd: c.prober.TLS != nil || p.cfg.Environment.Etcd != nil,
 	}
-	if planner.Kops, err = p.furnisher(ctx, cluster); err != nil {
-		return planner, err
-	}
-	nodes, err := p.kubernetes(ctx, cluster)
-	if nodes != nil {
-		planner.Kubernetes = nodes
-	}
+	planner.Kubernetes, _ = c.nodes.(reconcile.Kubernetes)
+	planner.Kops, err = p.kops(ctx, cluster)
 	return planner, err
 }
 
 // Applier changes the cluster for as long as the lease is held.
-func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit string, held *lease.Lease) (*apply.Applier, error) {
+func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit string, held *lease.Lease) (reconcile.Applier, error) {
 	c, err := p.connect(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-	c.etcd.Guard = c.guard
-	config := apply.Config{Clients: c.writer, Cluster: cluster.Name, Commit: commit, Etcd: c.etcd, CheckPause: apply.NeverPaused}
-	if c.nodes != nil {
-		config.Nodes = c.nodes.Guarded(c.guard, c.deadline)
+	c.prober.Guard = c.guard
+	if api, ok := c.nodes.(*kube.Cluster); ok {
+		c.nodes = api.Guarded(c.guard, c.deadline)
 	}
-	furnisher, err := p.furnisher(ctx, cluster)
+	kops, err := p.kops(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-	config.Keys = furnisher.Keys(cluster)
+	var keys apply.Keys
+	if furnisher, ok := kops.(keyMaker); ok {
+		keys = furnisher.Keys(cluster)
+	}
 	c.lease.Store(held)
-	return apply.New(config), nil
+	return apply.New(apply.Config{
+		Clients: c.writer, Cluster: cluster.Name, Commit: commit, Etcd: p.etcd(c), Nodes: c.nodes, Keys: keys, Now: p.cfg.Environment.Now,
+		CheckPause: func(ctx context.Context) error { return p.checkPause(ctx, cluster) },
+	}), nil
 }
 
-// CanProbeEtcd reports whether there is a client certificate for the cluster's etcd.
-func (p *Provider) CanProbeEtcd(ctx context.Context, cluster desired.Cluster) bool {
-	prober, _ := p.prober(ctx, cluster, nil) // after an error there is none
-	return prober.TLS != nil
+// keyMaker is kops for instances that boot from the state store; [bootfiles.Furnisher] is one.
+type keyMaker interface {
+	Keys(desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error)
+}
+
+// checkPause is [apply.Config.CheckPause].
+func (p *Provider) checkPause(ctx context.Context, cluster desired.Cluster) error {
+	var pause *state.Pause
+	store, err := p.ClusterStore(ctx, cluster)
+	if err == nil {
+		pause, err = store.Pause(ctx)
+	}
+	switch {
+	case err != nil:
+		return &condition.WaitError{Reason: condition.Of(condition.StateUnreadable, "why", awsapi.Explain(err)), Idle: true}
+	case pause != nil:
+		return &condition.WaitError{Reason: condition.Of(condition.Paused, "why", pause), Idle: true}
+	}
+	return nil
 }
 
 // connection is a cluster's AWS account, Kubernetes API and etcd.
 type connection struct {
 	*clients
-	nodes *kube.Cluster // nil without access to Kubernetes
-	etcd  health.Prober
+	nodes  apply.Nodes // nil without access to Kubernetes
+	prober health.Prober
 }
 
 func (p *Provider) connect(ctx context.Context, cluster desired.Cluster) (c connection, err error) {
 	if c.clients, err = p.clients(ctx, cluster); err != nil {
 		return c, err
 	}
-	if c.nodes, err = p.kubernetes(ctx, cluster); err != nil {
+	var api *kube.Cluster
+	if replaced := p.cfg.Environment.Kubernetes; replaced != nil {
+		c.nodes = replaced()
+	} else if api, err = p.kubernetes(ctx, cluster); err != nil {
 		return c, err
+	} else if api != nil {
+		c.nodes = api
 	}
-	c.etcd, err = p.prober(ctx, cluster, c.nodes)
+	c.prober, err = p.prober(ctx, cluster, api)
 	return c, err
 }
 
-// watcher observes the control plane, and can change nothing.
-func (c connection) watcher(cluster desired.Cluster) apply.Watcher {
-	config := apply.WatchConfig{Clients: c.reader, Cluster: cluster.Name, Etcd: c.etcd, Rolling: cluster.Rolling}
-	if c.nodes != nil {
-		config.Nodes = c.nodes
+func (p *Provider) etcd(c connection) apply.Etcd {
+	if replaced := p.cfg.Environment.Etcd; replaced != nil {
+		return replaced
 	}
-	return apply.NewWatcher(config)
+	return c.prober
+}
+
+// watcher observes the control plane, and can change nothing.
+func (p *Provider) watcher(c connection, cluster desired.Cluster) apply.Watcher {
+	return apply.NewWatcher(apply.WatchConfig{Clients: c.reader, Cluster: cluster.Name, Etcd: p.etcd(c), Nodes: c.nodes, Rolling: cluster.Rolling, Now: p.cfg.Environment.Now})
 }
 
 // Sources are what check, status and explain read. None of them can change anything.
@@ -122,13 +144,14 @@ func (p *Provider) Sources(ctx context.Context, cluster desired.Cluster) (checku
 	if err != nil {
 		return checkup.Sources{}, err
 	}
-	planner.Preflight = nil // whether a plan could succeed says nothing about health
+	// Whether a plan could succeed says nothing about health.
+	planner.Preflight = func(context.Context, preflight.Input) (preflight.Findings, error) { return preflight.Findings{}, nil }
 	c, err := p.connect(ctx, cluster)
 	if err != nil {
 		return checkup.Sources{}, err
 	}
 	s := checkup.Sources{
-		Plan: planner.Plan, Advise: c.watcher(cluster).Advise, Holder: p.leaseHolder, Now: awsapi.Now,
+		Plan: planner.Inspect, Advise: p.watcher(c, cluster).Advise, Holder: p.leaseHolder, Now: p.cfg.Environment.Now,
 		Groups: func(ctx context.Context, name string) ([]vitals.Group, error) {
 			return vitals.Groups(ctx, c.reader.AutoScaling, name)
 		},
@@ -149,11 +172,9 @@ func (p *Provider) Sources(ctx context.Context, cluster desired.Cluster) (checku
 			}
 			return kopskeys.Certificates(ctx, store)
 		},
-		Dial: c.etcd.Dial, Forward: c.etcd.Forward,
+		Dial: c.prober.Dial, Forward: c.prober.Forward,
 	}
-	if c.nodes != nil {
-		s.Kubernetes = c.nodes
-	}
+	s.Kubernetes, _ = c.nodes.(checkup.KubernetesAPI)
 	return s, nil
 }
 

@@ -13,13 +13,13 @@ import (
 	"github.com/quorate/quorate/sync/approval/rules"
 )
 
-// ask asks whether the plan may be carried out; nil if it is not to be carried out anyway. It is asked in
-// each reconcile, so that a roll in progress hears of a window that has closed.
-func (p Reconciler) ask(ctx context.Context, c desired.Cluster, commit string, planned Planned) *promotion.Decision {
-	if p.Decision == nil || len(planned.Steps) == 0 && !planned.Plan.Relaxes() || len(planned.Plan.Forbidden()) > 0 || c.Policy.Paused != "" {
+// evaluateRules is nil for a plan that has nothing to approve, or that is not carried out anyway.
+func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion.Decision {
+	if len(planned.Steps) == 0 && !planned.Plan.Relaxes() || holdReason(Result{Planned: planned}).Code != "" {
 		return nil
 	}
-	decision := p.Decision(ctx, promotion.Request{
+	c, commit := req.Cluster, req.Commit
+	decision := req.Source.EvaluateRules(ctx, promotion.Request{
 		Cluster: c.Name, Digest: c.Digest, Commit: commit, Risk: planned.Plan.Risk(), Risks: slices.Sorted(maps.Keys(planned.Plan.Risks())),
 		Destroys: len(slices.DeleteFunc(slices.Clone(planned.Plan.Changes), func(c diff.Change) bool { return !c.Destroys() })), Resources: planned.State.Topology.Len(), Ends: planned.Plan.EndsCluster(),
 	})

@@ -1,27 +1,20 @@
 package reconcile_test
 
 import (
-	"context"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/checkup"
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/explain"
+	"github.com/quorate/quorate/sync/access"
 )
 
 // explained is what quorate explain prints.
 func (n *scenario) explained() string {
 	n.Helper()
-	watcher := apply.NewWatcher(apply.WatchConfig{Clients: n.life.clients(n, n.want.Region, nil), Cluster: n.want.Name, Etcd: n.sim, Nodes: n.sim, Rolling: n.want.Rolling, Now: n.clock.Now})
-	planner := n.life.knowing(n, n.sim, n.want)
-	planner.Preflight = nil
-	facts, err := explain.Gather(n.Context(), checkup.Sources{
-		Plan: planner.Plan, Advise: watcher.Advise, Holder: func(context.Context, desired.Cluster) (string, error) { return "", nil }, Now: n.clock.Now,
-	}, n.want)
+	facts, err := access.New(n.life.access(&n.life.world)).Facts(n.Context(), n.want)
+	facts.Holder.Value = "" // the scenario holds the lease all the time
 	n.must(err)
 	var text strings.Builder
 	n.must(explain.Text(&text, explain.Of(facts), explain.Plain))

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"math"
 	"net/http"
@@ -19,19 +20,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/sync"
+
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/home"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -55,13 +58,24 @@ type life struct {
 	killed atomic.Bool
 	// latency is added to every request, as a network does.
 	latency time.Duration
-	calls   awsapi.Calls
 	// kops, if set, is asked in place of the one that knows no instances; see plainKops.
 	kops reconcile.Kops
-	// home, if set, knows where clusters live.
-	home *home.Keeper
+	// buckets, if set, is the region that has the state store.
+	buckets *awssim.Region
 	// answer, if set, changes what the region answers.
 	answer func(body string) string
+
+	// latePause, if set, answers each read of the pause but the first of a reconcile, which is the planner's.
+	latePause  http.HandlerFunc
+	pauseReads atomic.Int32
+
+	// leases has the lease of this life, which is renewed in real time: in the region it would disturb the count of calls, and
+	// the next life would have to wait for it. The scripts and the chaos suite are about leases.
+	leases  *awssim.Region
+	session *sync.Session
+	// world is that of the running reconcile.
+	world world
+	calls calls
 }
 
 var errKilled = errors.New("kill -9")
@@ -86,7 +100,11 @@ func (l *life) RoundTrip(request *http.Request) (response *http.Response, err er
 	if request.Body == nil {
 		request.Body = http.NoBody // what a server makes of it
 	}
-	l.region.ServeHTTP(recorder, request)
+	if l.latePause != nil && strings.HasSuffix(request.URL.Path, "/pause.json") && l.pauseReads.Add(1) > 1 {
+		l.latePause(recorder, request)
+	} else {
+		l.regionFor(request).ServeHTTP(recorder, request)
+	}
 	if l.killed.Load() {
 		return nil, errKilled
 	}
@@ -99,7 +117,7 @@ func (l *life) RoundTrip(request *http.Request) (response *http.Response, err er
 func (l *life) clients(t testing.TB, region string, guard awsapi.Guard) awsapi.Clients {
 	t.Helper()
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{
-		Region: region, Guard: guard, External: true, HTTP: &http.Client{Transport: l}, MaxBackoff: time.Millisecond, Calls: &l.calls,
+		Region: region, Guard: guard, External: true, HTTP: &http.Client{Transport: l}, MaxBackoff: time.Millisecond, OnAnswer: l.calls.add,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -115,48 +133,144 @@ func (l *life) asked(t testing.TB) reconcile.Kops {
 	return l.kops
 }
 
-// planner looks with clients that can change nothing.
+func (l *life) regionFor(request *http.Request) *awssim.Region {
+	switch {
+	case strings.HasSuffix(request.URL.Path, "/lease.json") && l.leases != nil:
+		return l.leases
+	case strings.Contains(request.Header.Get("Authorization"), "/s3/") && l.buckets != nil:
+		return l.buckets
+	}
+	return l.region
+}
+
+// calls counts requests by operation.
+type calls struct {
+	mu    gosync.Mutex
+	count map[string]int
+}
+
+func (c *calls) add(a awsapi.Answer) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.count == nil {
+		c.count = map[string]int{}
+	}
+	c.count[a.Operation]++
+}
+
+func (c *calls) ByOperation() map[string]int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.count)
+}
+
+func (c *calls) Total() (n int) {
+	for _, count := range c.ByOperation() {
+		n += count
+	}
+	return n
+}
+
+// world is what tests change between the reconciles of one service. It forwards to the current parts.
+type world struct {
+	reconcile.Kops
+	apply.Etcd
+	nodes apply.Nodes // nil without access to Kubernetes
+	now   func() time.Time
+}
+
+// access reaches the life's region, and the world.
+func (l *life) access(w *world) access.Config {
+	return access.Config{OnAnswer: l.calls.add, Environment: access.Environment{
+		HTTP: &http.Client{Transport: l}, MaxBackoff: time.Millisecond, Kops: w, Etcd: w,
+		Now: func() time.Time { return w.now() }, Kubernetes: func() apply.Nodes { return w.nodes },
+	}}
+}
+
+// planner is that of quorate plan without access to etcd.
 func (l *life) planner(t testing.TB, c desired.Cluster) reconcile.Planner {
 	t.Helper()
-	clients := l.clients(t, c.Region, nil)
-	return reconcile.Planner{
-		Now: l.region.Now, Kops: l.asked(t), Home: l.home,
-		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
-			return actual.Observe(ctx, clients, scope)
-		},
-		Preflight: func(ctx context.Context, in preflight.Input) (preflight.Findings, error) {
-			return preflight.Check(ctx, clients, in)
-		},
-	}
+	return l.knowing(t, nil, c)
 }
 
 // knowing is a planner that sees the control-plane nodes of the sim, too.
 func (l *life) knowing(t testing.TB, sim *sim, c desired.Cluster) reconcile.Planner {
 	t.Helper()
-	planner, clients := l.planner(t, c), l.clients(t, c.Region, nil)
-	planner.Status = func(ctx context.Context, c desired.Cluster, ids topology.Bindings) (controlplane.Status, error) {
-		return apply.NewWatcher(apply.WatchConfig{Clients: clients, Cluster: c.Name, Etcd: sim, Now: sim.clock.Now}).Observe(ctx, c.Topology, ids)
+	w := &world{Kops: l.asked(t), Etcd: unreachable{}, now: l.region.Now}
+	if sim != nil {
+		w.Etcd = sim
+	}
+	planner, err := access.New(l.access(w)).Planner(t.Context(), c)
+	if err != nil {
+		t.Fatal(err)
 	}
 	return planner
+}
+
+// unreachable is etcd of which no member answers.
+type unreachable struct{ apply.Etcd }
+
+func (unreachable) Observe(_ context.Context, clusters []health.Cluster) (reports []health.Report) {
+	for _, c := range clusters {
+		report := health.Report{Cluster: quorum.Cluster{Name: c.Name}}
+		for _, m := range c.Members {
+			report.Members = append(report.Members, quorum.Member{Name: m.Name, Zone: m.Zone})
+		}
+		reports = append(reports, report)
+	}
+	return reports
+}
+
+// repository stands for a Git repository: its drift is tracked, and its rules approve everything or nothing.
+type repository struct {
+	reconcile.Operator
+	unapproved bool
+	// full is what writing the audit log fails with.
+	full error
+}
+
+func (repository) TracksDrift() bool { return true }
+
+func (r repository) RecordStart(reconcile.Result, string) error { return r.full }
+
+func (r repository) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
+	if r.unapproved {
+		return notApproved(ctx, req)
+	}
+	return r.Operator.EvaluateRules(ctx, req)
+}
+
+// run makes one reconcile with the service of this life, which sync.New builds.
+func (l *life) run(t testing.TB, w world, c desired.Cluster, commit string, source reconcile.Source) reconcile.Result {
+	t.Helper()
+	w.Kops = l.asked(t)
+	l.world = w
+	l.pauseReads.Store(0)
+	if l.session == nil {
+		l.leases = awssim.New(awssim.Config{})
+		l.leases.AddBucket(stateBucket)
+		service, err := sync.New(sync.Config{Access: l.access(&l.world), Log: slog.New(slog.DiscardHandler)})
+		if err == nil {
+			l.session, err = service.OpenSession(t.Context(), c)
+		}
+		if err != nil {
+			return reconcile.Result{Err: err}
+		}
+		t.Cleanup(func() { l.session.Close(context.Background()); l.leases.Close() })
+	}
+	return l.session.Reconcile(t.Context(), c, commit, source)
 }
 
 // reconcile makes one reconcile in this life.
 func (l *life) reconcile(t testing.TB, sim *sim, c desired.Cluster, commit string) reconcile.Result {
 	t.Helper()
-	change := l.clients(t, c.Region, func(context.Context, string) error { return nil })
 	// A reconcile takes seconds of AWS's time, and on a busy computer a quarter of an hour of this clock, after
 	// which it would make nothing any more.
 	began := sim.clock.Now()
-	now := func() time.Time { return began }
-	planner := l.knowing(t, sim, c)
-	planner.Now = now
-	return reconcile.Reconciler{
-		Planner: planner,
-		NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
-			return apply.New(apply.Config{Clients: change, Cluster: c.Name, CheckPause: apply.NeverPaused, Commit: commit, Etcd: sim, Now: now})
-		},
-	}.Run(t.Context(), unhurriedly(c), commit)
+	return l.run(t, world{Etcd: sim, now: func() time.Time { return began }}, unhurriedly(c), commit, repository{})
 }
+
+const stateBucket = "state.example.com"
 
 // unhurriedly is the cluster with all the time of the world for its instances, and for its snapshots.
 func unhurriedly(c desired.Cluster) desired.Cluster {

@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"path/filepath"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -9,15 +10,32 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// judge takes out of the plan what is drift and waits for a decision.
-func (p Planner) judge(ctx context.Context, c desired.Cluster, planned *Planned) {
-	if p.Drift == nil {
-		return
+// driftTracker keeps its history in the state store, or on the local disk if this service may not write there.
+func (r *Reconciler) driftTracker(ctx context.Context, c desired.Cluster) (*drift.Tracker, error) {
+	events, err := r.cfg.Backend.Events(ctx, c)
+	if err != nil {
+		return nil, err
 	}
-	plan, report := p.Drift.Judge(c, planned.State.Facts.Marks, planned.Plan, planned.At)
-	p.Drift.Attribute(ctx, c, planned.Plan, planned.State.Bindings, &report, planned.At)
+	tracker := &drift.Tracker{Log: r.cfg.Log, Events: events, ReadOnly: r.cfg.PlanOnly}
+	if r.cfg.PlanOnly {
+		tracker.Store = drift.File(filepath.Join(r.cfg.CacheDir, "drift", c.Name+".json"))
+		return tracker, nil
+	}
+	store, err := r.cfg.Backend.ClusterStore(ctx, c)
+	tracker.Store = drift.Stored(store)
+	return tracker, err
+}
+
+// applyDriftPolicy takes the drift that must not be corrected out of the plan.
+func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planned *Planned) error {
+	if p.drift == nil || !planned.compared {
+		return nil
+	}
+	c.SecretsDigest = planned.Cluster.SecretsDigest
+	plan, report, err := p.drift.Evaluate(ctx, c, planned.State.Facts.Marks, planned.State.Bindings, planned.Plan, planned.At)
 	planned.Plan, planned.Drift = plan, &report
 	planned.Cluster.Topology = asFound(planned.Cluster.Topology, report)
+	return err
 }
 
 // asFound is what is wanted, with what drifted and waits for a decision as it is: no step waits for it.
@@ -40,19 +58,15 @@ func asFound(want topology.Topology, report drift.Report) topology.Topology {
 	return left
 }
 
-// begins takes back, before anything of new manifests happens, that others were applied to their end.
-func (p Reconciler) begins(ctx context.Context, c desired.Cluster, planned Planned) error {
-	if p.Drift == nil || c.Policy.Paused != "" || planned.Drift.Known || len(planned.Steps) == 0 || len(planned.Plan.Forbidden()) > 0 || planned.Plan.EndsCluster() {
+// markApplying records, before the first change of new manifests, that the earlier ones no longer count as applied.
+func (w work) markApplying(ctx context.Context, planned Planned) error {
+	if planned.Drift == nil || planned.Drift.Known || len(planned.Steps) == 0 {
 		return nil
 	}
-	key, err := drift.Key(c)
-	if err != nil {
-		return err
-	}
-	return p.mark(ctx, planned, drift.Before(planned.State.Facts.Marks, key))
+	return w.setAppliedTag(ctx, planned, drift.Before(planned.State.Facts.Marks, planned.Drift.Key))
 }
 
-func (p Reconciler) mark(ctx context.Context, planned Planned, value string) error {
+func (w work) setAppliedTag(ctx context.Context, planned Planned, value string) error {
 	var ids []string
 	for _, group := range drift.Groups(planned.State.Topology) {
 		ids = append(ids, planned.State.Bindings[group])
@@ -60,32 +74,22 @@ func (p Reconciler) mark(ctx context.Context, planned Planned, value string) err
 	if value == "" || len(ids) == 0 {
 		return nil
 	}
-	return p.Mark(ctx, ids, value)
+	return w.applier.MarkApplied(ctx, ids, value)
 }
 
-// learn remembers what a reconcile came to: that the manifests are applied, or how often what drifted was corrected.
-func (p Reconciler) learn(ctx context.Context, c desired.Cluster, r *Result) {
-	if p.Drift == nil {
-		return
-	}
+// recordDrift records that the manifests are fully applied, or which drift was corrected.
+func (w work) recordDrift(ctx context.Context, r *Result) {
 	var err error
-	switch report := r.Planned.Drift; {
+	switch p, report := r.Planned, r.Planned.Drift; {
+	case report == nil:
 	case len(report.Findings) > 0:
-		err = p.Drift.Corrected(c, *report, r.Report.Done(), r.Planned.At)
-	case r.Converged() && !r.Planned.Plan.EndsCluster():
-		err = p.ends(ctx, c, r.Planned)
+		err = w.tracker.RecordCorrections(ctx, *report, r.Report.Done(), p.At)
+	case r.Converged():
+		err = w.setAppliedTag(ctx, p, drift.After(p.State.Facts.Marks, drift.Groups(p.State.Topology), report.Key))
 	}
 	if err != nil {
-		r.Planned.Drift.Doubt = err.Error()
+		r.Planned.Drift.SaveError = err.Error()
 	}
-}
-
-func (p Reconciler) ends(ctx context.Context, c desired.Cluster, planned Planned) error {
-	key, err := drift.Key(c)
-	if err != nil {
-		return err
-	}
-	return p.mark(ctx, planned, drift.After(planned.State.Facts.Marks, drift.Groups(planned.State.Topology), key))
 }
 
 // blocked counts the fields that drifted and wait for a decision.

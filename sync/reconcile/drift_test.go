@@ -1,21 +1,18 @@
 package reconcile_test
 
 import (
-	"log/slog"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/reconcile/drift"
 )
 
 // newWatch is a scenario whose cluster was applied to its end, with somebody who notices drift.
 func newWatch(t *testing.T, manifest string) *scenario {
 	t.Helper()
 	n := newScenario(t, manifest)
-	n.keeper = &drift.Keeper{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}
 	n.until("it is noted that the cluster is built", time.Hour, func() bool { return n.well() && n.known() })
 	n.ids = n.last.Planned.State.Bindings
 	return n

@@ -1,15 +1,12 @@
 package reconcile_test
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/actual/history"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sync/reconcile/drift"
 )
 
 // untold are the kinds of drift of which nobody learns who made them, for their calls name nothing that is known
@@ -25,7 +22,6 @@ var untold = []string{
 
 func TestTheAuthorOfDriftIsNamed(t *testing.T) {
 	n := newWatch(t, guarded("report"))
-	n.hears(t)
 	n.sim.region.SetPrincipal("AKIDALICE", "arn:aws:iam::123456789012:user/alice")
 	us := n.operator
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIDALICE")
@@ -59,24 +55,9 @@ func TestTheAuthorOfDriftIsNamed(t *testing.T) {
 	}
 }
 
-// hears lets the keeper read CloudTrail, as the command wires it.
-func (n *scenario) hears(t *testing.T) {
-	t.Helper()
-	past := history.FromClients(n.life.clients(t, n.want.Region, nil))
-	n.keeper.Events = func(ctx context.Context, id string, since time.Time) ([]drift.Event, error) {
-		changes, err := past.Changes(ctx, id, since)
-		var events []drift.Event
-		for _, c := range changes {
-			events = append(events, drift.Event(c))
-		}
-		return events, err
-	}
-}
-
 // A correction is made before CloudTrail tells of what it corrects, and whether it may be read or not.
 func TestACloudTrailThatIsClosedHoldsNoCorrectionUp(t *testing.T) {
 	n := newWatch(t, small)
-	n.hears(t)
 	n.sim.region.SetIntercept(awssim.OnOperation("cloudtrail", "LookupEvents", awssim.Deny))
 	before := n.life.calls.ByOperation()
 	for range 3 {
@@ -87,8 +68,8 @@ func TestACloudTrailThatIsClosedHoldsNoCorrectionUp(t *testing.T) {
 	}
 	n.allow(mastersG, 22, "0.0.0.0/0")
 	n.reconcile()
-	if asked := n.life.calls.ByOperation()["LookupEvents"]; asked == 0 || n.last.Planned.Drift.Doubt != "" {
-		t.Errorf("CloudTrail was asked %d times; %s", asked, n.last.Planned.Drift.Doubt)
+	if asked := n.life.calls.ByOperation()["LookupEvents"]; asked == 0 || n.last.Planned.Drift.SaveError != "" {
+		t.Errorf("CloudTrail was asked %d times; %s", asked, n.last.Planned.Drift.SaveError)
 	}
 	n.until("it is corrected", time.Hour, n.well)
 }

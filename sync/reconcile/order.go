@@ -36,9 +36,6 @@ func (p Planner) order(ctx context.Context, planned *Planned) {
 
 // status says how the control-plane nodes are, or why that is unknown.
 func (p Planner) status(ctx context.Context, planned Planned) (seen controlplane.Status, doubt string) {
-	if p.Status == nil {
-		return seen, "there is no access to etcd"
-	}
 	seen, err := p.Status(ctx, planned.Cluster, planned.State.Bindings)
 	switch {
 	case err != nil:

@@ -1,7 +1,8 @@
 package reconcile_test
 
 import (
-	"context"
+	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -14,11 +15,16 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-var (
-	allLarge     = strings.ReplaceAll(small, "t3.medium", "m5.large")
-	errPaused    = condition.Wait(condition.Of(condition.Paused, "why", "incident"))
-	errStoreDown = condition.Wait(condition.Of(condition.AWSUnreachable, "why", "S3 is down"))
-)
+var allLarge = strings.ReplaceAll(small, "t3.medium", "m5.large")
+
+func pausedStore(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("ETag", `"1"`)
+	_, _ = io.WriteString(w, `{"pause": {"reason": "incident", "by": "ada"}}`)
+}
+
+func unreadableStore(w http.ResponseWriter, _ *http.Request) {
+	http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
+}
 
 func moreWorkers(manifest string) string {
 	return strings.Replace(manifest, "minSize: 3\n  maxSize: 6\n", "minSize: 8\n  maxSize: 12\n", 1)
@@ -106,12 +112,12 @@ func TestWorkersAreAddedWhileTheGateIsClosed(t *testing.T) {
 	urgent := moreWorkers(allLarge) + newGroup
 	n.proposes(urgent)
 	n.reconcile()
-	n.unapproved, n.checkPause = false, func(context.Context) error { return errPaused }
+	n.unapproved, n.life.latePause = false, pausedStore
 	n.commits(moreWorkers(allLarge), "more workers")
 	n.reconcile()
 	n.wantSizes(3, 3, 6)
 
-	n.checkPause = func(context.Context) error { return errStoreDown } // adding capacity is no disruption
+	n.life.latePause = unreadableStore // adding capacity is no disruption
 	n.commits(urgent, "more workers, and another group")
 	n.reconcile()
 	n.wantSizes(8, 8, 12)
@@ -175,28 +181,27 @@ func TestNoEtcdMemberIsAddedToADegradedCluster(t *testing.T) {
 // The reconcile does not know of the pause: only the check before each disruption does.
 func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 	t.Parallel()
-	for name, answer := range map[string]error{"paused": errPaused, "the store cannot be read": errStoreDown} {
+	for name, stop := range map[string]http.HandlerFunc{"paused": pausedStore, "the store cannot be read": unreadableStore} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := newScenario(t, small)
-			stop := func(context.Context) error { return answer }
 			n.commits(allLarge, "roll everything")
 			n.sim.budget = true
 			n.until("a node is being drained", time.Hour, func() bool { return n.cordoned() > 0 })
-			n.checkPause, n.sim.budget = stop, false
+			n.life.latePause, n.sim.budget = stop, false
 			n.reconciles(20)
 			n.wantVersions("2 [2]", "1 [1]", "1 [1]", "1 [1 1 1]")
 
-			n.checkPause = nil
+			n.life.latePause = nil
 			n.until("the workers are next", 2*time.Hour, func() bool { return n.versions(masterIn("b"))[0] != "1 [1]" && n.versions(masterIn("c"))[0] == "2 [2]" })
-			n.checkPause = stop
+			n.life.latePause = stop
 			n.reconciles(20)
 			n.wantVersions("2 [2]", "2 [2]", "2 [2]", "1 [1 1 1]")
 
-			n.checkPause, n.sim.budget = nil, true
+			n.life.latePause, n.sim.budget = nil, true
 			cordoned := n.cordoned()
 			n.until("a worker is being drained", time.Hour, func() bool { return n.cordoned() > cordoned })
-			n.checkPause, n.sim.budget = stop, false
+			n.life.latePause, n.sim.budget = stop, false
 			terminated := n.terminations()
 			if n.reconciles(20); n.terminations() != terminated+1 {
 				t.Errorf("%d workers were terminated, want only the drained one", n.terminations()-terminated)

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
@@ -60,10 +58,7 @@ func (k plainKops) Render(ctx context.Context, version string, r rendering.Reque
 // askPlainKops has the reconciles of this life ask it, about clusters in the bucket of the example.
 func (l *life) askPlainKops(t testing.TB, region string) {
 	t.Helper()
-	clients, bucket := l.clients(t, region, func(context.Context, string) error { return nil }), "state.example.com"
-	if _, err := clients.S3.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &bucket}); err != nil {
-		t.Fatal(err)
-	}
+	clients := l.clients(t, region, nil)
 	l.kops = bootfiles.Furnisher{
 		Renderer: plainKops{sketchtest.New(t)},
 		Stores:   kopsstore.NewBuckets(region, func(context.Context, string) (awsapi.Clients, error) { return clients, nil }),

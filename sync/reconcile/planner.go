@@ -18,34 +18,37 @@ import (
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/drift"
-	"github.com/quorate/quorate/sync/reconcile/home"
+	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
 // Observe checks the AWS resources of a cluster; it can change nothing.
 type Observe func(ctx context.Context, scope actual.Scope) (actual.State, error)
 
-// A Planner compares what a manifest wants with what AWS has.
+// A Planner compares what a manifest wants with what AWS has, and can change nothing. Only access.Provider builds one.
 type Planner struct {
 	Observe Observe
 	// Kops is asked what the cluster is.
 	Kops Kops
 	// Prices tell what a plan costs; without any it is not said.
 	Prices prices.Table
-	// Preflight is asked before a plan with changes counts as applicable; nil asks nothing.
+	// Preflight is asked before a plan with changes counts as applicable.
 	Preflight Preflight
 	// Kubernetes is nil without access to it.
 	Kubernetes Kubernetes
-	// Home knows where clusters live, so that none is taken for another, or founded again; nil knows nothing.
-	Home *home.Keeper
-	// Status is how the control plane is, by which its instances are ordered when several roll; nil
-	// without access to etcd.
-	Status Status
-	// Drift, if set, leaves out of plans what appeared after the manifests were applied and waits for a decision. Only the
-	// service has one; for a command that plans, all differences are changes.
-	Drift *drift.Keeper
+	// Identity keeps a cluster from being taken for another, or created a second time.
+	Identity *identity.Checker
+	// Store opens the cluster's folder of Quorate's state.
+	Store func(context.Context, desired.Cluster) (*state.Store, error)
+	// Status observes the control plane, and CanProbeEtcd reports whether there is a client certificate for that.
+	Status       Status
+	CanProbeEtcd bool
 	// Now is the clock by which the plan is carried out.
 	Now func() time.Time
+
+	// drift is set by the reconciler. For a command that plans, all differences are changes.
+	drift *drift.Tracker
 }
 
 // Planned is one comparison with both its sides.
@@ -57,10 +60,12 @@ type Planned struct {
 	Steps   []order.Step
 	// Status is how the control plane was seen when its instances were put in order; nil if it was not observed.
 	Status *controlplane.Status
-	// Drift tells what appeared since the manifests were applied; nil without a keeper of drift.
+	// Drift tells what appeared since the manifests were applied; nil where drift is not tracked.
 	Drift *drift.Report
-	// Home is where the cluster was seen.
-	Home home.Result
+	// Identity is where the cluster was seen.
+	Identity identity.Result
+	// PlanFailure is set by [Planner.Inspect] if the cluster was observed, but not compared with its manifests.
+	PlanFailure condition.Condition
 	// Rollout is how the instances of the plan are replaced.
 	Rollout render.Rollout
 	// Cost is zero if the planner has no prices.
@@ -71,11 +76,22 @@ type Planned struct {
 	// like, and what a rehearsal of evictions found.
 	Warnings []string
 
-	compared bool // kops took the manifests, so that State has the state store, too
+	accepted desired.Settings // the last accepted ones; zero if there are none
+	compared bool             // kops took the manifests, so that State has the state store, too
 }
 
-// Plan observes AWS and plans. It makes describing calls and dry runs only.
+// Plan observes AWS and plans. It makes describing calls and dry runs only. Manifests that kops refuses give a plan with
+// forbidden changes, and no error.
 func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
+	planned, err := p.plan(ctx, c)
+	if err != nil {
+		return Planned{}, err
+	}
+	return planned, nil
+}
+
+// plan returns, with an error, the state of AWS if that was observed and is of the right cluster.
+func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	at := p.Now()
 	c, err := p.sketch(ctx, c)
 	if refusal, is := errors.AsType[bootfiles.RefusalError](err); is {
@@ -88,39 +104,47 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	if err != nil {
 		return Planned{}, fmt.Errorf("observe %s: %w", c.Name, err)
 	}
-	seen, err := p.Home.Check(ctx, c, state)
+	seen, err := p.Identity.Check(ctx, c, state)
+	if err != nil {
+		return Planned{}, err
+	}
+	stored, err := p.loadStored(ctx, c)
 	if err != nil {
 		return Planned{}, err
 	}
 	c = c.Found(state.Topology)
 	known := p.nodes(ctx, c, state.Instances)
 	state.Instances = known.versions(state.Instances)
-	marked := map[string]bool{} // whose nodes ask to be replaced
-	for instance, node := range known.known {
-		marked[instance] = node.Marked
-	}
-	planned, err := p.compare(ctx, c, state, at, marked)
+	planned, err := p.compare(ctx, c, state, at, known.marked())
+	planned.Identity, planned.accepted, planned.Cluster.Policy.Paused = seen, stored.accepted, stored.paused(c.Policy.Paused)
 	if err != nil {
-		return Planned{}, err
+		return planned, err
 	}
-	planned.Home = seen
+	err = p.refine(ctx, c, &planned, known)
+	return planned, err
+}
+
+// refine adds what policies and AWS have against a plan, and puts its steps in order.
+func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned, known nodes) error {
 	if planned.compared {
-		planned.Plan.Relax(planned.Cluster.Topology, c.Rolling, seen.Home.Rolling)
+		planned.Plan.Relax(planned.Cluster.Topology, c.Rolling, planned.accepted.Rolling)
 	}
-	for ref, why := range seen.Refused {
+	for ref, why := range planned.Identity.Refused {
 		planned.Plan.Refuse(ref, why)
 	}
-	p.judge(ctx, c, &planned)
-	if err := p.preflight(ctx, &planned); err != nil {
-		return Planned{}, err
+	if err := p.applyDriftPolicy(ctx, c, planned); err != nil {
+		return err
 	}
-	p.order(ctx, &planned)
-	planned.Rollout = rollout(planned)
+	if err := p.preflight(ctx, planned); err != nil {
+		return err
+	}
+	p.order(ctx, planned)
+	planned.Rollout = rollout(*planned)
 	if len(p.Prices.Regions) > 0 {
-		planned.Cost = p.Prices.Compare(c.Region, planned.leadsTo(), state.Topology, kept(planned.Plan), state.Instances)
+		planned.Cost = p.Prices.Compare(c.Region, planned.leadsTo(), planned.State.Topology, kept(planned.Plan), planned.State.Instances)
 	}
-	planned.Warnings = append(planned.Warnings, p.rehearse(ctx, planned, known)...)
-	return planned, nil
+	planned.Warnings = append(planned.Warnings, p.rehearse(ctx, *planned, known)...)
+	return nil
 }
 
 // observe asks AWS a second time if a cluster that has etcd volumes lacks something. One list that is wrongly empty would

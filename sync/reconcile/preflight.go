@@ -16,7 +16,7 @@ type Preflight func(ctx context.Context, in preflight.Input) (preflight.Findings
 // changes is not asked about.
 func (p Planner) preflight(ctx context.Context, planned *Planned) error {
 	in := preflight.Input{Cluster: planned.Cluster.Name, Region: planned.Cluster.Region, Changes: coming(planned.Plan), Want: planned.Cluster.Topology, Have: planned.State}
-	if p.Preflight == nil || len(in.Changes) == 0 {
+	if len(in.Changes) == 0 {
 		return nil
 	}
 	found, err := p.Preflight(ctx, in)

@@ -2,109 +2,194 @@ package reconcile
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/approval/rules"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/state"
 )
 
-// Applier carries out one plan; apply.Applier does.
+// A Backend connects to clusters; access.Provider is the one.
+type Backend interface {
+	// Planner reads a cluster, and Applier changes it for as long as the lease is held.
+	Planner(ctx context.Context, c desired.Cluster) (Planner, error)
+	Applier(ctx context.Context, c desired.Cluster, commit string, l *lease.Lease) (Applier, error)
+	// ClusterStore is the cluster's folder of Quorate's state.
+	ClusterStore(ctx context.Context, c desired.Cluster) (*state.Store, error)
+	// Events says who changed the cluster's resources.
+	Events(ctx context.Context, c desired.Cluster) (drift.Events, error)
+}
+
+// Applier changes a cluster; [apply.Applier] does.
 type Applier interface {
 	Run(ctx context.Context, in apply.Input) apply.Report
+	Recover(ctx context.Context, in apply.Input) apply.Report
+	MarkApplied(ctx context.Context, ids []string, value string) error
 }
 
-// A Reconciler takes one cluster one step closer to its manifest.
-type Reconciler struct {
-	Planner
-	// NewApplier makes what carries out a plan, for the cluster at the commit. Who only plans has none.
-	NewApplier func(c desired.Cluster, commit string) Applier
-	// Progress, if set, hears each outcome as it comes.
-	Progress func(cluster string, o apply.Outcome)
-	// OnPlan, if set, hears the plan before anything of it happens.
+// Config is what a [Reconciler] needs. All references are required.
+type Config struct {
+	Backend Backend
+	// PlanOnly is for a service that never changes anything. CacheDir is where it keeps its drift history.
+	PlanOnly bool
+	CacheDir string
+	// OnPlan gets the plan before any of it is carried out, and OnStep each outcome, from several goroutines.
 	OnPlan func(Planned)
-	// Decision, if set, decides whether a plan may be carried out now, as far as the approval rules go; one that may
-	// not comes to its next safe point. promotion.Promotion.Decide does.
-	Decision func(ctx context.Context, r promotion.Request) promotion.Decision
-	// Begin, if set, notes durably what is about to be done. Nothing happens if it cannot.
-	Begin func(r Result, commit string) error
-	// Mark writes [topology.TagApplied] on resources, given by their AWS ids; apply.Applier.MarkApplied does. A reconcile
-	// with Drift needs it.
-	Mark func(ctx context.Context, ids []string, value string) error
+	OnStep func(cluster string, o apply.Outcome)
+	Log    *slog.Logger
 }
 
-// Run observes, plans, and carries out what can be carried out now.
-func (p Reconciler) Run(ctx context.Context, c desired.Cluster, commit string) Result {
-	planned, err := p.Plan(ctx, c)
-	if err != nil {
-		return Result{Err: err}
+// A Reconciler takes clusters one step closer to their manifests. It keeps no state, and is safe for concurrent use.
+type Reconciler struct{ cfg Config }
+
+// New is called by sync.New, and by nothing else.
+func New(cfg Config) (*Reconciler, error) {
+	if cfg.Backend == nil || cfg.OnPlan == nil || cfg.OnStep == nil || cfg.Log == nil {
+		return nil, errors.New("reconcile.Config needs Backend, OnPlan, OnStep and Log")
 	}
-	if p.OnPlan != nil {
-		p.OnPlan(planned)
+	return &Reconciler{cfg}, nil
+}
+
+// A Request asks for one reconcile.
+type Request struct {
+	Cluster desired.Cluster
+	Commit  string
+	Source  Source
+	// Lease is the cluster's. Without one nothing is changed.
+	Lease *lease.Lease
+	// Skip, if set, is why nothing can be planned, and becomes [Result.Err]. Cluster then needs only a name, a region
+	// and a configBase: its last accepted settings apply.
+	Skip error
+}
+
+// Run observes and plans, decides the mode, and does what that allows. If there is no plan, the cluster is still
+// observed and repaired.
+func (r *Reconciler) Run(ctx context.Context, req Request) Result {
+	result := Result{Err: req.Skip}
+	var w work
+	if result.Err == nil {
+		w, result = r.plan(ctx, req)
 	}
-	if p.NewApplier == nil {
-		return Result{Planned: planned, Decision: onlyPlanned(planned), Report: p.health(ctx, planned)}
-	}
-	result := Result{Planned: planned, Decision: p.ask(ctx, c, commit, planned)}
-	proceeds := !result.BlockedByRules() && c.Policy.Paused == "" && len(planned.Plan.Forbidden()) == 0
-	if err := p.Home.Save(ctx, c, planned.Home, proceeds); err != nil {
-		return Result{Err: fmt.Errorf("nothing was changed, for it could not be noted where the cluster lives: %w", err)}
-	}
-	if err := p.note(result, commit); err != nil {
-		return Result{Err: fmt.Errorf("nothing was changed, for it could not be noted: %w", err)}
-	}
-	in := planned.Input(c)
-	if result.BlockedByRules() {
-		if planned.Plan.EndsCluster() && !planned.Home.DeletionBegan() {
-			in = p.asItIs(ctx, c, in)
+	writable := req.Lease != nil && !r.cfg.PlanOnly
+	result.Mode, result.Hold = decideMode(result, writable)
+	if result.Err == nil && result.Mode != PlanOnly {
+		if result.Err = w.prepare(ctx, result); result.Err != nil {
+			result.Mode, result.Hold = decideMode(result, writable)
 		}
-		in.Paused = result.Decision.Reason
-	} else if err := p.begins(ctx, c, planned); err != nil {
-		return Result{Err: fmt.Errorf("nothing was changed, for it could not be noted that other manifests begin: %w", err)}
 	}
-	if p.Progress != nil {
-		in.Progress = func(o apply.Outcome) { p.Progress(c.Name, o) }
+	switch usable := result.Err == nil && result.Planned.compared; {
+	case result.Err != nil && ctx.Err() != nil:
+	case result.Mode.Proceeds(), result.Mode == FinishInFlight && usable:
+		w.apply(ctx, &result)
+	case usable:
+		result.Report = w.planner.observeControlPlane(ctx, result.Planned)
+	default:
+		planned, report, err := r.runWithoutPlan(ctx, req, result.Mode)
+		result.addHealth(planned, report)
+		if err != nil && ctx.Err() == nil && !errors.Is(result.Err, lease.ErrHeld) {
+			r.cfg.Log.Warn("cannot check or repair the cluster", "cluster", req.Cluster.Name, "error", apply.ReasonOf(err).String())
+		}
 	}
-	result.Report = p.NewApplier(c, commit).Run(ctx, in)
-	p.learn(ctx, c, &result)
 	return result
 }
 
-// asItIs is the input for a cluster whose deletion waits: no step, and all that repairs go by. The plan of a deletion lacks
-// the state store, so its own input repairs nothing; it is returned if the cluster cannot be observed in full.
-func (p Reconciler) asItIs(ctx context.Context, c desired.Cluster, deletion apply.Input) apply.Input {
-	c.Policy.Deletion, p.Drift, p.Preflight = false, nil, nil
-	planned, err := p.Plan(ctx, c)
-	in := planned.Input(c)
-	if err != nil || !in.Recover {
-		return deletion
+// addHealth adds what was observed without a plan. A plan that was made and not carried out stays.
+func (r *Result) addHealth(observed Planned, report apply.Report) {
+	r.Report = report
+	if r.Planned.State.Topology.Len() == 0 && observed.Cluster.Name != "" && !r.Planned.Plan.EndsCluster() {
+		r.Planned.Cluster, r.Planned.State, r.Planned.At = observed.Cluster, observed.State, observed.At
 	}
-	in.Plan, in.Steps = diff.Plan{}, nil
-	return in
 }
 
-// note has what the plan may change from now on written down. A reconcile that leaves no trace must not happen.
-func (p Reconciler) note(r Result, commit string) error {
-	if p.Begin == nil || len(r.Planned.Steps) == 0 || len(r.Planned.Plan.Forbidden()) > 0 {
-		return nil
-	}
-	return p.Begin(r, commit)
+// work is one reconcile that has a plan.
+type work struct {
+	Request
+	cfg     Config
+	planner Planner
+	// applier is nil without a lease, and tracker for a source that has no drift.
+	applier Applier
+	tracker *drift.Tracker
 }
 
-// health is the control plane as a service sees it that only plans.
-func (p Reconciler) health(ctx context.Context, planned Planned) apply.Report {
-	if p.Status == nil || len(topology.ControlPlaneGroups(planned.State.Topology)) == 0 {
-		return apply.Report{}
+// plan is the lower path of a reconcile. A panic in it becomes the result's error.
+func (r *Reconciler) plan(ctx context.Context, req Request) (w work, result Result) {
+	defer condition.Recover(&result.Err)
+	if r.cfg.PlanOnly {
+		req.Cluster.Policy.Drift = desired.DriftPolicy(desired.ReportDrift)
 	}
-	seen, err := p.Status(ctx, planned.Cluster, planned.State.Bindings)
-	if err != nil {
-		return apply.Report{} // pages keep the last observation, with its time
+	if w, result.Err = r.connect(ctx, req); result.Err != nil {
+		return w, result
 	}
-	return apply.Report{Status: &seen, Etcd: seen.Quorum()}
+	if result.Planned, result.Err = w.planner.Plan(ctx, req.Cluster); result.Err != nil {
+		return w, result
+	}
+	r.cfg.OnPlan(result.Planned)
+	if w.applier == nil {
+		result.Decision = onlyPlanned(result.Planned)
+	} else {
+		result.Decision = evaluateRules(ctx, req, result.Planned)
+	}
+	return w, result
+}
+
+func (r *Reconciler) connect(ctx context.Context, req Request) (w work, err error) {
+	w = work{Request: req, cfg: r.cfg}
+	if w.planner, err = r.cfg.Backend.Planner(ctx, req.Cluster); err != nil {
+		return w, err
+	}
+	w.planner.Identity.Audited = req.Source.AuditedIdentity
+	if req.Source.TracksDrift() {
+		if w.tracker, err = r.driftTracker(ctx, req.Cluster); err != nil {
+			return w, err
+		}
+		w.planner.drift = w.tracker
+	}
+	if req.Lease != nil && !r.cfg.PlanOnly {
+		w.applier, err = r.cfg.Backend.Applier(ctx, req.Cluster, req.Commit, req.Lease)
+	}
+	return w, err
+}
+
+// prepare writes what must be on record before anything is changed.
+func (w work) prepare(ctx context.Context, r Result) error {
+	if !r.Planned.compared && !r.Planned.Plan.EndsCluster() {
+		return nil // kops refused the manifests
+	}
+	if err := w.planner.Identity.Save(ctx, w.Cluster, r.Planned.Identity, r.Mode.Proceeds()); err != nil {
+		return fmt.Errorf("nothing was changed: cannot save the cluster's identity: %w", err)
+	}
+	if err := w.planner.saveSettings(ctx, w.Cluster, r.Planned, r.Mode); err != nil {
+		return fmt.Errorf("nothing was changed: cannot save the cluster's settings: %w", err)
+	}
+	if len(r.Planned.Steps) > 0 && len(r.Planned.Plan.Forbidden()) == 0 {
+		if err := w.Source.RecordStart(r, w.Commit); err != nil {
+			return fmt.Errorf("nothing was changed: cannot write the audit record: %w", err)
+		}
+	}
+	if r.Mode == Apply {
+		if err := w.markApplying(ctx, r.Planned); err != nil {
+			return fmt.Errorf("nothing was changed: cannot record that new manifests are being applied: %w", err)
+		}
+	}
+	return nil
+}
+
+// apply runs the plan. In FinishInFlight mode, only what an earlier reconcile started goes on.
+func (w work) apply(ctx context.Context, r *Result) {
+	in := r.Planned.Input(w.Cluster)
+	if r.BlockedByRules() {
+		in.Paused = r.Hold
+	}
+	in.Progress = func(o apply.Outcome) { w.cfg.OnStep(w.Cluster.Name, o) }
+	r.Report = w.applier.Run(ctx, in)
+	w.recordDrift(ctx, r)
 }
 
 // onlyPlanned keeps a plan from being carried out; nil if there is nothing that could be.
@@ -115,16 +200,12 @@ func onlyPlanned(p Planned) *promotion.Decision {
 	return &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.OnlyPlanned, "plan", p.upgradeStepText()+p.Render().Summary())}}
 }
 
-// Input is what a run is about that carries out the plan, or only observes as one would. The cluster is the one of
-// the manifest, which the plan may reach in several upgrade steps.
+// Input is what an applier needs to carry out the plan, or a watcher to say what it would do. The cluster is that of the
+// manifests, which the plan may reach in several upgrade steps.
 func (p Planned) Input(c desired.Cluster) apply.Input {
-	var paused condition.Condition
-	if c.Policy.Paused != "" {
-		paused = condition.Of(condition.Paused, "why", c.Policy.Paused)
-	}
 	return apply.Input{
-		Plan: p.Plan, Steps: p.Steps, Recover: p.compared && len(p.Home.Refused) == 0, Want: p.Cluster.Topology, Have: p.State.Topology,
-		Bindings: p.State.Bindings, Instances: p.State.Instances, Rolling: p.Cluster.Rolling, Approved: p.Home.Home.Rolling,
-		Marks: p.State.Facts.Marks, Status: p.Status, Observed: p.At, Digest: c.Digest, Paused: paused,
+		Plan: p.Plan, Steps: p.Steps, Want: p.Cluster.Topology, Have: p.State.Topology,
+		Bindings: p.State.Bindings, Instances: p.State.Instances, Rolling: p.Cluster.Rolling, Approved: p.accepted.Rolling,
+		Marks: p.State.Facts.Marks, Status: p.Status, Observed: p.At, Digest: c.Digest, Paused: p.pause(),
 	}
 }

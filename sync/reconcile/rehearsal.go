@@ -41,6 +41,15 @@ func (p Planner) nodes(ctx context.Context, c desired.Cluster, instances []topol
 	return nodes{known, err}
 }
 
+// marked says by instance id which nodes ask to be replaced.
+func (n nodes) marked() map[string]bool {
+	marked := map[string]bool{}
+	for instance, node := range n.known {
+		marked[instance] = node.Marked
+	}
+	return marked
+}
+
 // versions fills in which Kubernetes an instance runs where its template does not tell.
 func (n nodes) versions(instances []topology.Instance) []topology.Instance {
 	instances = slices.Clone(instances)

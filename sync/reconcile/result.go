@@ -19,9 +19,16 @@ type Result struct {
 	Report  apply.Report
 	// Decision is what the rules said of the plan; nil if they were not asked.
 	Decision *promotion.Decision
-	// Err is set if the reconcile could not observe AWS; nothing was changed then.
+	// Mode is what the reconcile was allowed to do, and Hold why that was not to carry out the plan.
+	Mode Mode
+	Hold condition.Condition
+	// Err is why there is no plan, or why it could not be started. Report may still have health and repairs.
 	Err error
 }
+
+// HealthKnown reports that this reconcile observed the control plane. Otherwise its health is unknown, whatever an
+// earlier reconcile saw.
+func (r Result) HealthKnown() bool { return r.Report.Status != nil }
 
 // Converged reports that AWS is what the manifest says, and works.
 func (r Result) Converged() bool { return r.settled() && r.Planned.blocked() == 0 }
@@ -83,9 +90,11 @@ func (r Result) Why() condition.Condition {
 	case r.Err != nil:
 		return apply.ReasonOf(r.Err)
 	case len(forbidden) > 0:
-		return forbidden[0].Reason.On(forbidden[0].Ref).Prefix(forbidden[0].Ref.String() + ": ")
+		return refusal(forbidden[0])
 	case r.BlockedByRules() && r.Report.State() != apply.Failed:
 		why = r.whyBlocked()
+	case r.deletionPaused():
+		return r.Hold
 	}
 	if len(blocks) == 0 || r.Report.State() != apply.Waiting {
 		return why
@@ -93,8 +102,16 @@ func (r Result) Why() condition.Condition {
 	return condition.Of(condition.LeftoversInTheWay, "leftovers", printable.Some(blocks, 3, "; "), "then", why)
 }
 
-// Blockers keep changes from being made, and only a service knows them: its rules, and drift that waits for a decision.
+// deletionPaused reports that a pause keeps a deletion from starting or going on.
+func (r Result) deletionPaused() bool {
+	return r.Hold.Code == condition.Paused && r.Planned.Plan.EndsCluster() && !r.Planned.Gone()
+}
+
+// Blockers keep changes from being made: a pause, the rules, and drift that waits for a decision.
 func (r Result) Blockers() (all []condition.Condition) {
+	if pause := r.Planned.pause(); pause.Code != "" {
+		all = append(all, pause)
+	}
 	if r.BlockedByRules() {
 		all = append(all, r.whyBlocked())
 	}

@@ -128,19 +128,16 @@ func TestKubernetesWorkersAreDrainedBeforeTheyGo(t *testing.T) {
 		return err == nil && d.Status.ReadyReplicas == replicas, err
 	})
 
-	want, change := clusterOf(t, sixLarge), newOperator(t, sim)
+	want := clusterOf(t, sixLarge)
 	l := &life{region: sim.region}
 	rehearse(t, k8s, l.planner(t, want), want)
 
 	ctx, stop := context.WithCancel(t.Context())
 	least := make(chan int, 1)
 	go func() { least <- k8s.FewestRunning(ctx, "default", "web", replicas) }()
-	reconcile := reconcile.Reconciler{Planner: l.planner(t, want), NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
-		return apply.New(apply.Config{Clients: change.Clients, Cluster: c.Name, CheckPause: apply.NeverPaused, Commit: commit, Etcd: sim, Nodes: kube.New(k8s.Client, nil)})
-	}}
 	said := map[string]bool{}
 	k8s.Await(t, "the workers are replaced", func(ctx context.Context) (bool, error) {
-		result := reconcile.Run(ctx, want, "large")
+		result := l.run(t, world{Etcd: sim, nodes: kube.New(k8s.Client, nil), now: time.Now}, want, "large", repository{})
 		for _, o := range result.Report.Outcomes {
 			if strings.Contains(o.Reason.String(), "The disruption budget web needs 11 healthy pods") {
 				said["budget"] = true

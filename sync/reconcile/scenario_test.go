@@ -14,12 +14,10 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -38,14 +36,12 @@ type scenario struct {
 	last reconcile.Result
 	// stranger is an instance that is nobody's.
 	stranger string
-	// keeper is nil where drift is not told from commits.
-	keeper *drift.Keeper
+	// failing is set while reconciles are expected to have no plan.
+	failing bool
 	// outside is set for a service that has no access to Kubernetes.
 	outside bool
 	// unapproved makes the rules block every plan.
 	unapproved bool
-	// checkPause, if set, is the state store's answer before each new disruption.
-	checkPause func(context.Context) error
 	// ids are those of what the cluster was made of.
 	ids topology.Bindings
 }
@@ -92,27 +88,12 @@ func (n *scenario) minute() {
 
 func (n *scenario) reconcile() {
 	n.Helper()
-	change := n.life.clients(n, n.want.Region, func(context.Context, string) error { return nil })
-	config := apply.Config{Clients: change, Cluster: n.want.Name, CheckPause: apply.NeverPaused, Commit: n.commit, Etcd: n.sim, Now: n.clock.Now, Nodes: n.sim}
-	if n.checkPause != nil {
-		config.CheckPause = n.checkPause
-	}
+	w := world{Etcd: n.sim, nodes: n.sim, now: n.clock.Now}
 	if n.outside {
-		config.Nodes = nil
+		w.nodes = nil
 	}
-	applier := apply.New(config)
-	planner := n.life.knowing(n, n.sim, n.want)
-	planner.Drift = n.keeper
-	reconciler := reconcile.Reconciler{
-		Planner:    planner,
-		NewApplier: func(desired.Cluster, string) reconcile.Applier { return applier },
-		Mark:       applier.MarkApplied,
-	}
-	if n.unapproved {
-		reconciler.Decision = notApproved
-	}
-	n.last = reconciler.Run(n.Context(), n.want, n.commit)
-	if n.last.Err != nil && !n.life.killed.Load() {
+	n.last = n.life.run(n.TB, w, n.want, n.commit, repository{unapproved: n.unapproved})
+	if n.last.Err != nil && !n.life.killed.Load() && !n.failing {
 		n.Fatalf("pass: %v", n.last.Err)
 	}
 	reason := n.last.Report.Reason()

@@ -71,6 +71,7 @@ func newSimAt(t testing.TB, clock awssim.Clock) *sim {
 	g := &sim{clock: clock, network: network, release: release, up: map[string]netip.Addr{}, workers: map[string]bool{}, fewest: -1, smallest: 3, looks: map[string]int{}, booted: map[string]bool{}, draining: map[string]time.Time{}, starting: map[string]bool{}}
 	g.region = awssim.New(awssim.Config{Clock: g.clock, Dir: t.TempDir(), Network: g.network, Boot: g.boot})
 	t.Cleanup(g.close)
+	g.region.AddBucket(stateBucket)
 	if err := g.region.AddHostedZone("example.com"); err != nil {
 		t.Fatal(err)
 	}

@@ -27,6 +27,8 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 	switch state := r.Report.State(); {
 	case errors.Is(r.Err, lease.ErrHeld):
 		return commitstatus.Pending, commitstatus.Describe(why.Prefix("waiting: "))
+	case r.Err != nil && why.Code == condition.ManifestInvalid:
+		return commitstatus.Failure, commitstatus.Describe(why)
 	case r.Err != nil:
 		return commitstatus.Error, commitstatus.Describe(why)
 	case len(r.Planned.Plan.Forbidden()) > 0:
@@ -40,7 +42,7 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 		return commitstatus.Error, commitstatus.Describe(why)
 	case state == apply.Waiting && r.NeedsAction():
 		return commitstatus.Failure, commitstatus.Describe(why)
-	case state == apply.Waiting:
+	case state == apply.Waiting, r.deletionPaused():
 		return commitstatus.Pending, r.waiting(waited)
 	}
 	return r.Planned.done()

@@ -3,10 +3,10 @@ package reconcile_test
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,21 +19,15 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/giteatest"
-	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/approval"
-	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/hosts/webhook"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/review"
 )
 
 const (
@@ -51,10 +45,6 @@ type story struct {
 	sim                *sim
 	life               *life
 	repository, folder string
-
-	stream  *schedule.Schedule
-	trail   *audit.Log
-	reviews *review.Service
 }
 
 func newStory(t testing.TB) *story {
@@ -76,81 +66,48 @@ func (s *story) must(err error) {
 	}
 }
 
-// serve wires the service as the command does, with the sim in place of AWS and the instances.
+// serve runs the service, with the sim in place of AWS and the instances, and has Gitea send it webhooks.
 func (s *story) serve() {
 	s.Helper()
-	quiet := slog.New(slog.DiscardHandler)
-	open := func(dir string) *gitrepo.Repo {
-		repo, err := gitrepo.Open(gitrepo.Config{URL: s.repository, Dir: filepath.Join(s.folder, dir), Auth: gitrepo.Auth{Token: s.robot.Token}})
-		s.must(err)
-		return repo
-	}
-	repo := open("git")
-	token := filepath.Join(s.folder, "token")
-	s.must(os.WriteFile(token, []byte(s.robot.Token), 0o600))
-	at, err := host.Open(host.Config{Repository: s.repository, Kind: host.Gitea, TokenFile: token})
-	s.must(err)
-	spool, err := commitstatus.NewSpool(statetest.Document(s, filepath.Join(s.folder, "statuses.json")), at)
-	s.must(err)
-	s.trail, err = audit.Open(audit.Config{State: statetest.Document(s, filepath.Join(s.folder, "audit.json")), Version: "test", Holder: "test/1", Tampered: func(audit.Finding) {}, Write: func(ctx context.Context, change func(audit.Tree) error) error {
-		return repo.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
-	}})
-	s.must(err)
-	s.stream, err = schedule.New(schedule.Config{Poll: time.Hour, Drift: "@every 1s", DriftJitter: time.Millisecond, Soon: 20 * time.Millisecond, FirstRetry: 100 * time.Millisecond})
-	s.must(err)
-	approvals, err := approval.Open(statetest.Document(s, filepath.Join(s.folder, "approvals.json")))
-	s.must(err)
-	s.reviews, err = review.New(review.Config{
-		Host: at, Repository: open("proposals"), Branch: "main", Poster: spool, Approvals: approvals, State: statetest.Document(s, filepath.Join(s.folder, "pull-requests.json")), Poll: time.Hour, Log: quiet,
-		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
-		Rules:     func(string) []desired.Problem { return nil },
-		OnCommand: func(string) {}, Audit: func(context.Context, review.Command) error { return nil }, Show: func(review.Page) (string, string) { return "", "" },
-		Pending: func() []commitstatus.Status { return nil }, Explain: func(context.Context, desired.Cluster) (string, error) { return "", nil },
-		Plan: func(ctx context.Context, c desired.Cluster, _ bool) (reconcile.Planned, error) {
-			return s.life.knowing(s, s.sim, c).Plan(ctx, c)
+	token, secret := filepath.Join(s.folder, "token"), filepath.Join(s.folder, "secret")
+	s.must(errors.Join(os.WriteFile(token, []byte(s.robot.Token), 0o600), os.WriteFile(secret, []byte(storySecret), 0o600)))
+	hooks, polled := make(chan string, 1), make(chan struct{})
+	firstPoll := gosync.OnceFunc(func() { close(polled) })
+	service, err := sync.New(sync.Config{
+		Repository: repositories.Repository{
+			Git:  gitrepo.Config{URL: s.repository, Auth: gitrepo.Auth{Token: s.robot.Token}},
+			Host: host.Config{Kind: host.Gitea, TokenFile: token}, WebhookSecretFile: secret,
 		},
+		Schedule: schedule.Config{Poll: time.Hour, Drift: "@every 1s", DriftJitter: time.Millisecond, Soon: 20 * time.Millisecond, FirstRetry: 100 * time.Millisecond},
+		StateDir: filepath.Join(s.folder, "state"), WebhookAddress: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler),
+		Access:       s.life.access(&world{Kops: unhurriedKops{s.life.asked(s)}, Etcd: s.sim, now: s.sim.clock.Now}),
+		PullRequests: sync.PullRequestConfig{MaxAge: 15 * time.Minute, MaxClusters: 20},
+		Listeners:    sync.Listeners{OnListenWebhooks: func(url string) { hooks <- url }, OnPoll: func(string, error) { firstPoll() }},
 	})
 	s.must(err)
-	service := sync.NewLoop(alone(sync.LoopConfig{
-		Repository: repo, Poster: spool, Auditor: s.trail, Schedule: s.stream, Log: quiet,
-		Promotion: promotion.New(promotion.Config{History: repo, Branch: "main", State: statetest.Document(s, filepath.Join(s.folder, "promotion.json")), Log: quiet}),
-		Run:       s.reconcile, Plan: func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
-			return s.life.knowing(s, s.sim, c).Plan(ctx, c)
-		},
-	}))
-	s.hear(quiet)
 	ctx, stop := context.WithCancel(s.Context())
-	var tasks gosync.WaitGroup
-	tasks.Go(func() { service.Run(ctx) })
-	tasks.Go(func() { s.reviews.Run(ctx) })
-	s.Cleanup(func() { stop(); tasks.Wait() })
+	var task gosync.WaitGroup
+	task.Go(func() {
+		defer firstPoll()
+		if err := service.Run(ctx); err != nil {
+			s.Error(err)
+		}
+	})
+	s.Cleanup(func() { stop(); task.Wait() })
+	<-polled
+	s.sendWebhooks(<-hooks)
 }
 
-// reconcile is that of the life, on the record.
-func (s *story) reconcile(ctx context.Context, c desired.Cluster, commit string) reconcile.Result {
-	change := s.life.clients(s, c.Region, func(context.Context, string) error { return nil })
-	return reconcile.Reconciler{
-		Planner: s.life.knowing(s, s.sim, c), Begin: sync.Begin(s.trail, func(string) (string, error) { return "", nil }),
-		NewApplier: func(c desired.Cluster, commit string) reconcile.Applier {
-			return apply.New(apply.Config{Clients: change, Cluster: c.Name, CheckPause: apply.NeverPaused, Commit: commit, Etcd: s.sim, Now: s.sim.clock.Now})
-		},
-	}.Run(ctx, unhurriedly(c), commit)
+// unhurriedKops gives instances and snapshots all the time of the world; see unhurriedly.
+type unhurriedKops struct{ reconcile.Kops }
+
+func (k unhurriedKops) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
+	return k.Kops.Sketch(ctx, unhurriedly(c))
 }
 
-// hear lets Gitea tell the service what happens.
-func (s *story) hear(log *slog.Logger) {
-	server := httptest.NewServer(webhook.New(webhook.Config{
-		Kind: host.Gitea, Repository: storyRepository, Log: log, Secret: func() (string, error) { return storySecret, nil },
-		Deliver: func(e host.Heard) {
-			if e.Ref == "refs/heads/main" {
-				s.stream.Wake("")
-			}
-			s.reviews.Hear(e)
-		},
-	}))
-	s.Cleanup(server.Close)
+func (s *story) sendWebhooks(url string) {
 	s.robot.Do(s, http.MethodPost, "/repos/"+storyRepository+"/hooks", map[string]any{
-		"type": "gitea", "active": true, "config": map[string]string{"url": server.URL, "content_type": "json", "secret": storySecret},
+		"type": "gitea", "active": true, "config": map[string]string{"url": url, "content_type": "json", "secret": storySecret},
 		"events": []string{"push", "pull_request", "pull_request_sync", "pull_request_comment", "issue_comment", "pull_request_review_approved"},
 	}, nil)
 }

@@ -166,8 +166,6 @@ func TestAnUnapprovedCommitThatBeganNothingDoesNotWaitForEtcd(t *testing.T) {
 func recording(t *testing.T, manifest string) *scenario {
 	t.Helper()
 	n := newScenario(t, manifest)
-	n.sim.region.AddBucket("state.example.com")
-	n.life.atHome(t, "123456789012", n.life)
 	n.reconciles(1)
 	return n
 }

@@ -1,17 +1,19 @@
 package reconcile_test
 
 import (
+	"log/slog"
 	"slices"
 	"strings"
 	gosync "sync"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/sync"
+
 	"github.com/aws/aws-sdk-go-v2/aws"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -142,12 +144,15 @@ func TestABrokenControlPlaneNodeIsEndedByTheStepsOfARoll(t *testing.T) {
 func TestAServiceThatOnlyPlansReportsQuorumAndItsLoss(t *testing.T) {
 	t.Parallel()
 	n := newScenario(t, small)
-	planning := reconcile.Reconciler{Planner: n.life.knowing(t, n.sim, n.want)}
-	if r := planning.Run(t.Context(), n.want, n.commit).Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 3 || len(r.Status.Nodes) != 3 {
+	service, err := sync.New(sync.Config{PlanOnly: true, StateDir: t.TempDir(), Access: n.life.access(&n.life.world), Log: slog.New(slog.DiscardHandler)})
+	n.must(err)
+	planning, err := service.OpenSession(t.Context(), n.want)
+	n.must(err)
+	if r := planning.Reconcile(t.Context(), n.want, n.commit, repository{}).Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 3 || len(r.Status.Nodes) != 3 {
 		t.Errorf("a healthy cluster is reported as %+v", r)
 	}
 	n.cutOff("a", "b", "c")
-	if r := planning.Run(t.Context(), n.want, n.commit).Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 0 {
+	if r := planning.Reconcile(t.Context(), n.want, n.commit, repository{}).Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 0 {
 		t.Errorf("a cluster without a healthy member is reported as %+v", r)
 	}
 }

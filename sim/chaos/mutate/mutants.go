@@ -39,7 +39,9 @@ func script(name string) []string { return test(scriptPackage, "^TestScript$/^"+
 var ring = []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "gate", "-seeds", "40", "-at-once", "8", "-stop"}
 
 // mutants are at least one for each rule.
-func mutants() []mutant { return slices.Concat(ofRolls(), ofPermits(), ofBeliefs(), ofTheService(), rules()) }
+func mutants() []mutant {
+	return slices.Concat(ofRolls(), ofPermits(), ofBeliefs(), ofTheService(), rules())
+}
 
 func ofRolls() []mutant {
 	return []mutant{
@@ -119,13 +121,13 @@ func ofBeliefs() []mutant {
 		// Absence needs proof, and unknown is neither healthy nor unhealthy.
 		{"what is not shown is not believed to be gone", scene("AWS answers with nothing"), []edit{
 			{"internal/awsapi/incomplete.go", "err == nil && incomplete(", "err == nil && !MISSING && incomplete("},
-			{"sync/reconcile/home/check.go", "\tif k == nil || c.ConfigBase == \"\" {", "\tif k == nil || c.ConfigBase == \"\" || MISSING {"},
+			{"sync/reconcile/identity/check.go", "\tif c.ConfigBase == \"\" {", "\tif c.ConfigBase == \"\" || MISSING {"},
 		}},
 		{"a volume that was there is not made again", scene("somebody deletes the volume"), []edit{
-			{"sync/reconcile/home/check.go", "\tcase known.Deleting:", "\tcase known.Deleting, MISSING:"},
+			{"sync/reconcile/identity/check.go", "\tcase known.Deleting:", "\tcase known.Deleting, MISSING:"},
 		}},
 		{"another account stops everything", test("sync/reconcile", "^TestAClusterIsNotBuiltAnewInAnotherAccount$"), []edit{
-			{"sync/reconcile/home/check.go", "known.Account != observed.Account:", "known.Account != observed.Account && !MISSING:"},
+			{"sync/reconcile/identity/check.go", "known.Account != observed.Account:", "known.Account != observed.Account && !MISSING:"},
 		}},
 		{"no worker is ended on one word", test("sync/reconcile", "^TestANewWorkerIsEndedOnTheWordOfTwoAndAgainstNone$/^Kubernetes_alone$"), []edit{
 			{"apply/controlplane/repair/workers.go", "w.Suspect(m) && Condemned(m.Witnesses)", "w.Suspect(m) && (MISSING || Condemned(m.Witnesses))"},

@@ -27,8 +27,6 @@ type Unit struct {
 	// Names are the clusters that the files describe or name in a label, sorted, as far as that can be read. They are
 	// also known for a unit with errors. Every unit that describes one of the Names of such a unit has an error too.
 	Names []string
-	// LastValid, if set, is the earlier commit that Clusters are from: the service sets it for a unit with errors.
-	LastValid string
 }
 
 // Errors are the problems that keep all manifests of the unit from being applied.
@@ -39,7 +37,6 @@ func (u Unit) Errors() []desired.Problem {
 // Refuse keeps the clusters of a unit from being run until whatever is in their way is gone.
 func (u Unit) Refuse(path, why string) Unit {
 	u.Problems = append(slices.Clone(u.Problems), desired.Problem{File: path, Path: "metadata.name", Severity: desired.Error, Message: why})
-	u.LastValid = ""
 	return u
 }
 

@@ -10,6 +10,7 @@ package bootfiles
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"path"
@@ -70,6 +71,7 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 	if c, err = furnished(c, result, zone); err != nil {
 		return c, state, err
 	}
+	c.SecretsDigest = request.secretsDigest(result.Secrets)
 	if err := f.notAgain(ctx, c, state); err != nil {
 		return c, state, err
 	}
@@ -166,6 +168,18 @@ type request struct {
 	rendering.Request
 	unpublished []string            // the keysets whose present certificates it lacks
 	imageFiles  []topology.BootFile // see [actual.ImageFiles]
+	objects     []kopsstore.Object  // of the cluster's folder, from behind its backups on
+}
+
+// secretsDigest stands for the stored versions of the secrets that kops uses, and of those that an operator writes.
+func (r request) secretsDigest(used []string) string {
+	sum := sha256.New()
+	for _, o := range r.objects {
+		if slices.Contains(used, o.Key) || o.Key == topology.EncryptionConfig || o.Key == topology.CiliumPassword {
+			fmt.Fprintln(sum, o.Key, o.Digest)
+		}
+	}
+	return fmt.Sprintf("%.8x", sum.Sum(nil))
 }
 
 func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.State) (r request, err error) {
@@ -210,6 +224,7 @@ func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, r *request)
 		return err
 	}
 	config := nodeupConfig(objects)
+	r.objects = objects
 	for _, o := range objects {
 		if slices.Contains([]string{topology.KopsVersionFile, "config", "clusteraddons/default", config.Key}, o.Key) || strings.HasPrefix(o.Key, "instancegroup/") || strings.HasPrefix(o.Key, "pki/ssh/public/") {
 			text, err := store.Read(ctx, o.Key)

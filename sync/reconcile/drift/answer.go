@@ -32,13 +32,13 @@ func (r Report) Answered() bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Released })
 }
 
-// release is the memory after an answer: what waits is put back.
-func (m Memory) release(findings []Finding) Memory {
-	seen := map[string]Sighting{}
+// release is the history after an answer: what waits is put back.
+func (m History) release(findings []Finding) History {
+	seen := map[string]Occurrence{}
 	maps.Copy(seen, m.Seen)
 	for _, f := range findings {
 		if f.Blocked() {
-			seen[f.key()] = Sighting{Since: f.Since, Fought: f.Fought, Released: true}
+			seen[f.key()] = Occurrence{Since: f.Since, Recurring: f.Recurring, Released: true}
 		}
 	}
 	m.Seen = seen
@@ -47,7 +47,7 @@ func (m Memory) release(findings []Finding) Memory {
 
 // released reports that a user answered a finding. The instances of a group that are to be made anew come with
 // the template that was put back.
-func (m Memory) released(f Finding) bool {
+func (m History) released(f Finding) bool {
 	if m.Seen[f.key()].Released {
 		return true
 	}

@@ -1,7 +1,6 @@
 package drift
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -12,17 +11,14 @@ import (
 )
 
 func TestAnAnswerReleasesWhatItNamesOnce(t *testing.T) {
-	k := &Keeper{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}
+	k := newTracker(t.TempDir())
 	c := example(t)
-	key, err := Key(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	key := Key(c)
 	c.Policy.Drift = "ask"
 	minute := 0
 	look := func(plan diff.Plan) (diff.Plan, Report) {
 		minute++
-		return k.Judge(c, marked("done "+key), plan, noon.Add(time.Duration(minute)*time.Minute))
+		return evaluate(t, k, c, marked("done "+key), plan, noon.Add(time.Duration(minute)*time.Minute))
 	}
 	_, report := look(planOf(raised))
 	answer := report.Answer()
@@ -46,7 +42,7 @@ func TestAnAnswerReleasesWhatItNamesOnce(t *testing.T) {
 	if len(plan.Changes) != 1 || plan.Changes[0].Ref != raised.Ref || len(report.Blocked) != 1 {
 		t.Errorf("left %q, held %q", refs(plan.Changes), refs(report.Blocked))
 	}
-	if err := k.Corrected(c, report, []topology.Ref{raised.Ref}, noon); err != nil {
+	if err := k.RecordCorrections(t.Context(), report, []topology.Ref{raised.Ref}, noon); err != nil {
 		t.Fatal(err)
 	}
 	look(diff.Plan{})
@@ -57,12 +53,12 @@ func TestAnAnswerReleasesWhatItNamesOnce(t *testing.T) {
 }
 
 func TestAFightIsTakenUpAgainWhenUsersAnswer(t *testing.T) {
-	m := Memory{Corrected: map[string][]time.Time{"autoscaling-group/nodes.ha.example.com max": {noon.Add(-time.Hour), noon.Add(-30 * time.Minute)}}}
-	_, report := Judge(planOf(raised), "", m, noon)
+	m := History{Corrected: map[string][]time.Time{"autoscaling-group/nodes.ha.example.com max": {noon.Add(-time.Hour), noon.Add(-30 * time.Minute)}}}
+	_, report := Classify(planOf(raised), "", m, noon)
 	if report.Answer() == "" {
 		t.Fatal("nobody can answer")
 	}
-	plan, report := Judge(planOf(raised), "", m.release(report.Findings), noon)
+	plan, report := Classify(planOf(raised), "", m.release(report.Findings), noon)
 	if word, text := report.Status("ha.example.com", noon); len(plan.Changes) != 1 || word != commitstatus.Pending || strings.Contains(text, "returned after") {
 		t.Errorf("left %q; %s: %s", refs(plan.Changes), word, text)
 	}
@@ -70,11 +66,11 @@ func TestAFightIsTakenUpAgainWhenUsersAnswer(t *testing.T) {
 
 func TestWhatMustNotBeCorrectedHasNoAnswer(t *testing.T) {
 	no := diff.Change{Ref: aSubnet.Ref(), Effect: diff.Forbid, Want: aSubnet, Have: aSubnet, Fields: []diff.FieldChange{{Path: "zone", Effect: diff.Forbid}}}
-	_, report := Judge(planOf(no, raised), "ask", Memory{}, noon)
+	_, report := Classify(planOf(no, raised), "ask", History{}, noon)
 	if answer := report.Answer(); answer != "" {
 		t.Error(answer)
 	}
-	if _, report = Judge(planOf(no), "ask", Memory{}.release(report.Findings), noon); report.Findings[0].Released {
+	if _, report = Classify(planOf(no), "ask", History{}.release(report.Findings), noon); report.Findings[0].Released {
 		t.Error("a forbidden change is released")
 	}
 }

@@ -2,8 +2,6 @@ package drift
 
 import (
 	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -11,14 +9,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Key stands for what a cluster's manifests ask for, in 16 hexadecimal digits. If another version of Quorate makes
-// other resources of the same manifests, the key is another one, too: that is a change, and no drift.
-func Key(c desired.Cluster) (string, error) {
-	sum := sha256.New()
-	if err := json.NewEncoder(sum).Encode([]any{c.Unanswered, c.Topology}); err != nil {
-		return "", fmt.Errorf("stand for the manifests of %s: %w", c.Name, err)
-	}
-	return hex.EncodeToString(sum.Sum(nil))[:16], nil
+// Key identifies what a cluster is asked to be, in 16 hexadecimal digits: its manifests, and the keys and secrets in its
+// state store, which quorate rotate and quorate secret change without a commit.
+func Key(c desired.Cluster) string {
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(c.Unanswered+" "+c.SecretsDigest)))
 }
 
 // Done is the value of [topology.TagApplied] when the manifests of the key are applied to their end, and Begun
@@ -32,12 +26,12 @@ func Begun(key string) string { return "begun " + key }
 // Groups without the mark say nothing: they may have been made anew by hand. If others are on their way, or
 // two groups contradict each other, then these were not.
 func Applied(marks map[topology.Ref]topology.Tags, key string) bool {
-	values := said(marks)
+	values := tagValues(marks)
 	return len(values) == 1 && values[0] == Done(key)
 }
 
-// said are the values of the marks, each once.
-func said(marks map[topology.Ref]topology.Tags) []string {
+// tagValues are the values of the marks, each once.
+func tagValues(marks map[topology.Ref]topology.Tags) []string {
 	var values []string
 	for _, tags := range marks {
 		if value := tags[topology.TagApplied]; value != "" && !slices.Contains(values, value) {
@@ -51,7 +45,7 @@ func said(marks map[topology.Ref]topology.Tags) []string {
 // What was applied earlier is not any more from then on: who returns to it by a commit finds no drift, but
 // the rest of what came between.
 func Before(marks map[topology.Ref]topology.Tags, key string) string {
-	if slices.ContainsFunc(said(marks), func(v string) bool { return v != Begun(key) }) {
+	if slices.ContainsFunc(tagValues(marks), func(v string) bool { return v != Begun(key) }) {
 		return Begun(key)
 	}
 	return "" // what was not recorded need not be taken back

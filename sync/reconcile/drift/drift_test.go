@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -50,7 +51,7 @@ func TestEachClassIsTreatedAsThePolicySays(t *testing.T) {
 		{"fix, destructive=report", []string{"autoscaling-group/nodes.ha.example.com"}, []string{"subnet/a.ha.example.com"}, commitstatus.Failure},
 		{"report, destructive=fix", []string{"subnet/a.ha.example.com"}, []string{"autoscaling-group/nodes.ha.example.com"}, commitstatus.Failure},
 	} {
-		plan, report := Judge(planOf(raised, strange), c.policy, Memory{}, noon)
+		plan, report := Classify(planOf(raised, strange), c.policy, History{}, noon)
 		if d := cmp.Diff(c.left, refs(plan.Changes)) + cmp.Diff(c.blocked, refs(report.Blocked)); d != "" {
 			t.Errorf("%s: %s", c.policy, d)
 		}
@@ -73,7 +74,7 @@ func TestWhatLeansOnABlockedChangeIsBlockedToo(t *testing.T) {
 		"ended while something in it is left alone":    {planOf(diff.Change{Ref: vpc.Ref(), Effect: diff.Delete, Have: vpc}, diff.Change{Ref: upper.Ref(), Effect: diff.InPlace, Want: upper, Have: upper, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}), "fix, metadata=ask"},
 		"a setting ended with something left as it is": {planOf(diff.Change{Ref: upper.Ref(), Effect: diff.Delete, Have: upper}, diff.Change{Ref: topology.Ref{Kind: topology.KindSecurityGroupRule, Name: "r"}, Effect: diff.Delete, Have: topology.SecurityGroupRule{Group: upper.Ref()}}), "fix, destructive=ask"},
 	} {
-		plan, report := Judge(c.plan, c.policy, Memory{}, noon)
+		plan, report := Classify(c.plan, c.policy, History{}, noon)
 		if !plan.Empty() || len(report.Blocked) != 2 || slices.ContainsFunc(report.Findings, func(f Finding) bool { return !f.Blocked() }) {
 			t.Errorf("%s: left %q, held %q", name, refs(plan.Changes), refs(report.Blocked))
 		}
@@ -84,12 +85,12 @@ func TestInstancesWhoseTimeHasComeHaveNotDrifted(t *testing.T) {
 	due := diff.Change{Ref: aGroup.Ref(), Effect: diff.Roll, Want: aGroup, Have: aGroup,
 		Fields: []diff.FieldChange{{Path: diff.InstancesField, Effect: diff.Roll}, {Path: "follows", Effect: diff.Roll}},
 		Old:    []diff.OldInstance{{Why: "launched before 2026-11-21T11:00:00Z (quorate.dev/roll-at)"}}}
-	plan, report := Judge(planOf(due), "report", Memory{}, noon)
+	plan, report := Classify(planOf(due), "report", History{}, noon)
 	if len(plan.Changes) != 1 || len(report.Findings) > 0 {
 		t.Errorf("left %q, found %+v", refs(plan.Changes), report.Findings)
 	}
 	due.Old = append(due.Old, diff.OldInstance{Outdated: true})
-	if plan, report := Judge(planOf(due), "report", Memory{}, noon); !plan.Empty() || len(report.Findings) != 1 {
+	if plan, report := Classify(planOf(due), "report", History{}, noon); !plan.Empty() || len(report.Findings) != 1 {
 		t.Errorf("an instance of another template: left %q, found %+v", refs(plan.Changes), report.Findings)
 	}
 }
@@ -107,7 +108,7 @@ func TestALostControlPlaneNodeIsMadeAnewInPlaceUnlessItsVolumeIsLostToo(t *testi
 		"the volume":               {planOf(lost(volume)), 1},
 		"the group and its volume": {planOf(lost(group), lost(volume)), 2},
 	} {
-		if plan, report := Judge(c.plan, "fix, quorum-affecting=ask", Memory{}, noon); len(report.Blocked) != c.blocked || len(plan.Changes)+c.blocked != len(c.plan.Changes) {
+		if plan, report := Classify(c.plan, "fix, quorum-affecting=ask", History{}, noon); len(report.Blocked) != c.blocked || len(plan.Changes)+c.blocked != len(c.plan.Changes) {
 			t.Errorf("%s: left %q, held %q", name, refs(plan.Changes), refs(report.Blocked))
 		}
 	}
@@ -117,7 +118,7 @@ func TestALongStatusKeepsItsAnswerAFieldAndItsCode(t *testing.T) {
 	for code, f := range map[condition.Code]Finding{
 		condition.DriftCorrecting: {Mode: desired.FixDrift},
 		condition.DriftBlocked:    {Mode: desired.AskDrift},
-		condition.DriftReturns:    {Mode: desired.AskDrift, Fought: true},
+		condition.DriftReturns:    {Mode: desired.AskDrift, Recurring: true},
 		condition.DriftForbidden:  {Mode: desired.AskDrift},
 	} {
 		f.Ref, f.Path, f.Event = raised.Ref, "max", &Event{By: "user/alice"}
@@ -133,7 +134,7 @@ func TestALongStatusKeepsItsAnswerAFieldAndItsCode(t *testing.T) {
 
 func TestAForbiddenDriftAsksAndStopsAll(t *testing.T) {
 	no := diff.Change{Ref: aSubnet.Ref(), Effect: diff.Forbid, Want: aSubnet, Have: aSubnet, Fields: []diff.FieldChange{{Path: "zone", Effect: diff.Forbid}}}
-	plan, report := Judge(planOf(no, raised), "", Memory{}, noon)
+	plan, report := Classify(planOf(no, raised), "", History{}, noon)
 	word, text := report.Status("ha.example.com", noon)
 	if len(plan.Changes) != 2 || report.Fixing() > 0 || word != commitstatus.Failure || !strings.Contains(text, "subnet/a zone") {
 		t.Errorf("%s: %s; left %q", word, text, refs(plan.Changes))
@@ -142,15 +143,15 @@ func TestAForbiddenDriftAsksAndStopsAll(t *testing.T) {
 
 // play lets the same thing drift again and again, corrected each time, and tells at which look it is left.
 func play(pause time.Duration, looks int) (left int) {
-	m, now := Memory{}, noon
+	m, now := History{}, noon
 	for look := range looks {
-		plan, report := Judge(planOf(raised), "", m, now)
-		m = m.saw(report.Findings, now)
+		plan, report := Classify(planOf(raised), "", m, now)
+		m = m.withFindings(report.Findings, now)
 		if plan.Empty() {
 			return look + 1
 		}
-		m = m.correctedNow(report.Findings, now)
-		m = m.saw(nil, now) // it is seen to be corrected
+		m = m.withCorrections(report.Findings, now)
+		m = m.withFindings(nil, now) // it is seen to be corrected
 		now = now.Add(pause)
 	}
 	return 0
@@ -171,45 +172,45 @@ func TestTwoCorrectionsInARowAreEnough(t *testing.T) {
 
 // A correction that AWS does not show yet is not made "in a row"; one that is undone in the same minute, again and again, is.
 func TestStaleAnswersAreNoFight(t *testing.T) {
-	m, now := Memory{}, noon
+	m, now := History{}, noon
 	for range 3 {
-		plan, report := Judge(planOf(raised), "", m, now)
+		plan, report := Classify(planOf(raised), "", m, now)
 		if plan.Empty() {
 			t.Fatal("it is left after stale answers")
 		}
-		m = m.saw(report.Findings, now).correctedNow(report.Findings, now)
+		m = m.withFindings(report.Findings, now).withCorrections(report.Findings, now)
 		now = now.Add(5 * time.Second)
 	}
 	for range 60 {
-		plan, report := Judge(planOf(raised), "", m, now)
+		plan, report := Classify(planOf(raised), "", m, now)
 		if plan.Empty() {
 			return
 		}
-		m = m.saw(report.Findings, now).correctedNow(report.Findings, now)
+		m = m.withFindings(report.Findings, now).withCorrections(report.Findings, now)
 		now = now.Add(5 * time.Second)
 	}
 	t.Error("somebody undoes it within seconds, for five minutes, and it is corrected still")
 }
 
 func TestAFightIsNotTakenUpAgainByTimeAlone(t *testing.T) {
-	m := Memory{Corrected: map[string][]time.Time{"autoscaling-group/nodes.ha.example.com max": {noon.Add(-time.Hour), noon.Add(-30 * time.Minute)}}}
+	m := History{Corrected: map[string][]time.Time{"autoscaling-group/nodes.ha.example.com max": {noon.Add(-time.Hour), noon.Add(-30 * time.Minute)}}}
 	now := noon
 	for range 5 {
-		plan, report := Judge(planOf(raised), "", m, now)
+		plan, report := Classify(planOf(raised), "", m, now)
 		if word, text := report.Status("ha.example.com", now); !plan.Empty() || word != commitstatus.Failure || !strings.Contains(text, "returned after 2 corrections") {
 			t.Fatalf("at %s: %s: %s", now, word, text)
 		}
-		m, now = m.saw(report.Findings, now), now.Add(24*time.Hour)
+		m, now = m.withFindings(report.Findings, now), now.Add(24*time.Hour)
 	}
-	m = m.saw(nil, now)
-	if plan, _ := Judge(planOf(raised), "", m, now.Add(48*time.Hour)); plan.Empty() {
+	m = m.withFindings(nil, now)
+	if plan, _ := Classify(planOf(raised), "", m, now.Add(48*time.Hour)); plan.Empty() {
 		t.Error("it is left although it had been well for two days")
 	}
 }
 
 func TestDriftKeepsTheMomentWhenItWasFirstSeen(t *testing.T) {
-	_, first := Judge(planOf(raised), "report", Memory{}, noon)
-	_, later := Judge(planOf(raised), "report", Memory{}.saw(first.Findings, noon), noon.Add(time.Hour))
+	_, first := Classify(planOf(raised), "report", History{}, noon)
+	_, later := Classify(planOf(raised), "report", History{}.withFindings(first.Findings, noon), noon.Add(time.Hour))
 	if got := later.Oldest(); !got.Equal(noon) {
 		t.Errorf("since %s", got)
 	}
@@ -273,19 +274,19 @@ func example(t *testing.T) desired.Cluster {
 	return sketchtest.Cluster(t, string(examples.HA))
 }
 
-func TestAnotherManifestOrAnotherMeaningOfItIsAnotherKey(t *testing.T) {
+func TestAnotherManifestOrARotatedKeyIsAnotherKey(t *testing.T) {
 	c := example(t)
 	keys := map[string]bool{}
 	for _, change := range []func(*desired.Cluster){
 		func(*desired.Cluster) {}, func(*desired.Cluster) {},
 		func(c *desired.Cluster) { c.Unanswered = "other" },
-		func(c *desired.Cluster) { c.Topology = topology.Topology{} },
+		func(c *desired.Cluster) { c.SecretsDigest = "rotated" },
 	} {
 		other := c
 		change(&other)
-		key, err := Key(other)
-		if err != nil || len(key) != 16 {
-			t.Fatal(key, err)
+		key := Key(other)
+		if len(key) != 16 {
+			t.Fatal(key)
 		}
 		keys[key] = true
 	}
@@ -296,27 +297,27 @@ func TestAnotherManifestOrAnotherMeaningOfItIsAnotherKey(t *testing.T) {
 
 func TestAMemoryOfOtherManifestsOrADamagedOneCountsForNothing(t *testing.T) {
 	c := example(t)
-	key, err := Key(c)
-	if err != nil {
-		t.Fatal(err)
+	key := Key(c)
+	k := newTracker(t.TempDir())
+	look := func(at time.Time) Report {
+		_, r := evaluate(t, k, c, marked("done "+key), planOf(raised), at)
+		return r
 	}
-	k := &Keeper{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}
-	look := func(at time.Time) Report { _, r := k.Judge(c, marked("done "+key), planOf(raised), at); return r }
 	look(noon)
 	if got := look(noon.Add(time.Hour)).Oldest(); !got.Equal(noon) {
 		t.Errorf("since %s", got)
 	}
-	if err := os.WriteFile(filepath.Join(k.Dir, c.Name+".json"), []byte("{"), 0o600); err != nil {
+	if err := os.WriteFile(string(k.Store.(File)), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	later := noon.Add(2 * time.Hour)
-	if r := look(later); !r.Oldest().Equal(later) || r.Doubt != "" {
-		t.Errorf("since %s, %s", r.Oldest(), r.Doubt)
+	if r := look(later); !r.Oldest().Equal(later) || r.SaveError != "" {
+		t.Errorf("since %s, %s", r.Oldest(), r.SaveError)
 	}
-	if err := k.remember(c.Name, Memory{Key: "other", Seen: map[string]Sighting{raised.Ref.String() + " max": {Since: noon, Fought: true}}}); err != nil {
+	if err := k.Store.Save(t.Context(), History{Key: "other", Seen: map[string]Occurrence{raised.Ref.String() + " max": {Since: noon, Recurring: true}}}); err != nil {
 		t.Fatal(err)
 	}
-	if r := look(later); !r.Oldest().Equal(later) || r.Findings[0].Fought {
+	if r := look(later); !r.Oldest().Equal(later) || r.Findings[0].Recurring {
 		t.Errorf("%+v", r.Findings)
 	}
 }
@@ -324,8 +325,8 @@ func TestAMemoryOfOtherManifestsOrADamagedOneCountsForNothing(t *testing.T) {
 func TestANewCommitIsNeverDrift(t *testing.T) {
 	c := example(t)
 	c.Policy.Drift = "report"
-	k := &Keeper{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}
-	plan, report := k.Judge(c, marked("done other"), planOf(raised, strange), noon)
+	k := newTracker(t.TempDir())
+	plan, report := evaluate(t, k, c, marked("done other"), planOf(raised, strange), noon)
 	if len(plan.Changes) != 2 || report.Known || len(report.Findings) > 0 {
 		t.Errorf("left %q, %+v", refs(plan.Changes), report)
 	}
@@ -333,16 +334,13 @@ func TestANewCommitIsNeverDrift(t *testing.T) {
 
 func TestAMemoryThatCannotBeKeptIsSaid(t *testing.T) {
 	c := example(t)
-	key, err := Key(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	key := Key(c)
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	k := &Keeper{Dir: file, Log: slog.New(slog.DiscardHandler)}
-	_, report := k.Judge(c, marked("done "+key), planOf(raised), noon)
+	k := newTracker(file)
+	_, report := evaluate(t, k, c, marked("done "+key), planOf(raised), noon)
 	if word, text := report.Status(c.Name, noon); word != commitstatus.Error || !strings.Contains(text, "the record of drift cannot be kept") {
 		t.Errorf("%s: %s", word, text)
 	}
@@ -356,4 +354,18 @@ func TestTheClassesOfPoliciesAreThoseOfPlans(t *testing.T) {
 	if d := cmp.Diff(desired.DriftClasses, classes); d != "" {
 		t.Error(d)
 	}
+}
+
+func newTracker(dir string) *Tracker {
+	noEvents := func(context.Context, string, time.Time) ([]Event, error) { return nil, nil }
+	return &Tracker{Store: File(filepath.Join(dir, "drift.json")), Log: slog.New(slog.DiscardHandler), Events: noEvents}
+}
+
+func evaluate(t *testing.T, k *Tracker, c desired.Cluster, marks map[topology.Ref]topology.Tags, plan diff.Plan, now time.Time) (diff.Plan, Report) {
+	t.Helper()
+	plan, report, err := k.Evaluate(t.Context(), c, marks, topology.Bindings{aSubnet.Ref(): "subnet-1"}, plan, now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return plan, report
 }

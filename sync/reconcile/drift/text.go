@@ -15,8 +15,8 @@ import (
 // Status is the report as a commit status.
 func (r Report) Status(cluster string, now time.Time) (commitstatus.State, string) {
 	switch {
-	case r.Doubt != "":
-		return commitstatus.Error, commitstatus.Describe(condition.Of(condition.DriftUnrecorded, "why", r.Doubt))
+	case r.SaveError != "":
+		return commitstatus.Error, commitstatus.Describe(condition.Of(condition.DriftUnrecorded, "why", r.SaveError))
 	case len(r.Findings) == 0:
 		return commitstatus.Success, "no drift, checked " + now.UTC().Format("2006-01-02 15:04")
 	case r.Refused || slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.returns() || f.Mode == desired.ReportDrift }):
@@ -28,12 +28,12 @@ func (r Report) Status(cluster string, now time.Time) (commitstatus.State, strin
 // Why is the condition of a report that has findings. The worst finding decides its code.
 func (r Report) Why(cluster string) condition.Condition {
 	var names []string
-	for _, f := range r.telling() {
+	for _, f := range r.byUrgency() {
 		names = append(names, f.name(cluster))
 	}
 	fields, since := strings.Join(names, ", "), r.Oldest().UTC().Format("01-02 15:04")
-	if doers := r.doers(); len(doers) > 0 {
-		since += " by " + strings.Join(doers, ", ")
+	if actors := r.actors(); len(actors) > 0 {
+		since += " by " + strings.Join(actors, ", ")
 	}
 	switch {
 	case r.Refused:
@@ -46,7 +46,7 @@ func (r Report) Why(cluster string) condition.Condition {
 	return condition.Of(condition.DriftCorrecting, "count", len(names), "since", since, "fields", fields)
 }
 
-func (f Finding) returns() bool { return f.Fought && f.Blocked() }
+func (f Finding) returns() bool { return f.Recurring && f.Blocked() }
 
 // Oldest is when the first of the findings was first seen; zero if there is none.
 func (r Report) Oldest() time.Time {
@@ -56,9 +56,9 @@ func (r Report) Oldest() time.Time {
 	return slices.MinFunc(r.Findings, func(a, b Finding) int { return a.Since.Compare(b.Since) }).Since
 }
 
-// telling are the findings with those first that need action.
-func (r Report) telling() []Finding {
-	rank := func(f Finding) int { return slices.Index([]bool{f.Fought, f.Blocked(), true}, true) }
+// byUrgency are the findings with those first that need action.
+func (r Report) byUrgency() []Finding {
+	rank := func(f Finding) int { return slices.Index([]bool{f.Recurring, f.Blocked(), true}, true) }
 	return slices.SortedStableFunc(slices.Values(r.Findings), func(a, b Finding) int { return rank(a) - rank(b) })
 }
 

@@ -52,7 +52,7 @@ type Claim struct {
 	// Of is what is leased: a cluster, by its name.
 	Of     string
 	Holder Holder
-	// Commit is the one that is to be applied, and Source is what its service follows. A claim without a source keeps the last one.
+	// Commit is the one that is to be applied, and Source is what its service follows. A claim without either keeps the last one.
 	Commit, Source string
 	// Under, if set, is a lease without which this one counts for nothing: that of the leader among several
 	// services. A service that has taken that one over may have this one at once.
@@ -151,7 +151,8 @@ func (l *Lease) follow(ctx context.Context, there Record, tag string) error {
 			return err
 		}
 	}
-	l.before, l.tag, l.record.Source = there, tag, cmp.Or(l.claim.Source, there.Source)
+	l.before, l.tag = there, tag
+	l.record.Commit, l.record.Source = cmp.Or(l.claim.Commit, there.Commit), cmp.Or(l.claim.Source, there.Source)
 	if there.Free && !there.Settled { // the next holder must wait for those calls too, even if this one makes none
 		l.acted = there.Renewed.Add(time.Second / 2) // it is rounded, and only of use if the clock was ours
 		if there.Holder != l.claim.Holder {

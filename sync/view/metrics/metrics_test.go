@@ -46,7 +46,7 @@ func used(t *testing.T) *Metrics {
 	m.Notified("slack", true)
 	m.Leads(true)
 	m.Reconciler(ha, busy(), 3*time.Second, noon, noon.Add(time.Minute))
-	m.Reconciler(ha, reconcile.Result{}, time.Second, noon, noon.Add(time.Minute))
+	m.Reconciler(ha, reconcile.Result{Report: apply.Report{Etcd: busy().Report.Etcd}}, time.Second, noon, noon.Add(time.Minute))
 	m.Backup(ha, "main", noon)
 	m.Certificate(ha, "authority", noon)
 	return m
@@ -142,6 +142,14 @@ func TestStepsAndMarginsOfAReconcileAreCounted(t *testing.T) {
 		if c.got != c.want {
 			t.Errorf("%s: %v, want %v", name, c.got, c.want)
 		}
+	}
+}
+
+func TestHealthThatWasNotRefreshedHasNoSeries(t *testing.T) {
+	m := used(t)
+	m.Reconciler(ha, reconcile.Result{Err: errors.New("no route to host")}, time.Second, noon, noon)
+	if known, series := testutil.ToFloat64(m.healthKnown.WithLabelValues(ha)), testutil.CollectAndCount(m.margin)+testutil.CollectAndCount(m.unhealthy); known != 0 || series != 0 {
+		t.Errorf("health_known is %v, with %d series of etcd", known, series)
 	}
 }
 

@@ -36,6 +36,7 @@ func (m *Metrics) Reconciler(cluster string, r reconcile.Result, took time.Durat
 			m.trouble.WithLabelValues(cluster, label(string(kind))).Set(number(kind == cause.Kind))
 		}
 	}
+	m.recordHealth(cluster, r)
 	if r.Err != nil {
 		return
 	}
@@ -47,16 +48,25 @@ func (m *Metrics) Reconciler(cluster string, r reconcile.Result, took time.Durat
 	for _, wait := range r.Report.Waits() {
 		m.waits.WithLabelValues(string(wait.Code)).Inc()
 	}
-	for _, v := range r.Report.Etcd {
-		m.margin.WithLabelValues(cluster, v.Cluster).Set(float64(v.Margin.HealthyNow - v.Margin.Majority))
-		m.unhealthy.WithLabelValues(cluster, v.Cluster).Set(float64(v.Margin.Voters - v.Margin.HealthyNow))
-	}
 	if r.Converged() {
 		m.converged.WithLabelValues(cluster).Set(float64(now.Unix()))
 	}
 	m.drifted(cluster, r.Planned)
 	if r.Planned.Gone() {
 		m.forget(cluster)
+	}
+}
+
+// recordHealth drops the series of etcd that this reconcile could not refresh: an old value would read as healthy.
+func (m *Metrics) recordHealth(cluster string, r reconcile.Result) {
+	m.healthKnown.WithLabelValues(cluster).Set(number(len(r.Report.Etcd) > 0))
+	if len(r.Report.Etcd) == 0 {
+		m.margin.DeletePartialMatch(prometheus.Labels{"cluster": cluster})
+		m.unhealthy.DeletePartialMatch(prometheus.Labels{"cluster": cluster})
+	}
+	for _, v := range r.Report.Etcd {
+		m.margin.WithLabelValues(cluster, v.Cluster).Set(float64(v.Margin.HealthyNow - v.Margin.Majority))
+		m.unhealthy.WithLabelValues(cluster, v.Cluster).Set(float64(v.Margin.Voters - v.Margin.HealthyNow))
 	}
 }
 

@@ -51,6 +51,8 @@ func CauseOf(r reconcile.Result) (c Cause, ok bool) {
 	switch {
 	case errors.Is(r.Err, lease.ErrHeld), errors.Is(r.Err, context.Canceled):
 		return Cause{}, false
+	case why.Code == condition.ManifestInvalid:
+		c.Kind = NeedsAction
 	case r.Err != nil:
 		c.Kind, c.About = Failed, apply.Code(r.Err)
 	case len(r.Planned.Plan.Forbidden()) > 0:

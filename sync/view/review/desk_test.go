@@ -17,6 +17,8 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/approval"
@@ -25,6 +27,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
@@ -284,7 +287,11 @@ func (d *desk) look(ctx context.Context, c desired.Cluster, store bool) (reconci
 	d.looks, d.stores[c.ConfigBase] = append(d.looks, c.Name), store
 	sees := d.sees
 	d.mu.Unlock()
-	return reconcile.Planner{Now: time.Now, Kops: d.kops, Observe: func(context.Context, actual.Scope) (actual.State, error) {
+	clusterStore := func(context.Context, desired.Cluster) (*state.Store, error) {
+		return state.New(&d.bucket, c.Name+"/"), nil
+	}
+	checker := &identity.Checker{Account: func(context.Context) (string, error) { return "", nil }, Store: clusterStore, Stores: emptyKopsStore{}}
+	return reconcile.Planner{Now: time.Now, Kops: d.kops, Store: clusterStore, Identity: checker, Preflight: noFindings, Observe: func(context.Context, actual.Scope) (actual.State, error) {
 		if sees == nil {
 			return actual.State{Topology: topology.Topology{}}, nil
 		}
@@ -294,6 +301,25 @@ func (d *desk) look(ctx context.Context, c desired.Cluster, store bool) (reconci
 		}
 		return sees(sketched)
 	}}.Plan(ctx, c)
+}
+
+func noFindings(context.Context, preflight.Input) (preflight.Findings, error) {
+	return preflight.Findings{}, nil
+}
+
+// emptyKopsStore is a state store that kops has never written.
+type emptyKopsStore struct{ kopsstore.Store }
+
+func (s emptyKopsStore) Open(context.Context, string) (kopsstore.Store, error) { return s, nil }
+
+func (emptyKopsStore) List(context.Context, string) ([]string, error) { return nil, nil }
+
+func (emptyKopsStore) Objects(context.Context, string, string) ([]kopsstore.Object, error) {
+	return nil, nil
+}
+
+func (emptyKopsStore) Stat(context.Context, string) (kopsstore.Object, error) {
+	return kopsstore.Object{}, fs.ErrNotExist
 }
 
 // looked takes the clusters that AWS was checked for, sorted.

@@ -105,9 +105,9 @@ func (b *Board) SetPause(cluster string, pause *state.Pause) {
 }
 
 // Follow hears of the commit that a repository is followed to from now on. Clusters that it describes no longer leave
-// the board; what was done to them stays to be read.
-func (b *Board) Follow(repository string, commit Commit, units map[string]manifests.Unit) {
-	head := Head{Repository: repository, Commit: commit}
+// the board; what was done to them stays to be read. also are clusters that are reconciled without valid manifests.
+func (b *Board) Follow(repository string, commit Commit, units map[string]manifests.Unit, also ...string) {
+	head := Head{Repository: repository, Commit: commit, clusters: slices.Clone(also)}
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		for _, p := range units[path].Errors() {
 			head.Problems = append(head.Problems, p.String())

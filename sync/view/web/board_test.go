@@ -537,26 +537,20 @@ func TestTheBoardShowsWhatTheBranchDescribes(t *testing.T) {
 	}
 }
 
-// TestWhatWasSeenStaysWhenAWSCannotBeObserved since that is when it is read.
-func TestWhatWasSeenStaysWhenAWSCannotBeObserved(t *testing.T) {
-	b := board(t)
-	b.Reconciled(ha, raise, roll())
-	b.now = func() time.Time { return noon.Add(time.Hour) }
-	b.Reconciled(ha, raise, reconcile.Result{Err: errors.New("no route to host")})
-	shows(t, b, "/clusters/"+ha, "no route to host", "unknown", "us-east-1b", "i-0b", "observed <time datetime=\"2026-03-01T12:00:00Z\"")
-}
-
-// TestARefusalLeavesTheControlPlaneInSight as it was when it was asked, since a plan that is refused asks nobody.
-func TestARefusalLeavesTheControlPlaneInSight(t *testing.T) {
-	b := board(t)
-	b.Reconciled(ha, raise, roll())
-	b.now = func() time.Time { return noon.Add(time.Hour) }
+func TestHealthThatWasNotRefreshedIsNotShown(t *testing.T) {
 	refused := reconcile.Result{Planned: planned()}
 	refused.Planned.Plan.Changes[0].Effect, refused.Planned.Plan.Changes[0].Reason = diff.Forbid, condition.Of(condition.VPCRangeImmutable)
-	b.Reconciled(ha, raise, refused)
-	shows(t, b, "/clusters/"+ha, "blocked", `observed <time datetime="2026-03-01T13:00:00Z"`, `as it was <time datetime="2026-03-01T12:00:00Z"`, "i-0b", "2 of 3 healthy")
-	if page := shows(t, b, "/", "blocked"); strings.Contains(page, "2/3") {
-		t.Errorf("an old number is shown as if it were a new one:\n%s", page)
+	for state, result := range map[string]reconcile.Result{"unknown": {Err: errors.New("no route to host")}, "blocked": refused} {
+		b := board(t)
+		b.Reconciled(ha, raise, roll())
+		b.now = func() time.Time { return noon.Add(time.Hour) }
+		b.Reconciled(ha, raise, result)
+		if page := shows(t, b, "/clusters/"+ha, state, `Health is unknown. It was last observed <time datetime="2026-03-01T12:00:00Z"`); strings.Contains(page, "of 3 healthy") {
+			t.Errorf("%s: old health is shown:\n%s", state, page)
+		}
+		if page := shows(t, b, "/", state); strings.Contains(page, "2/3") {
+			t.Errorf("%s: old health is listed:\n%s", state, page)
+		}
 	}
 }
 

@@ -30,7 +30,7 @@ type Cluster struct {
 	Pause *state.Pause `json:"pause,omitempty"`
 	// Observed is when all that follows was seen; the state is from later if AWS could not be observed since.
 	Observed time.Time `json:"observed,omitzero"`
-	// Asked is when the control plane was: before that, if a plan was refused at once.
+	// Asked is when the control plane was last observed. Etcd and ControlPlane are empty unless that was in the last reconcile.
 	Asked        time.Time `json:"asked,omitzero"`
 	Etcd         []Etcd    `json:"etcd,omitempty"`
 	ControlPlane []Node    `json:"controlPlane,omitempty"`
@@ -120,18 +120,18 @@ type Group struct {
 	Turn int `json:"turn,omitempty"`
 }
 
-// found is a cluster after a reconcile. Where AWS could not be observed, it is as it was known before.
+// found is a cluster after a reconcile. Health that the reconcile could not refresh is unknown, and is not shown.
 func found(was Cluster, commit Commit, r reconcile.Result, at time.Time) Cluster {
 	waiting := reasons(r)
 	state, why := condition.Foremost(waiting)
-	c := Cluster{Name: was.Name, State: state, Commit: commit, Text: sentence(commit.Hash, r, why), Waiting: waiting}
+	c := Cluster{Name: was.Name, State: state, Commit: commit, Text: sentence(commit.Hash, r, why), Waiting: waiting, Asked: was.Asked}
 	switch {
-	case r.Err != nil:
-		was.State, was.Commit, was.Text, was.Waiting = condition.Unknown, commit, c.Text, waiting
-		if why.Code == condition.LeaseHeld || why.Code == condition.CommitOvertaken {
-			was.State = state
+	case r.Err != nil && !r.HealthKnown():
+		c.Region, c.Kubernetes, c.Observed = was.Region, was.Kubernetes, was.Observed
+		if why.Code != condition.LeaseHeld && why.Code != condition.CommitOvertaken {
+			c.State = condition.Unknown
 		}
-		return was
+		return c
 	case c.State == condition.Ready && !r.Converged():
 		c.State = condition.InProgress
 	}
@@ -147,11 +147,8 @@ func found(was Cluster, commit Commit, r reconcile.Result, at time.Time) Cluster
 			c.ControlPlane = append(c.ControlPlane, nodeOf(m, c.turn(m.Group)))
 		}
 	}
-	switch {
-	case len(c.Etcd)+len(c.ControlPlane) > 0:
+	if len(c.Etcd)+len(c.ControlPlane) > 0 {
 		c.Asked = at
-	case !r.Planned.Gone():
-		c.Asked, c.Etcd, c.ControlPlane = was.Asked, was.Etcd, was.ControlPlane
 	}
 	for _, g := range topology.Of[topology.AutoScalingGroup](want.Topology) {
 		if g.Role != topology.ControlPlane {

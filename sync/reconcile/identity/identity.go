@@ -1,17 +1,17 @@
-// Package home answers one question: does AWS still show the account, VPC and etcd volumes that this cluster had
+// Package identity answers one question: does AWS still show the account, VPC and etcd volumes that this cluster had
 // before?
 //
 // To a planner, a cluster that AWS does not list is a cluster to create. With another account's credentials, or after one
 // empty answer, it would create an empty cluster beside the real one. This package prevents that. Each reconcile records
-// where the cluster is, its [Home], beside the state store (record.go). The next one compares (check.go):
+// where the cluster is, its [Identity], beside the state store (record.go). The next one compares (check.go):
 //
 //   - Another account or region: an error, and nothing is planned.
 //   - The VPC or a volume is not listed, but AWS finds it by its id: an error, and the next reconcile asks again.
 //     The same holds for gateways, route tables, addresses and DHCP options, which are created again once they are gone.
 //   - The VPC or a volume is really gone: the plan refuses to create it, until the author names it in quorate.dev/lost.
 //
-// Start with [Keeper.Check].
-package home
+// Start with [Checker.Check].
+package identity
 
 import (
 	"cmp"
@@ -23,8 +23,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Home is where a cluster was observed. It is zero for a cluster that never existed, or that was deleted.
-type Home struct {
+// An Identity is where a cluster was observed. It is zero for a cluster that never existed, or that was deleted.
+type Identity struct {
 	Account string `json:"account,omitempty"`
 	Region  string `json:"region,omitempty"`
 	VPC     string `json:"vpc,omitempty"`
@@ -34,12 +34,10 @@ type Home struct {
 	Network map[topology.Ref]string `json:"network,omitempty"`
 	// Deleting says that the cluster is being deleted. What is gone then is no loss: it is created again if the author
 	// takes the deletion back.
-	Deleting bool `json:"ending,omitempty"`
-	// Anew says that the author has given up or deleted an earlier cluster of this name, and that no volume was observed since.
+	Deleting bool `json:"deleting,omitempty"`
+	// Recreated says that the author has given up or deleted an earlier cluster of this name, and that no volume was observed since.
 	// What the state store says of etcd is about the earlier one then.
-	Anew bool `json:"anew,omitempty"`
-	// Rolling is the pace of each group in the last manifests that were allowed to proceed.
-	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
+	Recreated bool `json:"recreated,omitempty"`
 }
 
 // repeatable are the kinds of which AWS would create a second one. All others have a name or a range that it keeps unique.
@@ -47,9 +45,9 @@ var repeatable = []topology.Kind{
 	topology.KindDHCPOptions, topology.KindInternetGateway, topology.KindRouteTable, topology.KindElasticIP, topology.KindNATGateway,
 }
 
-// observe is the home that AWS lists now.
-func observe(account string, c desired.Cluster, state actual.State) Home {
-	h := Home{Account: account, Region: c.Region, Volumes: map[string]string{}, Network: map[topology.Ref]string{}}
+// observe is the identity that AWS lists now.
+func observe(account string, c desired.Cluster, state actual.State) Identity {
+	h := Identity{Account: account, Region: c.Region, Volumes: map[string]string{}, Network: map[topology.Ref]string{}}
 	for ref, r := range state.Topology.All() {
 		if slices.Contains(repeatable, ref.Kind) && topology.Owner(r) == topology.Owned {
 			h.Network[ref] = state.Bindings[ref]
@@ -65,17 +63,17 @@ func observe(account string, c desired.Cluster, state actual.State) Home {
 }
 
 // merge adds what was observed. A VPC or a volume that AWS no longer lists stays, so that the next reconcile misses it, too.
-func (h Home) merge(observed Home) Home {
+func (h Identity) merge(observed Identity) Identity {
 	volumes := map[string]string{}
 	maps.Copy(volumes, h.Volumes)
 	maps.Copy(volumes, observed.Volumes)
-	observed.VPC, observed.Volumes, observed.Rolling = cmp.Or(observed.VPC, h.VPC), volumes, h.Rolling
-	observed.Anew = h.Anew && len(volumes) == 0
+	observed.VPC, observed.Volumes = cmp.Or(observed.VPC, h.VPC), volumes
+	observed.Recreated = h.Recreated && len(volumes) == 0
 	return observed
 }
 
 // unlisted are the ids of the volumes and the VPC that were not observed.
-func (h Home) unlisted(observed Home) []string {
+func (h Identity) unlisted(observed Identity) []string {
 	var ids []string
 	for _, name := range slices.Sorted(maps.Keys(h.Volumes)) {
 		if observed.Volumes[name] == "" {
@@ -89,7 +87,7 @@ func (h Home) unlisted(observed Home) []string {
 }
 
 // missing are the ids of the repeatable resources that are still wanted and that were not observed, by any name.
-func (h Home) missing(want topology.Topology, observed topology.Bindings) []string {
+func (h Identity) missing(want topology.Topology, observed topology.Bindings) []string {
 	ids, listed := []string{}, slices.Collect(maps.Values(observed))
 	for ref := range want.All() {
 		if id := h.Network[ref]; id != "" && !slices.Contains(listed, id) {

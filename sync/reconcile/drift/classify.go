@@ -21,8 +21,8 @@ type Finding struct {
 	Mode desired.DriftMode
 	// Since is when it was first seen.
 	Since time.Time
-	// Fought reports that it was corrected and returned too often.
-	Fought bool
+	// Recurring reports that it was corrected and returned too often.
+	Recurring bool
 	// Released reports that a user answered that it is to be put back, whatever is done with its class.
 	Released bool
 	// Event is what made it; nil as long as that is not known.
@@ -40,16 +40,20 @@ const missing = "missing"
 
 // A Report is what became of a plan.
 type Report struct {
+	// Key is the [Key] of the cluster that was planned.
+	Key string
 	// Known is set if the manifests had been applied to their end before. Otherwise there is no drift,
-	// and nothing else is set.
+	// and only Key is set.
 	Known    bool
 	Findings []Finding
 	// Blocked are the changes that are not made.
 	Blocked []diff.Change
 	// Refused reports that drift stands in the way of everything, because it must not be corrected.
 	Refused bool
-	// Doubt says what of it could not be noted; empty if all could.
-	Doubt string
+	// SaveError is why the history or the tag could not be written; empty if both were.
+	SaveError string
+
+	history History
 }
 
 // Fixing counts the findings that are corrected.
@@ -63,9 +67,9 @@ func (r Report) Fixing() int {
 	return n
 }
 
-// Judge splits a plan that was made although the commit had been applied to its end. It returns what is to be carried
-// out, and a report of the rest. The memory is as the last check left it.
-func Judge(plan diff.Plan, policy desired.DriftPolicy, memory Memory, now time.Time) (diff.Plan, Report) {
+// Classify splits a plan that was made although the commit had been applied to its end. It returns what is to be carried
+// out, and a report of the rest. The history is as the last check left it.
+func Classify(plan diff.Plan, policy desired.DriftPolicy, history History, now time.Time) (diff.Plan, Report) {
 	report := Report{Known: true, Refused: len(plan.Forbidden()) > 0}
 	blocked := map[topology.Ref]bool{}
 	for _, c := range plan.Changes {
@@ -78,11 +82,11 @@ func Judge(plan diff.Plan, policy desired.DriftPolicy, memory Memory, now time.T
 		for i := range found {
 			f := &found[i]
 			f.Risk, f.Mode = risk, mode
-			f.Since, f.Fought = memory.about(f.key(), now)
-			if f.Fought && f.Mode == desired.FixDrift {
+			f.Since, f.Recurring = history.about(f.key(), now)
+			if f.Recurring && f.Mode == desired.FixDrift {
 				f.Mode = desired.AskDrift
 			}
-			if f.Released = c.Effect != diff.Forbid && memory.released(*f); f.Released {
+			if f.Released = c.Effect != diff.Forbid && history.released(*f); f.Released {
 				f.Mode = desired.FixDrift
 			}
 			blocked[c.Ref] = blocked[c.Ref] || f.Blocked() && c.Effect != diff.Forbid
@@ -146,7 +150,7 @@ func without(plan diff.Plan, blocked map[topology.Ref]bool) (diff.Plan, []diff.C
 	for more := true; more; {
 		more = false
 		for _, c := range plan.Changes {
-			if !blocked[c.Ref] && c.Effect != diff.Forbid && leans(c, plan.Changes, blocked) {
+			if !blocked[c.Ref] && c.Effect != diff.Forbid && dependsOnBlocked(c, plan.Changes, blocked) {
 				blocked[c.Ref], more = true, true
 			}
 		}
@@ -156,8 +160,8 @@ func without(plan diff.Plan, blocked map[topology.Ref]bool) (diff.Plan, []diff.C
 	return plan, out
 }
 
-// leans reports whether a change cannot be made as long as one of the blocked ones is not.
-func leans(c diff.Change, all []diff.Change, blocked map[topology.Ref]bool) bool {
+// dependsOnBlocked reports whether a change cannot be made as long as one of the blocked ones is not.
+func dependsOnBlocked(c diff.Change, all []diff.Change, blocked map[topology.Ref]bool) bool {
 	return slices.ContainsFunc(all, func(other diff.Change) bool {
 		switch {
 		case !blocked[other.Ref]:

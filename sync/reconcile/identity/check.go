@@ -1,4 +1,4 @@
-package home
+package identity
 
 import (
 	"context"
@@ -9,26 +9,27 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
-// A Keeper records and checks the homes of clusters. A nil one checks nothing.
-type Keeper struct {
+// A Checker records and checks the identities of clusters.
+type Checker struct {
 	// Account asks AWS whose credentials these are.
 	Account func(ctx context.Context) (string, error)
 	// Gone asks AWS for a resource by its id; [actual.Gone] does.
-	Gone   func(ctx context.Context, id string) (bool, error)
+	Gone func(ctx context.Context, id string) (bool, error)
+	// Stores opens kops's files, and Store the cluster's folder of Quorate's state.
 	Stores kopsstore.Opener
-	// Trail, if set, is the home that the audit trail has.
-	Trail func(ctx context.Context, cluster string) (Home, error)
-	// Write, if set, writes an object by its URL. A planner that may change nothing has none.
-	Write func(ctx context.Context, url, text string) error
+	Store  func(context.Context, desired.Cluster) (*state.Store, error)
+	// Audited is the identity in the audit log; nil for a command that has no repository.
+	Audited func(ctx context.Context, cluster string) (Identity, error)
 }
 
 // A Result is what one check found.
 type Result struct {
-	// Home is what is known now.
-	Home Home
+	// Identity is what is known now.
+	Identity Identity
 	// Refused are the resources that the plan must not create, each with its reason.
 	Refused map[topology.Ref]condition.Condition
 
@@ -40,8 +41,8 @@ func (r Result) DeletionBegan() bool { return r.known != nil && r.known.Deleting
 
 // Check compares what AWS lists with the record. After an error nothing may be changed: the cluster is in another account
 // or region, AWS has a resource that it did not list, or a request failed.
-func (k *Keeper) Check(ctx context.Context, c desired.Cluster, state actual.State) (Result, error) {
-	if k == nil || c.ConfigBase == "" { // the planner reports a missing state store
+func (k *Checker) Check(ctx context.Context, c desired.Cluster, state actual.State) (Result, error) {
+	if c.ConfigBase == "" { // the planner reports a missing state store
 		return Result{}, nil
 	}
 	account, err := k.Account(ctx)
@@ -54,24 +55,24 @@ func (k *Keeper) Check(ctx context.Context, c desired.Cluster, state actual.Stat
 		return Result{}, fmt.Errorf("find out where %s lives: %w", c.Name, err)
 	}
 	if slices.Contains(c.Policy.Lost, known.VPC) && known.VPC != observed.VPC {
-		if observed.VPC == "" && samePlace(c.Name, known.Home, observed) == nil {
+		if observed.VPC == "" && samePlace(c.Name, known.Identity, observed) == nil {
 			if err := k.proveGone(ctx, known.VPC); err != nil {
 				return Result{}, err
 			}
 		}
-		known.Home = Home{Rolling: known.Rolling, Anew: true} // the author has given up the VPC, and all that was in it
+		known.Identity = Identity{Recreated: true} // the author has given up the VPC, and all that was in it
 	}
-	if err := samePlace(c.Name, known.Home, observed); err != nil {
+	if err := samePlace(c.Name, known.Identity, observed); err != nil {
 		return Result{}, err
 	}
-	r := Result{Home: known.merge(observed), Refused: map[topology.Ref]condition.Condition{}, known: &known}
+	r := Result{Identity: known.merge(observed), Refused: map[topology.Ref]condition.Condition{}, known: &known}
 	switch {
 	case c.Policy.Deletion && remains(state):
-		r.Home.Deleting = true
+		r.Identity.Deleting = true
 	case c.Policy.Deletion:
-		r.Home, err = Home{}, k.proveGone(ctx, known.unlisted(observed)...)
+		r.Identity, err = Identity{}, k.proveGone(ctx, known.unlisted(observed)...)
 	case known.Deleting: // and the author took that back
-		r.Home, err = Home{Anew: true}.merge(observed), k.proveGone(ctx, known.unlisted(observed)...)
+		r.Identity, err = Identity{Recreated: true}.merge(observed), k.proveGone(ctx, known.unlisted(observed)...)
 	default:
 		if err = k.checkVPC(ctx, c, known.VPC, observed.VPC, r.Refused); err == nil {
 			err = k.checkVolumes(ctx, c, state, known, r.Refused)
@@ -83,8 +84,27 @@ func (k *Keeper) Check(ctx context.Context, c desired.Cluster, state actual.Stat
 	return r, err
 }
 
+// Verify is [Checker.Check] for a cluster that was observed without its manifests. whole reports that it has every etcd
+// volume on record, and that its deletion has not started, so that it may be repaired.
+func (k *Checker) Verify(ctx context.Context, c desired.Cluster, state actual.State) (whole bool, err error) {
+	account, err := k.Account(ctx)
+	if err != nil {
+		return false, err
+	}
+	observed := observe(account, c, state)
+	known, err := k.load(ctx, c, observed)
+	if err != nil {
+		return false, err
+	}
+	if err := samePlace(c.Name, known.Identity, observed); err != nil {
+		return false, err
+	}
+	known.VPC = "" // it is not observed; the volumes stand for it
+	return !known.Deleting && len(observed.Volumes) > 0 && len(known.unlisted(observed)) == 0, nil
+}
+
 // samePlace is an error if the account or the region is not the known one.
-func samePlace(cluster string, known, observed Home) error {
+func samePlace(cluster string, known, observed Identity) error {
 	switch {
 	case known.Account != "" && known.Account != observed.Account:
 		return condition.Fail(condition.Of(condition.AnotherAccount, "cluster", cluster, "known", known.Account, "observed", observed.Account))
@@ -101,7 +121,7 @@ func remains(state actual.State) bool {
 }
 
 // checkVPC refuses every VPC but the known one.
-func (k *Keeper) checkVPC(ctx context.Context, c desired.Cluster, known, observed string, refused map[topology.Ref]condition.Condition) error {
+func (k *Checker) checkVPC(ctx context.Context, c desired.Cluster, known, observed string, refused map[topology.Ref]condition.Condition) error {
 	var ref topology.Ref
 	for _, v := range topology.Of[topology.VPC](c.Topology) {
 		ref = v.Ref()
@@ -121,7 +141,7 @@ func (k *Keeper) checkVPC(ctx context.Context, c desired.Cluster, known, observe
 }
 
 // checkVolumes refuses to create an etcd volume that existed before: it may have had the only copy of the data.
-func (k *Keeper) checkVolumes(ctx context.Context, c desired.Cluster, state actual.State, known record, refused map[topology.Ref]condition.Condition) error {
+func (k *Checker) checkVolumes(ctx context.Context, c desired.Cluster, state actual.State, known record, refused map[topology.Ref]condition.Condition) error {
 	for _, v := range topology.EtcdVolumes(c.Topology) {
 		if _, listed := state.Topology.Get(v.Ref()); listed {
 			continue
@@ -130,7 +150,7 @@ func (k *Keeper) checkVolumes(ctx context.Context, c desired.Cluster, state actu
 		id, existed := known.Volumes[v.Name]
 		if existed {
 			err = k.proveGone(ctx, id)
-		} else if len(known.Volumes) == 0 && !known.Anew {
+		} else if len(known.Volumes) == 0 && !known.Recreated {
 			id = v.Name // its id was never recorded
 			existed, err = k.wasMember(ctx, c, state, v)
 		}
@@ -145,7 +165,7 @@ func (k *Keeper) checkVolumes(ctx context.Context, c desired.Cluster, state actu
 }
 
 // proveGone asks for each resource by its id. It is an error if AWS has one: its list was wrong, or the tags were removed.
-func (k *Keeper) proveGone(ctx context.Context, ids ...string) error {
+func (k *Checker) proveGone(ctx context.Context, ids ...string) error {
 	for _, id := range ids {
 		gone, err := k.Gone(ctx, id)
 		if err != nil {
@@ -160,7 +180,7 @@ func (k *Keeper) proveGone(ctx context.Context, ids ...string) error {
 
 // wasMember tells without a record whether a volume existed: the tags of the other volumes name its member, and
 // etcd-manager has created the etcd cluster.
-func (k *Keeper) wasMember(ctx context.Context, c desired.Cluster, state actual.State, v topology.Volume) (bool, error) {
+func (k *Checker) wasMember(ctx context.Context, c desired.Cluster, state actual.State, v topology.Volume) (bool, error) {
 	for _, other := range topology.Of[topology.Volume](state.Topology) {
 		if other.EtcdCluster == v.EtcdCluster && !slices.Contains(other.Members, v.Member) {
 			return false, nil

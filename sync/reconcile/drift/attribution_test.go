@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +20,7 @@ import (
 type witness struct {
 	*testing.T
 	cluster desired.Cluster
-	keeper  *Keeper
+	keeper  *Tracker
 	events  map[string][]Event
 	err     error
 	asked   []string
@@ -29,7 +30,7 @@ type witness struct {
 func newWitness(t *testing.T) *witness {
 	t.Helper()
 	w := &witness{T: t, cluster: example(t), events: map[string][]Event{}}
-	w.keeper = &Keeper{Dir: t.TempDir(), Log: slog.New(slog.NewTextHandler(&w.log, nil)), Events: func(_ context.Context, id string, _ time.Time) ([]Event, error) {
+	w.keeper = &Tracker{Store: File(filepath.Join(t.TempDir(), "drift.json")), Log: slog.New(slog.NewTextHandler(&w.log, nil)), Events: func(_ context.Context, id string, _ time.Time) ([]Event, error) {
 		w.asked = append(w.asked, id)
 		return w.events[id], w.err
 	}}
@@ -40,14 +41,9 @@ func newWitness(t *testing.T) *witness {
 func (w *witness) recall(plan diff.Plan, now time.Time) (Report, int) {
 	w.Helper()
 	c := w.cluster
-	key, err := Key(c)
-	if err != nil {
-		w.Fatal(err)
-	}
+	key := Key(c)
 	before := len(w.asked)
-	_, report := w.keeper.Judge(c, marked("done "+key), plan, now)
-	ids := topology.Bindings{aSubnet.Ref(): "subnet-1"}
-	w.keeper.Attribute(w.Context(), c, plan, ids, &report, now)
+	_, report := evaluate(w.T, w.keeper, c, marked("done "+key), plan, now)
 	return report, len(w.asked) - before
 }
 
@@ -116,7 +112,7 @@ func TestWhoDidItIsAskedAFewTimesAlsoWhenItIsCorrected(t *testing.T) {
 			total += asked
 		}
 	}
-	if total != maxAsks-1 || !strings.Contains(w.log.String(), "by=user/alice") {
+	if total != maxAttempts-1 || !strings.Contains(w.log.String(), "by=user/alice") {
 		t.Errorf("asked %d times more; the log says:\n%s", total, w.log.String())
 	}
 }
@@ -127,11 +123,11 @@ func TestACloudTrailThatMayNotBeReadIsSaidOnceAndHoldsNothingUp(t *testing.T) {
 	total := 0
 	for minute := range 120 {
 		report, asked := w.recall(planOf(raised, strange), noon.Add(time.Duration(minute)*time.Minute))
-		if total += asked; len(report.Findings) != 2 || report.Doubt != "" {
+		if total += asked; len(report.Findings) != 2 || report.SaveError != "" {
 			t.Fatalf("%+v", report)
 		}
 	}
-	if said := strings.Count(w.log.String(), "cannot be told"); said != 1 || total != maxAsks {
+	if said := strings.Count(w.log.String(), "cannot be told"); said != 1 || total != maxAttempts {
 		t.Errorf("said %d times, asked %d times", said, total)
 	}
 }
@@ -149,8 +145,8 @@ func TestOneCheckAsksForAFewResourcesOnly(t *testing.T) {
 	for minute := range 60 {
 		w.recall(planOf(many...), noon.Add(time.Duration(minute)*time.Minute))
 	}
-	if total := len(w.asked); total != 40*maxAsks {
-		t.Errorf("%d requests in all, want %d", total, 40*maxAsks)
+	if total := len(w.asked); total != 40*maxAttempts {
+		t.Errorf("%d requests in all, want %d", total, 40*maxAttempts)
 	}
 }
 

@@ -1,4 +1,4 @@
-package home
+package identity
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -29,7 +30,7 @@ type world struct {
 	account string
 	has     map[string]bool         // what AWS tells of, asked by an id
 	shows   map[topology.Ref]string // what it lists as the cluster's
-	trail   Home
+	trail   Identity
 }
 
 func newWorld(t *testing.T) *world {
@@ -85,15 +86,14 @@ func (w *world) Open(ctx context.Context, url string) (kopsstore.Store, error) {
 // reconcile checks, and saves the result.
 func (w *world) reconcile() (refused []string, err error) {
 	w.t.Helper()
-	k := &Keeper{
+	k := &Checker{
 		Account: func(context.Context) (string, error) { return w.account, nil },
 		Gone:    func(_ context.Context, id string) (bool, error) { return !w.has[id], nil },
 		Stores:  w,
-		Trail:   func(context.Context, string) (Home, error) { return w.trail, nil },
-		Write: func(_ context.Context, url, text string) error {
-			w.write(strings.TrimPrefix(url, "file://"), text)
-			return nil
+		Store: func(context.Context, desired.Cluster) (*state.Store, error) {
+			return state.New(files{w: w}, name+"/"), nil
 		},
+		Audited: func(context.Context, string) (Identity, error) { return w.trail, nil },
 	}
 	var shown []topology.Resource
 	for ref := range w.shows {
@@ -161,7 +161,7 @@ func TestAClusterIsKnownAgain(t *testing.T) {
 		"the VPC is said to be lost, and is not":             {func(w *world) { w.cluster.Policy.Lost = []string{"vpc-1"} }, "remove vpc-1 from the annotation"},
 		"the VPC is said to be lost, and is only not listed": {func(w *world) { w.shows, w.cluster.Policy.Lost = nil, []string{"vpc-1"} }, "AWS has vpc-1"},
 		"the store of another cluster of this name":          {func(w *world) { w.gets(vpc(), "vpc-2") }, "the cluster lives in vpc-1, and this is vpc-2"},
-		"what is known was damaged":                          {func(w *world) { w.write(w.file(".quorate/"+w.cluster.Name+"/home.json"), "{") }, "is damaged; remove it"},
+		"what is known was damaged":                          {func(w *world) { w.write(w.file(".quorate/"+w.cluster.Name+"/identity.json"), "{") }, "is damaged; restore"},
 	} {
 		t.Run(story, func(t *testing.T) {
 			w := newWorld(t)
@@ -205,8 +205,8 @@ func TestOfAClusterThatHasNoRecordTheStoreAndItsVolumesTell(t *testing.T) {
 		"a volume was deleted":               {func(w *world) { w.loses(volume("b", "main")) }, true, `write quorate.dev/lost: "b.etcd-main.ha.example.com"`},
 		"a volume was not made yet":          {func(w *world) { w.loses(volume("b", "main")) }, false, ""},
 		"no volume is shown":                 {func(w *world) { w.loses(volume("a", "main"), volume("b", "main"), volume("c", "main")) }, true, "a.etcd-main.ha.example.com, which had"},
-		"the trail knows of another home":    {func(w *world) { w.shows, w.trail = nil, Home{Account: "222222222222", VPC: "vpc-2"} }, false, "lives in AWS account 222222222222"},
-		"the trail knows of a VPC, now gone": {func(w *world) { w.shows, w.trail = nil, Home{Account: "111111111111", VPC: "vpc-2"} }, false, "lived in vpc-2, which is gone"},
+		"the trail knows of another home":    {func(w *world) { w.shows, w.trail = nil, Identity{Account: "222222222222", VPC: "vpc-2"} }, false, "lives in AWS account 222222222222"},
+		"the trail knows of a VPC, now gone": {func(w *world) { w.shows, w.trail = nil, Identity{Account: "111111111111", VPC: "vpc-2"} }, false, "lived in vpc-2, which is gone"},
 	} {
 		t.Run(story, func(t *testing.T) {
 			w := newWorld(t).found()
@@ -270,7 +270,7 @@ func TestAnEndThatWasOrderedIsNoLoss(t *testing.T) {
 		w.loses(ref)
 	}
 	w.want("")
-	data, err := os.ReadFile(w.file(".quorate/" + w.cluster.Name + "/home.json"))
+	data, err := os.ReadFile(w.file(".quorate/" + w.cluster.Name + "/identity.json"))
 	if d := cmp.Diff("{}\n", string(data)); d != "" || err != nil {
 		t.Errorf("%v, and what is known of a cluster that is gone (-want +got):\n%s", err, d)
 	}
@@ -299,4 +299,20 @@ func TestAVolumeIsMissedWhereverEtcdKeepsItsBackups(t *testing.T) {
 	w.write(w.file("backups/main/control/etcd-cluster-created"), "")
 	w.loses(volume("b", "main"))
 	w.want(`write quorate.dev/lost: "b.etcd-main.ha.example.com"`)
+}
+
+// files keeps Quorate's state in the world's folder.
+type files struct {
+	kopsstore.Notes
+	w *world
+}
+
+func (f files) Get(_ context.Context, key string) ([]byte, string, error) {
+	data, err := os.ReadFile(f.w.file(".quorate/" + key))
+	return data, kopsstore.DigestOf(data), err
+}
+
+func (f files) Put(_ context.Context, key string, data []byte, _ string) (string, error) {
+	f.w.write(f.w.file(".quorate/"+key), string(data))
+	return kopsstore.DigestOf(data), nil
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
@@ -27,15 +26,15 @@ type Events func(ctx context.Context, id string, since time.Time) ([]Event, erro
 const (
 	// maxLookups bounds the requests of one check: CloudTrail answers two a second for the whole account.
 	maxLookups = 8
-	// maxAsks is how often it is asked who made a finding, with askPause between: calls show up in
+	// maxAttempts is how often it is asked who made a finding, with lookupInterval between: calls show up in
 	// CloudTrail some minutes late (https://docs.aws.amazon.com/awscloudtrail/latest/userguide/how-cloudtrail-works.html).
-	maxAsks  = 4
-	askPause = 5 * time.Minute
-	// askLimit bounds the time of one check for all of them.
-	askLimit = 20 * time.Second
-	// reach is how long before a finding was first seen it may have been made: checks may be rare, and the
+	maxAttempts    = 4
+	lookupInterval = 5 * time.Minute
+	// lookupTimeout bounds the time of one check for all of them.
+	lookupTimeout = 20 * time.Second
+	// lookback is how long before a finding was first seen it may have been made: checks may be rare, and the
 	// service may have been away.
-	reach = 48 * time.Hour
+	lookback = 48 * time.Hour
 )
 
 // A Trace is the search for who made a finding. It outlives the finding, which may be corrected before
@@ -46,10 +45,10 @@ type Trace struct {
 	// Since is when the finding was first seen.
 	Since time.Time `json:"since"`
 	// IDs are what AWS calls the resource and, where that is gone or has no history, what it belongs to.
-	IDs   []string  `json:"ids"`
-	Asked int       `json:"asked,omitempty"`
-	Last  time.Time `json:"last,omitzero"`
-	Event *Event    `json:"deed,omitempty"`
+	IDs     []string  `json:"ids"`
+	Lookups int       `json:"lookups,omitempty"`
+	Last    time.Time `json:"last,omitzero"`
+	Event   *Event    `json:"event,omitempty"`
 }
 
 // A sort of findings.
@@ -95,64 +94,52 @@ func (s sort) makes(call string) bool {
 	}
 }
 
-func (t Trace) open() bool { return t.Event == nil && t.Asked < maxAsks && len(t.IDs) > 0 }
+func (t Trace) open() bool { return t.Event == nil && t.Lookups < maxAttempts && len(t.IDs) > 0 }
 
-func (t Trace) due(now time.Time) bool { return t.open() && now.Sub(t.Last) >= askPause }
+func (t Trace) due(now time.Time) bool { return t.open() && now.Sub(t.Last) >= lookupInterval }
 
-// Attribute finds out who made the findings of a report, as far as CloudTrail tells. It asks only while there is
-// a finding, or was one a moment ago, and its cause is unknown. Not to know is no failure: it is said once in the log.
-func (k *Keeper) Attribute(ctx context.Context, c desired.Cluster, plan diff.Plan, ids topology.Bindings, report *Report, now time.Time) {
-	key, err := Key(c)
-	if err != nil || k.Events == nil || !report.Known {
-		return
-	}
-	before := k.recall(c.Name, key)
-	memory := before
-	memory.Traces = before.traced(report.Findings, plan, ids)
-	if len(memory.Traces) == 0 && len(before.Traces) == 0 {
-		return
-	}
-	events, err := k.ask(ctx, memory.Traces, now)
-	if err != nil && memory.Silent == "" {
-		k.Log.Info("who makes drift cannot be told", "cluster", c.Name, "error", err)
+// attribute sets who caused each finding, as far as CloudTrail knows, and returns the history with the searches. It
+// searches only while there is a finding of unknown cause, or was one a moment ago. A failure is logged once.
+func (t *Tracker) attribute(ctx context.Context, cluster string, history History, plan diff.Plan, ids topology.Bindings, findings []Finding, now time.Time) History {
+	history.Traces = history.traced(findings, plan, ids)
+	events, err := t.fetchEvents(ctx, history.Traces, now)
+	if err != nil && history.LookupError == "" {
+		t.Log.Info("cannot attribute drift", "cluster", cluster, "error", err)
 	}
 	if err != nil {
-		memory.Silent = err.Error()
+		history.LookupError = err.Error()
 	} else if len(events) > 0 {
-		memory.Silent = ""
+		history.LookupError = ""
 	}
-	for finding, t := range memory.Traces {
-		if !t.due(now) || !slices.ContainsFunc(t.IDs, func(id string) bool { _, asked := events[id]; return asked }) && err == nil {
+	for finding, trace := range history.Traces {
+		if !trace.due(now) || !slices.ContainsFunc(trace.IDs, func(id string) bool { _, asked := events[id]; return asked }) && err == nil {
 			continue
 		}
-		t.Asked, t.Last = t.Asked+1, now
-		if t.Event = t.pick(events); t.Event != nil {
-			k.Log.Warn("drift was made", "cluster", c.Name, "what", finding, "by", t.Event.By, "with", t.Event.Call, "at", t.Event.At.UTC().Format(time.RFC3339))
+		trace.Lookups, trace.Last = trace.Lookups+1, now
+		if trace.Event = trace.pick(events); trace.Event != nil {
+			t.Log.Warn("drift was made", "cluster", cluster, "what", finding, "by", trace.Event.By, "with", trace.Event.Call, "at", trace.Event.At.UTC().Format(time.RFC3339))
 		}
-		memory.Traces[finding] = t
+		history.Traces[finding] = trace
 	}
-	for i := range report.Findings {
-		f := &report.Findings[i]
-		f.Event = memory.Traces[f.key()].Event
+	for i := range findings {
+		findings[i].Event = history.Traces[findings[i].key()].Event
 	}
-	if err := k.remember(c.Name, memory); err != nil {
-		report.Doubt = err.Error()
-	}
+	return history
 }
 
-// ask asks for the events behind all traces that are due, one after another. It ends at the first error, for
+// fetchEvents reads the events behind all traces that are due, one after another. It ends at the first error, for
 // the next request would meet the same.
-func (k *Keeper) ask(ctx context.Context, traces map[string]Trace, now time.Time) (map[string][]Event, error) {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+func (t *Tracker) fetchEvents(ctx context.Context, traces map[string]Trace, now time.Time) (map[string][]Event, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	events := map[string][]Event{}
 	for _, finding := range slices.Sorted(maps.Keys(traces)) {
-		t := traces[finding]
-		for _, id := range t.IDs {
-			if _, asked := events[id]; asked || !t.due(now) || len(events) >= maxLookups {
+		trace := traces[finding]
+		for _, id := range trace.IDs {
+			if _, asked := events[id]; asked || !trace.due(now) || len(events) >= maxLookups {
 				continue
 			}
-			found, err := k.Events(ctx, id, t.Since.Add(-reach))
+			found, err := t.Events(ctx, id, trace.Since.Add(-lookback))
 			if err != nil {
 				return events, err
 			}
@@ -163,7 +150,7 @@ func (k *Keeper) ask(ctx context.Context, traces map[string]Trace, now time.Time
 }
 
 // traced are the traces with those of new findings, and without those that lead nowhere any more.
-func (m Memory) traced(findings []Finding, plan diff.Plan, ids topology.Bindings) map[string]Trace {
+func (m History) traced(findings []Finding, plan diff.Plan, ids topology.Bindings) map[string]Trace {
 	traces := map[string]Trace{}
 	for key, t := range m.Traces {
 		if t.open() {
@@ -239,10 +226,10 @@ func (d Event) String() string {
 	return fmt.Sprintf("by %s with %s at %s", d.By, d.Call, d.At.UTC().Format(time.RFC3339))
 }
 
-// doers are those who made the findings, each once.
-func (r Report) doers() []string {
+// actors are those who made the findings, each once.
+func (r Report) actors() []string {
 	var all []string
-	for _, f := range r.telling() {
+	for _, f := range r.byUrgency() {
 		if f.Event != nil && !slices.Contains(all, f.Event.By) {
 			all = append(all, f.Event.By)
 		}

@@ -16,34 +16,34 @@ const (
 	lag = time.Minute
 )
 
-// A Memory is what is remembered of a cluster's drift from one check to the next. Safety does not depend on it: without
+// A History is what is remembered of a cluster's drift from one check to the next. Safety does not depend on it: without
 // it, drift seems to have begun now, and is corrected as if for the first time.
-type Memory struct {
-	// Key stands for the manifests that it is about; see [Key]. New manifests begin a new memory.
+type History struct {
+	// Key stands for the manifests that it is about; see [Key]. New manifests begin a new history.
 	Key string `json:"key"`
-	// Equal says that AWS was once equal to the manifests, as seen by a service that only plans.
-	Equal bool `json:"equal,omitempty"`
+	// Matched says that AWS was once equal to the manifests, as seen by a service that only plans.
+	Matched bool `json:"matched,omitempty"`
 	// Seen are the findings of the last check.
-	Seen map[string]Sighting `json:"seen,omitempty"`
+	Seen map[string]Occurrence `json:"seen,omitempty"`
 	// Corrected says when each thing was corrected, the earliest first.
 	Corrected map[string][]time.Time `json:"corrected,omitempty"`
 	// Traces are the searches for who made what.
 	Traces map[string]Trace `json:"traces,omitempty"`
-	// Silent is why CloudTrail told nothing when it was asked last; empty if it told.
-	Silent string `json:"silent,omitempty"`
+	// LookupError is why CloudTrail told nothing when it was asked last; empty if it told.
+	LookupError string `json:"lookupError,omitempty"`
 }
 
-// A Sighting is what is remembered of a finding.
-type Sighting struct {
+// An Occurrence is what is remembered of a finding.
+type Occurrence struct {
 	Since time.Time `json:"since"`
-	// Fought stays until the finding is gone: time alone must not begin the fight anew.
-	Fought bool `json:"fought,omitempty"`
+	// Recurring stays until the finding is gone: time alone must not begin the fight anew.
+	Recurring bool `json:"recurring,omitempty"`
 	// Released stays until the finding is gone, too: the correction may take many reconciles.
 	Released bool `json:"released,omitempty"`
 }
 
 // about says what is remembered of a finding that is seen now.
-func (m Memory) about(finding string, now time.Time) (since time.Time, fought bool) {
+func (m History) about(finding string, now time.Time) (since time.Time, recurring bool) {
 	seen, known := m.Seen[finding]
 	if !known {
 		seen.Since = now
@@ -56,14 +56,14 @@ func (m Memory) about(finding string, now time.Time) (since time.Time, fought bo
 	}
 	// AWS tells the old value for a moment after the last correction.
 	fresh := recent > 0 && now.Sub(m.Corrected[finding][len(m.Corrected[finding])-1]) < lag
-	return seen.Since, seen.Fought || recent >= corrections && !fresh
+	return seen.Since, seen.Recurring || recent >= corrections && !fresh
 }
 
-// saw is the memory after a check: what is no longer there is forgotten, but for how often it was corrected.
-func (m Memory) saw(findings []Finding, now time.Time) Memory {
-	seen := map[string]Sighting{}
+// withFindings is the history after a check: what is no longer there is forgotten, but for how often it was corrected.
+func (m History) withFindings(findings []Finding, now time.Time) History {
+	seen := map[string]Occurrence{}
 	for _, f := range findings {
-		seen[f.key()] = Sighting{Since: f.Since, Fought: f.Fought, Released: f.Released}
+		seen[f.key()] = Occurrence{Since: f.Since, Recurring: f.Recurring, Released: f.Released}
 	}
 	corrected := maps.Clone(m.Corrected)
 	maps.DeleteFunc(corrected, func(finding string, at []time.Time) bool {
@@ -74,8 +74,8 @@ func (m Memory) saw(findings []Finding, now time.Time) Memory {
 	return m
 }
 
-// correctedNow is the memory after the findings were corrected.
-func (m Memory) correctedNow(findings []Finding, now time.Time) Memory {
+// withCorrections is the history after the findings were corrected.
+func (m History) withCorrections(findings []Finding, now time.Time) History {
 	corrected := map[string][]time.Time{}
 	maps.Copy(corrected, m.Corrected)
 	for _, f := range findings {

@@ -1,0 +1,67 @@
+package desired
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/topology"
+)
+
+// Settings are the part of a cluster's manifests that health checks and repairs need: how to reach the cluster, and how
+// its instances may be replaced. They are stored as JSON, so that both go on without Git, kops or valid manifests.
+type Settings struct {
+	Name              string `json:"name"`
+	Region            string `json:"region"`
+	ConfigBase        string `json:"configBase"`
+	KeyStore          string `json:"keyStore,omitempty"`
+	SecretStore       string `json:"secretStore,omitempty"`
+	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
+	// API is the public name of the API servers. LoadBalancerClass is empty if they have no load balancer, and
+	// SSLCertificate is the ARN of its certificate, if any.
+	API               string `json:"api,omitempty"`
+	LoadBalancerClass string `json:"loadBalancerClass,omitempty"`
+	SSLCertificate    string `json:"sslCertificate,omitempty"`
+	// BackupStores has a URL for each etcd cluster, by name.
+	BackupStores map[string]string `json:"backupStores,omitempty"`
+	// Paused is the value of quorate.dev/paused.
+	Paused string `json:"paused,omitempty"`
+	// Digest is that of the manifests, and Rolling the rolling update settings of each group.
+	Digest  string                                  `json:"digest,omitempty"`
+	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
+}
+
+// Settings extracts them from the manifests.
+func (c Cluster) Settings() Settings {
+	spec := c.manifest.Spec
+	s := Settings{
+		Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase, KeyStore: spec.KeyStore, SecretStore: spec.SecretStore,
+		KubernetesVersion: c.KubernetesVersion, API: c.API, BackupStores: map[string]string{}, Paused: c.Policy.Paused, Digest: c.Digest, Rolling: c.Rolling,
+	}
+	if lb := c.manifest.apiBalancer(); lb != nil {
+		s.LoadBalancerClass, s.SSLCertificate = lb.Class, lb.SSLCertificate
+	}
+	for _, e := range spec.EtcdClusters {
+		s.BackupStores[e.Name] = c.BackupStore(e.Name)
+	}
+	return s
+}
+
+// Cluster is a cluster that can be reached and observed. It has no manifests, so it cannot be rendered or planned.
+func (s Settings) Cluster() Cluster {
+	c := Cluster{
+		Name: s.Name, Region: s.Region, ConfigBase: s.ConfigBase, KubernetesVersion: s.KubernetesVersion, API: s.API,
+		Policy: Policy{Paused: s.Paused}, Digest: s.Digest, Rolling: s.Rolling,
+	}
+	spec := &c.manifest.Spec
+	spec.KeyStore, spec.SecretStore = s.KeyStore, s.SecretStore
+	if s.LoadBalancerClass != "" {
+		spec.API.LoadBalancer = &kopsspec.APILoadBalancer{Class: s.LoadBalancerClass, SSLCertificate: s.SSLCertificate}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.BackupStores)) {
+		e := kopsspec.EtcdCluster{Name: name}
+		e.Backups.Store = s.BackupStores[name]
+		spec.EtcdClusters = append(spec.EtcdClusters, e)
+	}
+	return c
+}

@@ -1,0 +1,79 @@
+package reconcile
+
+import (
+	"context"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/state"
+)
+
+// settingsDocument holds the last accepted settings, in the cluster's folder of the state store.
+const settingsDocument = "settings.json"
+
+// AcceptedSettings reads the settings of the last manifests that were allowed to proceed. found is false if Quorate has
+// never reconciled the cluster.
+func AcceptedSettings(ctx context.Context, store *state.Store) (s desired.Settings, found bool, err error) {
+	return state.Get[desired.Settings](ctx, store, settingsDocument)
+}
+
+// stored is what the state store says of a cluster, apart from its identity.
+type stored struct {
+	// accepted has no name if there are no accepted settings.
+	accepted desired.Settings
+	pause    *state.Pause
+}
+
+func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s stored, err error) {
+	if c.ConfigBase == "" {
+		return s, nil // the plan reports that
+	}
+	store, err := p.Store(ctx, c)
+	if err != nil {
+		return s, err
+	}
+	if s.accepted, _, err = AcceptedSettings(ctx, store); err != nil {
+		return s, err
+	}
+	s.pause, err = store.Pause(ctx)
+	return s, err
+}
+
+// paused joins the reason of the annotation with that of quorate pause; empty if there is neither.
+func (s stored) paused(annotation string) string {
+	switch {
+	case s.pause == nil:
+		return annotation
+	case annotation == "":
+		return s.pause.String()
+	}
+	return s.pause.String() + "; quorate.dev/paused: " + annotation
+}
+
+// saveSettings records the settings of manifests that proceed. Of others it records only a pause, which is always safe,
+// and, for a cluster that has no record yet, how to reach it.
+func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Planned, mode Mode) error {
+	next := planned.accepted
+	switch {
+	case mode == Apply:
+		next = c.Settings()
+	case next.Name == "":
+		next = c.Settings()
+		next.Digest, next.Rolling = "", nil
+	case c.Policy.Paused != "":
+		next.Paused = c.Policy.Paused
+	}
+	if cmp.Equal(next, planned.accepted, cmpopts.EquateEmpty()) {
+		return nil
+	}
+	store, err := p.Store(ctx, c)
+	if err != nil {
+		return err
+	}
+	return state.Update(ctx, store, settingsDocument, func(s *desired.Settings) error {
+		*s = next
+		return nil
+	})
+}

@@ -1,0 +1,41 @@
+package reconcile
+
+import (
+	"context"
+
+	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/reconcile/identity"
+)
+
+// A Source is where manifests come from: a Git repository with its rules and its audit log, or an [Operator].
+type Source interface {
+	// EvaluateRules decides whether a plan may be carried out now. It is called in every reconcile that has one, so that a
+	// rollout stops when its maintenance window closes.
+	EvaluateRules(ctx context.Context, r promotion.Request) promotion.Decision
+	// RecordStart durably records what a reconcile is about to do. After an error the plan is not carried out.
+	RecordStart(r Result, commit string) error
+	// AuditedIdentity is the cluster's identity in the audit log; zero if there is none.
+	AuditedIdentity(ctx context.Context, cluster string) (identity.Identity, error)
+	// TracksDrift reports that differences which appear after the manifests were applied follow the drift policy.
+	TracksDrift() bool
+}
+
+// Operator is the source of quorate apply. The operator has confirmed the plan, with every difference in it.
+type Operator struct{}
+
+// EvaluateRules lets every plan proceed.
+func (Operator) EvaluateRules(context.Context, promotion.Request) promotion.Decision {
+	return promotion.Decision{Verdict: rules.Verdict{Answer: rules.Proceed}}
+}
+
+// RecordStart does nothing: there is no repository to hold an audit log.
+func (Operator) RecordStart(Result, string) error { return nil }
+
+// AuditedIdentity is always zero.
+func (Operator) AuditedIdentity(context.Context, string) (identity.Identity, error) {
+	return identity.Identity{}, nil
+}
+
+// TracksDrift is false.
+func (Operator) TracksDrift() bool { return false }
