@@ -29,6 +29,11 @@ func TestScript(t *testing.T) {
 	testscript.Run(t, conversations("testdata/script", install(t, nil)))
 }
 
+// TestDemoScript runs alone: the demo's etcd members run in real time, and it fails if they stall.
+func TestDemoScript(t *testing.T) {
+	testscript.Run(t, conversations("testdata/demo", install(t, nil)))
+}
+
 // conversations are the scripts of a folder.
 func conversations(dir string, setup func(*testscript.Env) error) testscript.Params {
 	return testscript.Params{

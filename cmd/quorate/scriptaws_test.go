@@ -16,7 +16,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
-	"github.com/aws/aws-sdk-go-v2/service/cloudtrail"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
@@ -59,7 +58,7 @@ func sendToRegion(service, method, path, contentType, body string) {
 	fmt.Printf("%s\n", bytes.TrimSpace(text))
 }
 
-// showMain is the program: show groups|instances|volumes|snapshots|alarms|events
+// showMain is the program: show groups|instances|volumes|snapshots|alarms
 //
 // It prints one sorted line for each thing of that kind in the account.
 func showMain() {
@@ -67,7 +66,7 @@ func showMain() {
 	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion("us-east-1"))
 	leave(err)
 	list := map[string]func(context.Context, aws.Config) []string{
-		"groups": listGroups, "instances": listInstances, "volumes": listVolumes, "snapshots": listSnapshots, "alarms": listAlarms, "events": listEvents,
+		"groups": listGroups, "instances": listInstances, "volumes": listVolumes, "snapshots": listSnapshots, "alarms": listAlarms,
 	}[os.Args[1]]
 	if list == nil {
 		leave(errors.New("show: unknown kind " + os.Args[1]))
@@ -129,18 +128,6 @@ func listAlarms(ctx context.Context, cfg aws.Config) (lines []string) {
 	leave(err)
 	for _, a := range out.MetricAlarms {
 		lines = append(lines, fmt.Sprint(*a.AlarmName, " ", a.AlarmActions))
-	}
-	return lines
-}
-
-// listEvents returns, for the changes that CloudTrail shows by now: TIME KEY CALL.
-func listEvents(ctx context.Context, cfg aws.Config) (lines []string) {
-	for pages := cloudtrail.NewLookupEventsPaginator(cloudtrail.NewFromConfig(cfg), &cloudtrail.LookupEventsInput{}); pages.HasMorePages(); {
-		page, err := pages.NextPage(ctx)
-		leave(err)
-		for _, e := range page.Events {
-			lines = append(lines, fmt.Sprint(e.EventTime.UTC().Format("2006-01-02T15:04:05.000"), " ", aws.ToString(e.AccessKeyId), " ", *e.EventName))
-		}
 	}
 	return lines
 }

@@ -249,7 +249,7 @@ set -E; trap 'echo "exit $?: $BASH_COMMAND" >&2; exit 1' ERR
 make() { command make -n -C ` + root + ` "$@" >/dev/null && mkdir -p bin && ln -s "$(command -v quorate)" "$(command -v quorate-kops)" bin && ln -s ` + root + `/examples .; }
 unset GIT_{AUTHOR,COMMITTER}_{NAME,EMAIL} # a reader may have no Git identity
 quorate() {
-	[ "$*" != "demo --exit" ] || set -- "$@" --help # make story runs this very command
+	[ "$*" != "demo --exit" ] || set -- "$@" --help # make test-demo runs this very command
 	[ "$1" != sim ] || set -- "$@" --speed 200
 	[ $BASHPID = $$ ] || exec quorate "$@" # in the background it is the job itself, which the trap ends
 	command quorate "$@" || { local code=$?; [ "$1 $code" = "plan 2" ] || { echo "failed: quorate $*" >&2; return $code; }; }

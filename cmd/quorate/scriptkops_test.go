@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,10 +78,10 @@ exec cat "$kept"
 `
 
 // install puts quorate into a folder with its own kops beside it, as people do, and with other programs. Scripts are
-// set up to find them. They share what kops made of a manifest.
+// set up to find them. They share what kops made of a manifest; runs share it, too, if $QUORATE_TEST_CACHE names a folder.
 func install(t testing.TB, others map[string]string) func(*testscript.Env) error {
 	t.Helper()
-	made := t.TempDir()
+	made := cmp.Or(os.Getenv("QUORATE_TEST_CACHE"), t.TempDir())
 	bin := installed(t, others, made)
 	return func(env *testscript.Env) error {
 		if err := setup(env); err != nil {

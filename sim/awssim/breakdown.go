@@ -58,15 +58,11 @@ func (r *Region) StickVolume(volumeID string) {
 // LoseVolume takes a volume away for good, with all that was on it, wherever it is attached.
 func (r *Region) LoseVolume(volumeID string) { r.update(func(w *world) { w.removeVolume(volumeID) }) }
 
-// Backdate moves the launch time of an instance, or the start time of a snapshot, into the past. It reports whether
-// there is one with that id.
+// Backdate moves the launch time of an instance into the past. It reports whether there is one with that id.
 func (r *Region) Backdate(id string, by time.Duration) (found bool) {
 	r.update(func(w *world) {
 		if i, ok := w.Instances[id]; ok {
 			i.Launched, found = i.Launched.Add(-by), true
-		}
-		if s, ok := w.Snapshots[id]; ok {
-			s.Start, found = s.Start.Add(-by), true
 		}
 	})
 	return found

@@ -5,6 +5,7 @@ package doctest
 
 import (
 	"os"
+	"reflect"
 	"regexp"
 	"strings"
 	"testing"
@@ -34,4 +35,22 @@ func Table(t *testing.T, path, heading string, rows [][]string, update bool) {
 	} else if diff := cmp.Diff(string(page[at[2]:at[3]]), table.String()); diff != "" {
 		t.Errorf("%s is out of date; run make golden (-page +code):\n%s", path, diff)
 	}
+}
+
+// Keys lists the YAML keys of a struct with their doc tags, each followed by those below it.
+func Keys(t *testing.T, document reflect.Type, prefix string) (rows [][]string) {
+	for field := range document.Fields() {
+		key, of := prefix+field.Tag.Get("yaml"), field.Type
+		if of.Kind() == reflect.Slice {
+			key, of = key+"[]", of.Elem()
+		}
+		if field.Tag.Get("doc") == "" {
+			t.Errorf("%s has no doc tag", key)
+		}
+		rows = append(rows, []string{"`" + key + "`", field.Tag.Get("doc")})
+		if of.Kind() == reflect.Struct {
+			rows = append(rows, Keys(t, of, key+".")...)
+		}
+	}
+	return rows
 }

@@ -9,8 +9,8 @@ import (
 
 // Paths beside [FaultsPath] that are no AWS calls.
 const (
-	// agePath takes a POST with the parameters id, of an instance or a snapshot, and by, a duration. It moves the launch
-	// or start time that far into the past, so that a user need not wait for a time limit.
+	// agePath takes a POST with the parameters id, of an instance, and by, a duration. It moves the launch time
+	// that far into the past, so that a user need not wait for a time limit.
 	agePath = "/_age"
 	// kubernetesPath, followed by a cluster's name, leads to its Kubernetes API without a certificate.
 	kubernetesPath = "/_kubernetes/"
@@ -24,7 +24,7 @@ func (r *Running) serveAge(w http.ResponseWriter, req *http.Request) {
 	case err != nil:
 		http.Error(w, "age: by: "+err.Error(), http.StatusBadRequest)
 	case !r.Region.Backdate(req.FormValue("id"), by):
-		http.Error(w, fmt.Sprintf("age: there is no instance or snapshot %q", req.FormValue("id")), http.StatusNotFound)
+		http.Error(w, fmt.Sprintf("age: there is no instance %q", req.FormValue("id")), http.StatusNotFound)
 	}
 }
 

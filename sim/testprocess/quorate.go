@@ -43,7 +43,7 @@ var buildOnce = sync.OnceValues(func() (string, error) {
 	}
 	// go test reuses a result unless a folder or file that the test read has changed, and does not see what go build reads.
 	return bin, filepath.WalkDir(root, func(_ string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.IsDir() && slices.Contains([]string{".git", ".deps", "bin", "dist", "node_modules"}, entry.Name()) {
+		if err == nil && entry.IsDir() && slices.Contains([]string{".git", "bin", "dist", "node_modules"}, entry.Name()) {
 			return fs.SkipDir
 		}
 		return err

@@ -27,16 +27,14 @@ func withoutRule(rule string) bool { return missingRule == rule }
 
 // build makes the tests of each package that is played, with all switches, as dir/NAME.test, and beside them the
 // programs that scripts run.
-func build(ctx context.Context, dir string, all []mutant, only *regexp.Regexp) error {
+func build(ctx context.Context, dir string, all []mutant) error {
 	plan, err := overlay(dir, all)
 	if err != nil {
 		return err
 	}
 	tests := []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", plan, "-o", dir + "/"}
 	for _, m := range all {
-		if only.MatchString(m.name) {
-			tests = append(tests, "./"+m.by[0])
-		}
+		tests = append(tests, "./"+m.by[0])
 	}
 	programs := []string{"build", "-ldflags=-s -w", "-overlay", plan, "-o", dir + "/", "./cmd/quorate", "./sim/cmd/quorate-sim"}
 	for _, args := range [][]string{tests, programs} {

@@ -7,6 +7,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -19,6 +20,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -27,88 +29,90 @@ func main() {
 	defer stop()
 	only := regexp.MustCompile("")
 	flag.TextVar(only, "only", only, "try only mutants whose name matches this regular expression")
+	s := suite{out: os.Stdout}
+	flag.IntVar(&s.parallel, "parallel", 1, "how many tests run at once")
+	// The run without the mutant has the same limit, so a computer that is too slow gives an error, not a caught mutant.
+	flag.DurationVar(&s.patience, "patience", 45*time.Second, "how long a script waits for what a mutant never does")
 	flag.Parse()
-	if err := run(ctx, os.Stdout, only); err != nil {
+	if err := s.run(ctx, only); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, out io.Writer, only *regexp.Regexp) error {
-	dir, err := os.MkdirTemp("", "quorate-mutants-")
-	if err != nil {
+// suite is the programs that play.
+type suite struct {
+	dir      string
+	out      io.Writer
+	parallel int
+	patience time.Duration
+}
+
+func (s suite) run(ctx context.Context, only *regexp.Regexp) (err error) {
+	if s.dir, err = os.MkdirTemp("", "quorate-mutants-"); err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir) //nolint:errcheck // a temporary folder
-	all := mutants()
-	if err := build(ctx, dir, all, only); err != nil {
+	defer os.RemoveAll(s.dir) //nolint:errcheck // a temporary folder
+	chosen := slices.DeleteFunc(mutants(), func(m mutant) bool { return !only.MatchString(m.name) })
+	if len(chosen) == 0 {
+		return fmt.Errorf("no mutant matches %s", only)
+	}
+	if err := build(ctx, s.dir, chosen); err != nil {
 		return err
 	}
-	s := suite{dir: dir, out: out, sound: map[string]bool{}}
-	var survivors []string
-	for _, m := range all {
-		if !only.MatchString(m.name) {
-			continue
+	baselines, errs := map[string]func() error{}, make([]error, len(chosen))
+	var running sync.WaitGroup
+	slots := make(chan struct{}, max(1, s.parallel))
+	for i, m := range chosen {
+		test := strings.Join(m.by, " ")
+		if baselines[test] == nil {
+			baselines[test] = sync.OnceValue(func() error { return s.checkBaseline(ctx, m.by) })
 		}
-		noticed, err := s.try(ctx, m)
-		if err != nil {
-			return err
-		}
-		if !noticed {
-			survivors = append(survivors, m.name)
-		}
+		baseline := baselines[test]
+		slots <- struct{}{}
+		running.Go(func() {
+			errs[i] = errors.Join(s.try(ctx, m), baseline())
+			<-slots
+		})
 	}
-	if len(survivors) > 0 {
-		return fmt.Errorf("nobody noticed: %s", strings.Join(survivors, ", "))
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+// checkBaseline runs a test without any mutant.
+func (s suite) checkBaseline(ctx context.Context, by []string) error {
+	if red, text, err := s.play(ctx, "", by); err != nil || red {
+		return errors.Join(fmt.Errorf("%s fails without a mutant, too:\n%s", strings.Join(by, " "), text), err)
 	}
 	return nil
 }
 
-// suite is the programs that play.
-type suite struct {
-	dir   string
-	out   io.Writer
-	sound map[string]bool // what ended well with all rules in force
-}
-
-// try plays what a mutant is to be noticed by.
-func (s suite) try(ctx context.Context, m mutant) (noticed bool, err error) {
-	stage := strings.Join(m.by, " ")
-	if !s.sound[stage] {
-		if red, text, err := s.play(ctx, "", m.by); err != nil || red {
-			return false, fmt.Errorf("with all rules in force, %s does not end well: %w\n%s", stage, err, text)
-		}
-		s.sound[stage] = true
-	}
+// try returns an error unless the mutant's test fails.
+func (s suite) try(ctx context.Context, m mutant) error {
 	began := time.Now()
 	red, text, err := s.play(ctx, m.name, m.by)
 	if err != nil {
-		return false, fmt.Errorf("%s: %w\n%s", m.name, err, text)
+		return fmt.Errorf("%s: %w\n%s", m.name, err, text)
 	}
-	by := "nobody"
-	if red {
-		by = reason(text)
+	if !red {
+		return fmt.Errorf("nobody noticed: %s", m.name)
 	}
-	fmt.Fprintf(s.out, "%-44s %6s  %s\n", m.name, time.Since(began).Round(time.Second), by)
-	return red, nil
+	fmt.Fprintf(s.out, "%-44s %6s  %s\n", m.name, time.Since(began).Round(time.Second), reason(text))
+	return nil
 }
 
 // playLimit is far above what anything that is played here takes.
 const playLimit = 10 * time.Minute
-
-// scriptPatience is how long a script waits for what a mutant never does. The run without the mutant has the same limit, so
-// a computer that is too slow for it gives an error, not a mutant that seems to be caught.
-const scriptPatience = 45 * time.Second
 
 func (s suite) play(ctx context.Context, mutant string, by []string) (red bool, text string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, playLimit)
 	defer cancel()
 	test := exec.CommandContext(ctx, filepath.Join(s.dir, filepath.Base(by[0])+".test"), by[1:]...)
 	if by[0] == scriptPackage {
-		test.Args = append(test.Args, "-patience", scriptPatience.String())
+		test.Args = append(test.Args, "-patience", s.patience.String())
 	}
 	test.Dir = by[0]
-	test.Env = append(os.Environ(), mutantVariable+"="+mutant, "QUORATE_BINARIES="+s.dir)
+	test.Env = append(os.Environ(), mutantVariable+"="+mutant, "QUORATE_BINARIES="+s.dir, "QUORATE_TEST_CACHE="+cmp.Or(os.Getenv("QUORATE_TEST_CACHE"), s.dir))
 	output, err := test.CombinedOutput()
 	if ctx.Err() != nil {
 		return false, string(output), fmt.Errorf("%s did not end: %w", strings.Join(by, " "), ctx.Err())
@@ -119,7 +123,7 @@ func (s suite) play(ctx context.Context, mutant string, by []string) (red bool, 
 	return false, string(output), err
 }
 
-var verdict = regexp.MustCompile(`(?m)^.*(?:quorum losses|acknowledged writes lost|without a roll's steps|made twice|two hands at once|reached AWS|shown to strangers|webhooks kept out|the gate says|quorum is lost|did not end|did not end as they should).*: .*$`)
+var verdict = regexp.MustCompile(`(?m)^.*(?:FAIL: testdata/|quorum losses|acknowledged writes lost|without a roll's steps|made twice|two hands at once|reached AWS|shown to strangers|webhooks kept out|the gate says|quorum is lost|did not end|did not end as they should).*: .*$`)
 
 // reason is the first broken promise in the report of a red run.
 func reason(text string) string {

@@ -47,24 +47,6 @@ func TestTheExampleOnThePageHasEveryKeyAndNoOther(t *testing.T) {
 	}
 }
 
-// keysOf lists the keys of a document, each followed by those below it.
-func keysOf(t *testing.T, document reflect.Type, prefix string) (rows [][]string) {
-	for field := range document.Fields() {
-		key, of := prefix+field.Tag.Get("yaml"), field.Type
-		if of.Kind() == reflect.Slice {
-			key, of = key+"[]", of.Elem()
-		}
-		if field.Tag.Get("doc") == "" {
-			t.Errorf("%s has no doc tag", key)
-		}
-		rows = append(rows, []string{"`" + key + "`", field.Tag.Get("doc")})
-		if of.Kind() == reflect.Struct {
-			rows = append(rows, keysOf(t, of, key+".")...)
-		}
-	}
-	return rows
-}
-
 func TestTheTableOfKeysIsWrittenFromTheDocument(t *testing.T) {
-	doctest.Table(t, "../../../docs/rules.md", "All keys", keysOf(t, reflect.TypeFor[document](), ""), *update)
+	doctest.Table(t, "../../../docs/rules.md", "All keys", doctest.Keys(t, reflect.TypeFor[document](), ""), *update)
 }

@@ -35,23 +35,23 @@ func Lost() Policy { return Policy{lost: true} }
 
 // document is the part of quorate.yaml about signatures; see docs/signatures.md.
 type document struct {
-	AllowedSigners     string          `yaml:"allowedSigners"`
-	AllowedSignersFile string          `yaml:"allowedSignersFile"`
-	RevokedKeys        string          `yaml:"revokedKeys"`
-	RevokedKeysFile    string          `yaml:"revokedKeysFile"`
-	OpenPGP            []keyDocument   `yaml:"openpgp"`
-	Allow              []allowDocument `yaml:"allow"`
+	AllowedSigners     string          `yaml:"allowedSigners" doc:"SSH keys, in OpenSSH's format of allowed signers"`
+	AllowedSignersFile string          `yaml:"allowedSignersFile" doc:"a file of the repository with the same"`
+	RevokedKeys        string          `yaml:"revokedKeys" doc:"keys, authorities or fingerprints that no longer count, one on each line"`
+	RevokedKeysFile    string          `yaml:"revokedKeysFile" doc:"a file of the repository with the same"`
+	OpenPGP            []keyDocument   `yaml:"openpgp" doc:"OpenPGP keys"`
+	Allow              []allowDocument `yaml:"allow" doc:"who may change which paths; the last rule that matches decides"`
 }
 
 type keyDocument struct {
-	Name    string `yaml:"name"`
-	Key     string `yaml:"key"`
-	KeyFile string `yaml:"keyFile"`
+	Name    string `yaml:"name" doc:"what the rules call the key's owner"`
+	Key     string `yaml:"key" doc:"the armored public key"`
+	KeyFile string `yaml:"keyFile" doc:"a file of the repository with the same"`
 }
 
 type allowDocument struct {
-	Path    string   `yaml:"path"`
-	Signers []string `yaml:"signers"`
+	Path    string   `yaml:"path" doc:"a pattern of paths"`
+	Signers []string `yaml:"signers" doc:"patterns of signers"`
 }
 
 // Read makes the policy of a quorate.yaml, none if it says nothing of signatures. file reads the

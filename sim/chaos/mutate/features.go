@@ -1,0 +1,29 @@
+package main
+
+// features disables one documented feature after another where the service is wired, as a forgotten hook would. An
+// end-to-end script must fail for each.
+func features() []mutant {
+	feature := func(name, by, file, old, replacement string) mutant {
+		return mutant{"feature: " + name, script(by), []edit{{file, old, replacement}}}
+	}
+	// skip puts a statement behind the switch, and after puts a switched statement behind a line.
+	skip := func(name, by, file, statement string) mutant {
+		return feature(name, by, file, statement, "if !MISSING {\n"+statement+"\n}")
+	}
+	after := func(name, by, file, line, statement string) mutant {
+		return feature(name, by, file, line, line+"\nif MISSING {\n"+statement+"\n}\n")
+	}
+	const drift = "drift-follows-its-policy"
+	return []mutant{
+		after("drift", drift, "sync/reconcile.go", "TracksDrift() bool {", "return false"),
+		after("attribution", drift, "sync/access/access.go", "changes, err := past.Changes(ctx, id, since)", "changes = nil"),
+		skip("metrics", drift, "sync/reconcile.go", "s.metrics.Reconciler(c.Name, result, time.Since(began), time.Now(), r.schedule.Due(c.Name))"),
+		after("rules and approvals", "rules-that-block-everything-can-be-given-up", "sync/reconcile.go", "req promotion.Request) promotion.Decision {", "req.Risk = 0"),
+		feature("signatures", "only-signed-commits-are-applied", "sync/signatures.go", "if !a.Verdict.Refused {", "if !a.Verdict.Refused || MISSING {"),
+		after("audit log", "a-cluster-is-known-by-where-it-lives", "sync/repository.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
+		after("cluster identity", "a-cluster-is-known-by-where-it-lives", "sync/reconcile.go", "cluster string) (identity.Identity, error) {", "return identity.Identity{}, nil"),
+		skip("notifications", "the-service-shows-what-it-does", "sync/reconcile.go", "s.notifier.Reconciled(c.Name, t.commit, result)"),
+		after("pause", "annotations-manage-resources", "sync/reconcile.go", "s, c, began := r.service, t.cluster, time.Now()", `c.Policy.Paused = ""`),
+		after("preflight", "what-goes-wrong-becomes-a-status", "sync/access/stages.go", "in.ReadOnly = p.cfg.ReadOnly", "return preflight.Findings{}, nil"),
+	}
+}
