@@ -1,4 +1,4 @@
-# Everything a developer and CI run. `make` alone says what there is.
+# Everything that a developer or CI runs. `make` alone lists the targets; CONTRIBUTING.md explains them.
 
 SHELL       := bash
 .SHELLFLAGS := -euo pipefail -c
@@ -47,23 +47,27 @@ export GOGC ?= 400
 # The end-to-end tests run go build with the same flags, and so test the very files that make build leaves in bin.
 export QUORATE_LDFLAGS := -s -w -X main.version=$(VERSION)
 
-# Packages that hold tests of a certain sort, found by how those tests are written, so that
-# nobody has to remember to list them here.
+# hack/install-deps.sh puts programs here that the host lacks.
+export PATH := $(CURDIR)/bin/deps/bin:$(PATH)
+
+# $(call with,REGEXP) lists the packages whose test files match, so that no list of packages needs to be maintained.
 with = $(shell grep -rlE --include='*_test.go' $(1) . | xargs -r -n1 dirname | sort -u)
 
 .PHONY: help
-help: ## Say what there is to make
-	@awk 'BEGIN {FS = ":.*## "} /^[a-z][a-z-]*:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+help: ## List the targets
+	@awk 'BEGIN {FS = ":.*## "} /^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z][a-z0-9-]*:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
+##@ Build
 
 .PHONY: build
 build: bin/quorate ## Build bin/quorate, bin/quorate-kops (the kops that it runs) and bin/quorate-sim (simulator and demo)
 
 .PHONY: bin/quorate
 bin/quorate: $(RENDERER) # go knows what changed
-	go build -ldflags '$(QUORATE_LDFLAGS)' -o bin/ ./cmd/quorate $(if $(filter linux,$(shell go env GOOS)),./sim/cmd/quorate-sim)
+	go build -ldflags '$(QUORATE_LDFLAGS)' -o bin/ ./cmd/quorate $(if $(filter Linux,$(shell uname)),./sim/cmd/quorate-sim)
 
 $(RENDERER): $(wildcard desired/kops/* desired/rendering/*.go)
-	@echo "building kops, which says what a cluster is (once: 3 to 8 minutes on 2 cores); then quorate (1 to 3)"
+	@echo "building kops (once: 3 to 8 minutes on 2 cores), then quorate (1 to 3)"
 	@# The first time, the largest packages are compiled while the other modules come.
 	($(ALONE) list -C desired/kops -deps . && go list -deps ./cmd/quorate) >/dev/null & \
 	$(ALONE) build -C desired/kops net/http && $(ALONE) build -C desired/kops github.com/aws/aws-sdk-go-v2/service/ec2 k8s.io/client-go/kubernetes/scheme; wait $$!
@@ -72,23 +76,132 @@ $(RENDERER): $(wildcard desired/kops/* desired/rendering/*.go)
 	touch $@
 
 .PHONY: demo
-demo: build ## Tell the whole story on this host: simulated AWS, real etcd, a Git repository
+demo: build ## Run the demo: a simulated AWS region, real etcd members and a Git repository
 	bin/quorate demo
 
-.PHONY: story
-story: build ## Play the demo to its end, which fails if anything of it did not hold
-	bin/quorate demo --exit
+# Another version of kops has a go.mod beside the first, and a build tag for what is otherwise in it. The service asks
+# the one that a cluster was last written by.
+.PHONY: kops-older
+kops-older: $(OLDER) ## Build bin/quorate-kops-1.35.1, for clusters that stay with that version of kops
+
+$(OLDER): $(wildcard desired/kops/* desired/rendering/*.go)
+	$(ALONE) build -C desired/kops $(OLDER_FLAGS) -o $(CURDIR)/$@ .
+	touch $@
+
+.PHONY: clean
+clean: ## Remove what was built
+	rm -rf bin dist
+
+##@ Test
+
+# The packages whose tests need no cluster and take seconds.
+QUICK := ./internal/archtest ./condition ./topology ./diff ./render ./apply/order ./apply/pace ./apply/controlplane/quorum \
+	./apply/controlplane/repair ./apply/controlplane/rollout ./desired ./desired/kopsspec ./sync/approval/... ./sync/schedule ./sim/chaos/mutate
+
+.PHONY: check
+check: build ## Quick check, under three minutes once built: format, architecture, fast unit tests, one end-to-end script
+	@unformatted=$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l); [ -z "$$unformatted" ] || { echo "run gofmt -w" $$unformatted; exit 1; }
+	go test $(QUICK)
+	go test -run '^Test(EveryDocumentedFeature|ThePageOfCommands|Script$$)/a-commit-is-applied' ./cmd/quorate
 
 .PHONY: test
-test: lint archtest build $(KOPS) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE) ## Everything that CI runs
-	@# Each of the first leaves a processor idle at times. The others run etcd in real time, and need all processors.
-	$(MAKE) --no-print-directory --jobs 2 --output-sync=line long unit race image-test
-	$(MAKE) --no-print-directory kops
-	@# The contract tests take the time that these two spend waiting.
-	nice $(MAKE) --no-print-directory contract & $(MAKE) --no-print-directory story days; wait $$!
+test: deps ## Everything that CI runs. Installs and builds what it needs first
+	$(MAKE) --no-print-directory lint archtest build $(KOPS) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE)
+	@# Two at a time, because each of these leaves a processor idle at times.
+	$(MAKE) --no-print-directory --jobs 2 --output-sync=line test-crash test-unit test-race image-test
+	$(MAKE) --no-print-directory test-e2e
+	@# The last three run etcd in real time and mostly wait. The contract tests use that time, at a low priority.
+	nice $(MAKE) --no-print-directory contract & $(MAKE) --no-print-directory test-demo test-chaos random-user; wait $$!
 
 # No test talks to the real AWS, and each client would parse all certificates again.
-test: export AWS_CA_BUNDLE :=
+test check: export AWS_CA_BUNDLE :=
+
+.PHONY: deps
+deps: ## Install the programs that tests need and this host lacks (apt-get, pip)
+	hack/install-deps.sh
+
+##@ The parts of make test
+
+.PHONY: lint
+lint: export GOGC := 100
+lint: $(TOOLS)/golangci-lint ## Run the linters in .golangci.yml
+	$(TOOLS)/golangci-lint run ./... ./sim/...
+	for module in internal/image sim/alerttest/firing desired/kops; do (cd $$module && GOWORK=off $(CURDIR)/$(TOOLS)/golangci-lint run ./...); done
+
+.PHONY: archtest
+archtest: ## Check imports between packages, and that generated documentation is current
+	go test ./internal/archtest
+
+# A test's name says which target runs it. CI=true makes a test fail, instead of skip, if a program that it needs is missing.
+#
+#   TestScript…, TestGiteaScript, TestKops…   test-e2e
+#   TestDemoScript                            test-demo
+#   TestRandomUser                            random-user
+#   TestKilled…, TestADay…                    test-crash
+#   TestContract…                             contract
+#   all others                                test-race, test-chaos or test-unit, by their package
+OWN_TARGET := ^Test(Script|GiteaScript|Kops|DemoScript|RandomUser|Killed|ADay|Contract)
+
+# The race detector makes tests ten times as slow, so it runs only on packages that start goroutines or use locks.
+RACE_PACKAGES = $(filter-out ./sim/awssim/%,$(shell grep -rlE --include='*.go' --exclude='*_test.go' \
+	'^[^/"]*(\.Go\b|\bgo [a-z]|\bsync\.[A-Z]|\batomic\.|awsapi\.(Each|Together)\b)' \
+	actual apply desired/rendering internal/awsapi internal/durable internal/kopsstore preflight sim/awssim sync | xargs -r -n1 dirname | sort -u | sed 's,^,./,'))
+# Tests in those packages that run without it: they wait for other programs, or repeat on large input what others do once.
+NO_RACE := ^Test(Gitea|GitAgrees|OnlyWhatSomebody|Conversations|ABomb|AHugeFile|AMillionFiles|FoldersAreFilled|AStoreThatIsAsWanted)
+# Of the many scenarios in sync/reconcile, these few reach all of its concurrent code.
+SCENARIOS := ./sync/reconcile
+RACE_SCENARIOS := ^Test(AfterItsEnd|ChangesAre|NoLostAnswer)
+# These run etcd in real time. Under the race detector its elections would time out.
+CHAOS_PACKAGES := ./sim/chaos ./sim/resizing
+
+.PHONY: test-unit
+test-unit: $(RENDERER) ## Run the unit and scenario tests
+	go test -timeout 20m -skip '$(OWN_TARGET)' $(SCENARIOS) $$(go list ./... ./sim/... | grep -vxF "$$(go list $(CHAOS_PACKAGES) $(RACE_PACKAGES) $(SCENARIOS))")
+	go test -timeout 20m -skip '$(OWN_TARGET)' -run '$(NO_RACE)' $(filter $(RACE_PACKAGES),$(call with,'$(subst ^,^func ,$(NO_RACE))'))
+
+.PHONY: test-race
+test-race: $(RENDERER) ## Run the tests of concurrent code under the race detector
+	CGO_ENABLED=1 go test -race -timeout 20m -run '$(RACE_SCENARIOS)' $(SCENARIOS)
+	CGO_ENABLED=1 go test -race -timeout 20m -skip '$(OWN_TARGET)|$(NO_RACE)' $(RACE_PACKAGES)
+
+DEATHS ?= 8
+
+.PHONY: test-crash
+test-crash: $(RENDERER) $(PROMETHEUS) ## Kill the service at DEATHS (8) AWS calls of each scenario, and run scenarios that last a simulated day
+	CI=true go test -count=1 -timeout 15m -run '^Test(Killed|ADay)' $(call with,'^func Test(Killed|ADay)') -deaths $(DEATHS)
+
+# Scripts wait more than they compute, so more of them run at once than there are processors.
+E2E := CI=true go test -count=1 -timeout 30m -parallel $$((2 * $$(nproc)))
+
+.PHONY: test-e2e
+test-e2e: build $(KOPS) $(GITEA) $(PROMETHEUS) ## Run the end-to-end scripts on bin/quorate, and the comparisons with kops; SCRIPT=name runs one script
+ifdef SCRIPT
+	$(E2E) -run '^Test(Script|KopsScript|GiteaScript)$$/$(SCRIPT)' ./cmd/quorate
+else
+	$(E2E) -run '^Test(Kops|Script|GiteaScript)' -skip '^TestKopsOlder' $(call with,'^func TestKops')
+endif
+
+.PHONY: test-demo
+test-demo: build ## Run the demo to its end
+	$(E2E) -run '^TestDemoScript$$' ./cmd/quorate
+
+.PHONY: test-chaos
+test-chaos: $(KUBERNETES) ## Run a few seeds of the chaos suite
+	CI=true go test -count=1 -timeout 15m $(CHAOS_PACKAGES)
+
+.PHONY: random-user
+random-user: build $(KOPS) ## Let a randomized operator use bin/quorate: SEEDS (3) seeds from FIRST (1), on WORLDS (1) clusters at once
+	CI=true go test -C sim/randomuser -count=1 -timeout 12h -v -run '^TestRandomUser$$' -seeds $(or $(SEEDS),3) -first $(or $(FIRST),1) -worlds $(or $(WORLDS),1)
+
+.PHONY: contract
+contract: $(RENDERER) ## Run the same scenarios against the simulator and against moto, an independent emulator of AWS
+	CI=true go test -count=1 -timeout 10m -v -run '^TestContract' $(call with,'^func TestContract')
+
+.PHONY: image-test
+image-test: build $(HELM) ## Build a container image of the programs in bin, and run them in it, without Docker
+	CI=true $(ALONE) test -C internal/image -count=1 ./...
+
+##@ Tests that need another program (make test includes them; each program is built once, in minutes)
 
 # The tests called TestKubernetes… run against the real thing, built from a module of its own. CI=true
 # makes its absence a failure rather than a skip.
@@ -96,7 +209,7 @@ $(KUBERNETES): sim/kubetest/controlplane/go.mod sim/kubetest/controlplane/go.sum
 	for program in scheduler controller-manager apiserver; do $(call tool,$(<D)) k8s.io/kubernetes/cmd/kube-$$program; done
 
 .PHONY: kubernetes
-kubernetes: $(KUBERNETES) ## Build the Kubernetes that tests run against (five minutes, once), and run those tests
+kubernetes: $(KUBERNETES) ## Build kube-apiserver, and run the tests that use it
 	CI=true go test -count=1 -run '^TestKubernetes' $(call with,'^func TestKubernetes')
 
 # The tests called TestGitea… run against the real thing. Its go.mod replaces modules, so it is built in its
@@ -107,15 +220,8 @@ $(GITEA): sim/giteatest/server/go.mod sim/giteatest/server/go.sum
 	CGO_ENABLED=1 $(call tool,"$$dir") -tags 'sqlite sqlite_unlock_notify' . && ln -sfn "$$dir" bin/gitea/static
 
 .PHONY: gitea
-gitea: $(GITEA) ## Build the Gitea that tests run against (four minutes, once), and run those tests
+gitea: $(GITEA) ## Build Gitea, and run the tests that use it
 	CI=true go test -count=1 -run '^TestGitea' $(call with,'^func TestGitea')
-
-# What a browser test asks whether everybody can use the pages. It is fetched, and no part of the repository.
-$(AXE):
-	mkdir -p $(@D)
-	curl -fsSL https://registry.npmjs.org/axe-core/-/axe-core-4.14.1.tgz | tar -xzO package/axe.min.js >$@.new
-	echo "29348999450cdf2849a8e70b7912fc2da85a849da39c0d0d5394f51d4a9ed95c  $@.new" | sha256sum --check --quiet
-	mv $@.new $@
 
 # The tests called TestKops… run the real thing. It is built as our own program is, from the module of the program
 # that renders with it, so that what they share is compiled once.
@@ -123,9 +229,69 @@ $(KOPS): desired/kops/go.mod desired/kops/go.sum
 	$(call tool,$(<D)) k8s.io/kops/cmd/kops
 
 .PHONY: kops
-kops: $(KOPS) $(RENDERER) $(GITEA) ## Build the kops that tests run, once, and run those tests, and all conversations on its instances
-	@# Conversations wait for AWS and for each other more than they compute, so there are more of them than processors.
-	CI=true go test -count=1 -timeout 20m -parallel $$((2 * $$(nproc))) -run '^Test(Kops|Script|GiteaScript)' -skip '^TestKopsOlder' $(call with,'^func TestKops')
+kops: build $(KOPS) ## Build kops, and run the tests that use it
+	$(E2E) -run '^TestKops' -skip '^TestKopsOlder' $(call with,'^func TestKops')
+
+# The tests called TestHelm… run the real one on the chart.
+$(HELM): sim/helmtest/cli/go.mod sim/helmtest/cli/go.sum
+	$(call tool,$(<D)) helm.sh/helm/v4/cmd/helm
+
+.PHONY: chart
+chart: $(HELM) $(KUBERNETES) $(PROMETHEUS) ## Build Helm, and test the chart
+	CI=true go test -count=1 ./charts
+
+# Alerts are judged by the part of Prometheus that evaluates rules.
+$(PROMETHEUS): sim/alerttest/firing/main.go sim/alerttest/firing/go.mod sim/alerttest/firing/go.sum
+	$(ALONE) build -C sim/alerttest/firing -ldflags '-s -w' -o $(CURDIR)/$@ .
+
+.PHONY: alerts
+alerts: $(PROMETHEUS) $(RENDERER) ## Build Prometheus's rule engine, and test the chart's alerts
+	CI=true go test -count=1 -timeout 15m -run '^TestADay.*Alerts' ./sync/reconcile
+
+# axe-core checks the accessibility of the web pages.
+$(AXE):
+	mkdir -p $(@D)
+	cd $(@D) && tar -xzOf "$$(npm pack --silent axe-core@4.14.1)" package/axe.min.js >$(@F).new && rm axe-core-*.tgz
+	echo "29348999450cdf2849a8e70b7912fc2da85a849da39c0d0d5394f51d4a9ed95c  $@.new" | sha256sum --check --quiet
+	mv $@.new $@
+
+# The tools live in a module of their own, so none of their dependencies is one of the product.
+$(TOOLS)/golangci-lint: tools/go.mod tools/go.sum
+	$(call tool,$(<D)) github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+
+##@ Longer tests (not part of make test)
+
+.PHONY: chaos
+chaos: $(RENDERER) chaos-member ## Run the chaos suite: SEEDS (200) seeds from FIRST (1); SEED=n replays one and prints what happened
+	go test -C sim/chaos -count=1 -timeout 12h -run '^Test(Chaos|Scenes)$$' -seeds $(or $(SEEDS),200) $(if $(FIRST),-first $(FIRST)) $(if $(SEED),-seed $(SEED) -v)
+
+# What runs as a member of etcd; without it the tests run themselves, which start three times as slowly.
+.PHONY: chaos-member
+chaos-member:
+	go build -o bin/$@ ./sim/chaos/member
+
+.PHONY: chaos-mutants
+chaos-mutants: $(RENDERER) $(GITEA) $(PROMETHEUS) chaos-member ## Disable each safety rule and feature in turn, and check that a test fails
+	go run ./sim/chaos/mutate
+
+.PHONY: e2e-mutants
+e2e-mutants: $(RENDERER) $(GITEA) $(PROMETHEUS) ## The same for the features only: each must make an end-to-end script fail
+	go run ./sim/chaos/mutate -only '^feature: ' -parallel 3
+
+# The only test with a bound in real time, and so no part of make test: run it on a computer that has time.
+.PHONY: takeover
+takeover: $(RENDERER) ## Kill leaders, and fail if a standby needs over 30 s to take over
+	CI=true go test -C cmd/quorate -count=1 -timeout 20m -run '^TestScript$$/^(a-leader-is-killed-ten-times|one-service-leads-and-others-stand-by)$$' -lease 0 -longest-gap 30s
+
+MANIFESTS ?= 60
+
+.PHONY: kops-many
+kops-many: $(KOPS) $(RENDERER) ## Compare kops and Quorate on MANIFESTS (60) generated manifests, from SEED on
+	CI=true go test -count=1 -timeout 2h -v -run '^TestKopsAndQuorate' ./sim/kopstest -manifests $(MANIFESTS) $(if $(SEED),-seed $(SEED))
+
+.PHONY: kops-upgrade
+kops-upgrade: $(KOPS) $(RENDERER) $(OLDER) ## Create a cluster with kops 1.35.1, and upgrade it to the current kops
+	CI=true go test -count=1 -timeout 10m -run '^TestKopsOlderScript$$' ./cmd/quorate
 
 # Machines that boot by kops's own nodeup, with real kubelets and API servers, each a container of its own. All programs
 # come as modules but for etcd-manager, which has a stand-in. Debian is the rest of a machine.
@@ -134,7 +300,7 @@ KUBERNETES_VERSION := $(shell sed -n 's/^\tk8s.io\/kubernetes v\([^ ]*\).*/\1/p'
 stamp = -X $(1).gitVersion=v$(KUBERNETES_VERSION) -X $(1).gitMajor=1 -X $(1).gitMinor=$(word 2,$(subst ., ,$(KUBERNETES_VERSION)))
 
 .PHONY: real-machines
-real-machines: build $(MACHINES)/kubelet $(MACHINES)/nodeup $(MACHINES)/debian ## As root, have Quorate roll instances that boot by kops's own software; ETCD_MANAGER=program ETCD=program run the real ones
+real-machines: build $(MACHINES)/kubelet $(MACHINES)/nodeup $(MACHINES)/debian ## As root: roll containers that run the real nodeup and kubelet; ETCD_MANAGER=program ETCD=program use the real ones
 	go build -ldflags '-s -w' -o $(MACHINES)/ ./sim/realmachines/standin
 	CI=true go test -count=1 -timeout 2h -v -run '^TestQuorateRollsRealInstances$$' ./sim/realmachines -machines $(CURDIR)/$(MACHINES) $(if $(ETCD_MANAGER),-etcd-manager $(abspath $(ETCD_MANAGER)) -etcd $(abspath $(ETCD)))
 
@@ -150,44 +316,56 @@ $(MACHINES)/nodeup: desired/kops/go.mod
 $(MACHINES)/debian: sim/realmachines/debian.sh
 	$< $@
 
-MANIFESTS ?= 60
+FUZZTIME ?= 60s
 
-.PHONY: kops-many
-kops-many: $(KOPS) $(RENDERER) ## Have kops and Quorate make clusters of MANIFESTS (60) generated manifests, each judged by the other; SEED=n begins there
-	CI=true go test -count=1 -timeout 2h -v -run '^TestKopsAndQuorate' ./sim/kopstest -manifests $(MANIFESTS) $(if $(SEED),-seed $(SEED))
+.PHONY: fuzz
+fuzz: ## Fuzz each fuzz test for FUZZTIME (60s)
+	@grep -rnoE --include='*_test.go' '^func Fuzz[A-Za-z0-9_]+' . | sed -E 's/^(.*)\/[^/]+:[0-9]+:func (.*)$$/\1 \2/' | \
+	while read -r dir name; do \
+		echo "go test -run '^$$' -fuzz '^$$name\$$' -fuzztime $(FUZZTIME) $$dir"; \
+		go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 2s "$$dir"; \
+	done
 
-.PHONY: pictures
-pictures: $(RENDERER) ## Take the pictures of docs/pages.md anew, while a control plane rolls
-	QUORATE_SCREENSHOTS=$(CURDIR)/docs/pictures go test -count=1 -v -run '^TestPictures$$' ./cmd/quorate
+.PHONY: bench
+bench: ## Run all benchmarks
+	go test -run '^$$' -bench . -benchmem $(call with,'^func Benchmark')
 
-# Another version of kops has a go.mod beside the first, and a build tag for what is otherwise in it. The service asks
-# the one that a cluster was last written by.
-.PHONY: kops-older
-kops-older: $(OLDER) ## Build bin/quorate-kops-1.35.1, for clusters that stay with that version of kops
+.PHONY: bench-takeover
+bench-takeover: $(RENDERER) ## Measure how long a standby needs after kill -9 of the leader, with 10,000 past statuses
+	go test -run '^$$' -bench Takeover -benchtime 1x ./cmd/quorate
 
-.PHONY: kops-upgrade
-kops-upgrade: $(KOPS) $(RENDERER) $(OLDER) ## Have a cluster of kops 1.35.1 come up, and move to the present kops
-	CI=true go test -count=1 -timeout 10m -run '^TestKopsOlderScript$$' ./cmd/quorate
+.PHONY: vet
+vet: ## Run go vet
+	go vet ./... ./sim/...
 
-$(OLDER): $(wildcard desired/kops/* desired/rendering/*.go)
-	$(ALONE) build -C desired/kops $(OLDER_FLAGS) -o $(CURDIR)/$@ .
+##@ Generate
+
+.PHONY: golden
+golden: ## Rewrite golden files and generated documentation
+	go test $(call with,'flag\.Bool."update"') -update
+	git diff --stat
+
+# AWS is where the SDK's environment says, with credentials that may describe instance types.
+.PHONY: instance-types
+instance-types: ## Update the bundled list of instance types from AWS
+	go run ./internal/instancetypes > desired/instancetype/types.csv.new
+	mv desired/instancetype/types.csv.new desired/instancetype/types.csv
+	git diff --stat desired/instancetype
+
+# Node and npm are needed for this alone.
+.PHONY: site
+site: docs/node_modules ## Build the documentation site in dist/site; BASE=/path/ if it is served below one
+	npm --prefix docs run site
+
+docs/node_modules: docs/package.json docs/package-lock.json
+	npm --prefix docs ci --no-audit --no-fund
 	touch $@
 
-# The tests called TestHelm… run the real one on the chart.
-$(HELM): sim/helmtest/cli/go.mod sim/helmtest/cli/go.sum
-	$(call tool,$(<D)) helm.sh/helm/v4/cmd/helm
+.PHONY: pictures
+pictures: $(RENDERER) ## Take the screenshots in docs/pages.md again
+	QUORATE_SCREENSHOTS=$(CURDIR)/docs/pictures go test -count=1 -v -run '^TestPictures$$' ./cmd/quorate
 
-.PHONY: chart
-chart: $(HELM) $(KUBERNETES) $(PROMETHEUS) ## Build the Helm that tests run, once, and check the chart
-	CI=true go test -count=1 ./charts
-
-# Alerts are judged by the part of Prometheus that evaluates rules.
-$(PROMETHEUS): sim/alerttest/firing/main.go sim/alerttest/firing/go.mod sim/alerttest/firing/go.sum
-	$(ALONE) build -C sim/alerttest/firing -ldflags '-s -w' -o $(CURDIR)/$@ .
-
-.PHONY: alerts
-alerts: $(PROMETHEUS) $(RENDERER) ## Live through bad days, and see which of the chart's alerts Prometheus raises
-	CI=true go test -count=1 -timeout 15m -run '^TestADay.*Alerts' ./sync/reconcile
+##@ Release
 
 # Each program is built once for each platform. The image, the archives, the packages and the SBOMs all take these files.
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
@@ -209,10 +387,6 @@ image: $(LINUX:%=dist/programs/%) ## Make the container image in dist/image, for
 		-revision "$$(git rev-parse HEAD 2>/dev/null)" -created "$${SOURCE_DATE_EPOCH:-$$(git log -1 --format=%ct 2>/dev/null || echo 0)}" \
 		$(if $(PUSH),-push '$(PUSH)')
 
-.PHONY: image-test
-image-test: build $(HELM) ## Make an image of the programs in bin, and run them in it, without Docker
-	CI=true $(ALONE) test -C internal/image -count=1 ./...
-
 # What packs a release, in a module of its own.
 bin/release/nfpm: internal/release/go.mod internal/release/go.sum
 	$(ALONE) build -C internal/release -ldflags '-s -w' -o $(CURDIR)/bin/release/ tool
@@ -225,132 +399,3 @@ release: build $(PROGRAMS) $(if $(LINUX),image) $(HELM) bin/release/nfpm ## Make
 .PHONY: release-test
 release-test: ## As root, after make release: verify its files, and install and run the package on a bare Debian
 	deploy/release-test.sh
-
-.PHONY: vet
-vet: ## Run go vet
-	go vet ./... ./sim/...
-
-# The tools live in a module of their own, so none of their dependencies is one of the product.
-$(TOOLS)/golangci-lint: tools/go.mod tools/go.sum
-	$(call tool,$(<D)) github.com/golangci/golangci-lint/v2/cmd/golangci-lint
-
-.PHONY: lint
-lint: export GOGC := 100
-lint: $(TOOLS)/golangci-lint ## Run the linters of .golangci.yml
-	$(TOOLS)/golangci-lint run ./... ./sim/...
-	for module in internal/image sim/alerttest/firing desired/kops; do (cd $$module && GOWORK=off $(CURDIR)/$(TOOLS)/golangci-lint run ./...); done
-
-.PHONY: archtest
-archtest: ## Check which package imports which
-	go test ./internal/archtest
-
-# These live through days with real etcd members in real time, which the race detector stretches until
-# elections time out.
-DAYS := ./sim/chaos ./sim/resizing
-
-# Where goroutines of the service meet, found by how the code is written. Only there has the race detector anything to find: it
-# makes all else ten times as slow, too.
-RACY = $(filter-out ./sim/awssim/%,$(shell grep -rlE --include='*.go' --exclude='*_test.go' \
-	'^[^/"]*(\.Go\b|\bgo [a-z]|\bsync\.[A-Z]|\batomic\.|awsapi\.(Each|Together)\b)' \
-	actual apply desired/rendering internal/awsapi internal/durable internal/kopsstore preflight sim/awssim sync | xargs -r -n1 dirname | sort -u | sed 's,^,./,'))
-APART := ^Test(Contract|Killed|ADay|Kops|Script|GiteaScript)
-# Conversations with real programs, and in a bubble of time. In these there is little side by side, and much to wait for.
-# The same goes for tests of size: they repeat a thousand times what other tests do once under the race detector.
-CALM := ^Test(Gitea|GitAgrees|OnlyWhatSomebody|Conversations|ABomb|AHugeFile|AMillionFiles|FoldersAreFilled|AStoreThatIsAsWanted)
-# The lives of whole clusters are reconciles one after another. Goroutines meet in each of them at the same places, and these few go
-# through them all: they make, change and delete every kind of resource, and lose answers.
-LIVES := ./sync/reconcile
-WATCHED := ^Test(AfterItsEnd|ChangesAre|NoLostAnswer)
-
-.PHONY: race
-race: $(RENDERER) ## Run the unit tests of what runs side by side, under the race detector
-	CGO_ENABLED=1 go test -race -timeout 20m -run '$(WATCHED)' $(LIVES)
-	CGO_ENABLED=1 go test -race -timeout 20m -skip '$(APART)|$(CALM)' $(RACY)
-
-.PHONY: unit
-unit: $(RENDERER) ## Run all other unit tests
-	go test -timeout 20m -skip '$(APART)' $(LIVES) $$(go list ./... ./sim/... | grep -vxF "$$(go list $(DAYS) $(RACY) $(LIVES))")
-	go test -timeout 20m -skip '$(APART)' -run '$(CALM)' $(filter $(RACY),$(call with,'$(subst ^,^func ,$(CALM))'))
-
-# The tests called TestKilled… play one story as often as it makes calls, and those called TestADay… live through
-# a day minute by minute. The race detector would make each ten times as long, and looks at the same code in all
-# other tests; as it does of those called TestKops….
-DEATHS ?= 8
-
-.PHONY: long
-long: $(RENDERER) $(PROMETHEUS) ## Kill the service at DEATHS (8) mutating calls of every story, before and after, and live through days of drift
-	CI=true go test -count=1 -timeout 15m -run '^Test(Killed|ADay)' $(call with,'^func Test(Killed|ADay)') -deaths $(DEATHS)
-
-.PHONY: days
-days: $(KUBERNETES) ## Live through a few days on which members come, go and break
-	CI=true go test -count=1 -timeout 15m $(DAYS)
-
-# Tests called TestContract… run one story against the simulator and against moto_server, an
-# independent emulator; CI=true makes a missing moto_server a failure rather than a skip.
-.PHONY: contract
-contract: $(RENDERER) ## Compare the simulated AWS with moto, an independent one
-	CI=true go test -count=1 -timeout 10m -v -run '^TestContract' $(call with,'^func TestContract')
-
-.PHONY: bench-takeover
-bench-takeover: $(RENDERER) ## Measure how long a standby needs after kill -9 of the leader, with 10,000 past statuses
-	go test -run '^$$' -bench Takeover -benchtime 1x ./cmd/quorate
-
-.PHONY: bench
-bench: ## Run all benchmarks
-	go test -run '^$$' -bench . -benchmem $(call with,'^func Benchmark')
-
-SEEDS ?= 200
-
-# What runs as a member of etcd; without it the tests run themselves, which start three times as slowly.
-.PHONY: chaos-member
-chaos-member:
-	go build -o bin/$@ ./sim/chaos/member
-
-# The test prints a table of figures; it fails if any of them is not as it must be.
-.PHONY: chaos
-chaos: $(RENDERER) chaos-member ## Play SEEDS (200) days on which everything goes wrong, from seed FIRST (1); SEED=n plays one and tells its story
-	go test -C sim/chaos -count=1 -timeout 12h -run '^Test(Chaos|Scenes)$$' -seeds $(SEEDS) $(if $(FIRST),-first $(FIRST)) $(if $(SEED),-seed $(SEED) -v)
-
-.PHONY: chaos-mutants
-chaos-mutants: $(RENDERER) chaos-member ## Take one rule after the other away, and see the chaos suite notice each
-	go run ./sim/chaos/mutate
-
-# The only test with a bound in real time, and so no part of make test: run it on a computer that has time.
-.PHONY: takeover
-takeover: $(RENDERER) ## Kill and stop leaders that have the product's own lease; print the longest gap, and fail if it is over 30 s
-	CI=true go test -C cmd/quorate -count=1 -timeout 20m -run '^TestScript$$/^(a-leader-is-killed-ten-times|one-service-leads-and-others-stand-by)$$' -lease 0 -longest-gap 30s
-
-FUZZTIME ?= 60s
-
-.PHONY: fuzz
-fuzz: ## Fuzz each fuzz test for FUZZTIME (60s)
-	@grep -rnoE --include='*_test.go' '^func Fuzz[A-Za-z0-9_]+' . | sed -E 's/^(.*)\/[^/]+:[0-9]+:func (.*)$$/\1 \2/' | \
-	while read -r dir name; do \
-		echo "go test -run '^$$' -fuzz '^$$name\$$' -fuzztime $(FUZZTIME) $$dir"; \
-		go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 2s "$$dir"; \
-	done
-
-.PHONY: golden
-golden: ## Rewrite the golden files; the review reads the difference
-	go test $(call with,'flag\.Bool."update"') -update
-	git diff --stat
-
-# AWS is where the SDK's environment says, with credentials that may describe instance types.
-.PHONY: instance-types
-instance-types: ## Ask AWS for its instance types, and keep the answer
-	go run ./internal/instancetypes > desired/instancetype/types.csv.new
-	mv desired/instancetype/types.csv.new desired/instancetype/types.csv
-	git diff --stat desired/instancetype
-
-# Node and npm are needed for this alone.
-.PHONY: site
-site: docs/node_modules ## Make the documentation as a site in dist/site; BASE=/path/ if it is served below one
-	npm --prefix docs run site
-
-docs/node_modules: docs/package.json docs/package-lock.json
-	npm --prefix docs ci --no-audit --no-fund
-	touch $@
-
-.PHONY: clean
-clean: ## Remove what was built
-	rm -rf bin dist
