@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
 )
 
@@ -209,8 +210,13 @@ func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 
 			n.commits(strings.Replace(allLarge, "  name: ha.example.com\n", "  name: ha.example.com\n  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
 			n.sim.region.ResetCalls()
-			if n.reconciles(3); !n.last.Planned.Plan.EndsCluster() || n.sim.region.MutatingCalls() > 0 {
-				t.Errorf("the teardown made %d calls: %s", n.sim.region.MutatingCalls(), n.last.Reason())
+			if n.reconciles(3); !n.last.Planned.Plan.EndsCluster() {
+				t.Fatalf("no teardown is planned: %s", n.last.Reason())
+			}
+			for _, call := range n.sim.region.Calls() {
+				if awsapi.Mutating(call.Operation) && call.Operation != "PutObject" { // the reconcile records the deletion
+					t.Errorf("the teardown called %s", call.Operation)
+				}
 			}
 			n.wantQuorum()
 		})
