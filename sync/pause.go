@@ -71,6 +71,7 @@ func (r *repository) pollPause(ctx context.Context, c *controller, cluster desir
 	}
 	if err != nil {
 		r.log.Debug("cannot read the pause", "cluster", cluster.Name, "error", err) // its reconciles report that
+		seen.since = "unknown"                                                      // so that they are retried as soon as it can be read
 		return
 	}
 	s.board.SetPause(cluster.Name, doc.Pause)

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
@@ -189,7 +190,7 @@ func callerIdentity(ctx context.Context, provider *access.Provider, region strin
 
 // checkAnnotation fails if quorate.dev/paused is set in the manifest on this host or in the last accepted one.
 func (c locatedCluster) checkAnnotation(ctx context.Context) error {
-	accepted, _, err := state.Get[struct{ Paused string }](ctx, c.store, "settings.json")
+	accepted, _, err := reconcile.AcceptedSettings(ctx, c.store)
 	switch {
 	case accepted.Paused != "":
 		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); remove it from the manifest, and push or apply that", c.name, printable.Line(accepted.Paused))

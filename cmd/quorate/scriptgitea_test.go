@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -24,6 +25,15 @@ import (
 // bob have tokens in ROBOT, ADA and BOB. The robot owns the repository robot/clusters, to which the others may write.
 func TestGiteaScript(t *testing.T) {
 	t.Parallel()
+	files, _ := filepath.Glob("testdata/gitea/*.txtar")
+	for _, file := range files {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".txtar"), func(t *testing.T) { runWithGitea(t, file) })
+	}
+}
+
+// runWithGitea gives a script a Gitea of its own, with the repository robot/clusters.
+func runWithGitea(t *testing.T, file string) {
+	t.Parallel()
 	gitea := giteatest.Start(t)
 	people := map[string]giteatest.Person{}
 	for _, name := range []string{"robot", "ada", "bob"} {
@@ -35,7 +45,7 @@ func TestGiteaScript(t *testing.T) {
 		robot.Do(t, http.MethodPut, "/repos/robot/clusters/collaborators/"+name, map[string]any{"permission": "write"}, nil)
 	}
 	setup := install(t, nil)
-	testscript.Run(t, conversations("testdata/gitea", func(env *testscript.Env) error {
+	params := conversations("", func(env *testscript.Env) error {
 		env.Setenv("GITEA", gitea.URL)
 		for name, person := range people {
 			env.Setenv(strings.ToUpper(name), person.Token)
@@ -43,7 +53,9 @@ func TestGiteaScript(t *testing.T) {
 		env.Setenv("CLONE_URL", people["bob"].GitURL("robot/clusters"))
 		env.Setenv("AWS_REGION", "us-east-1")
 		return setup(env)
-	}))
+	})
+	params.Files = []string{file}
+	testscript.Run(t, params)
 }
 
 // ask sends a request to the API as the person, below the repository.

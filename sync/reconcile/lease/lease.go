@@ -159,7 +159,8 @@ func (l *Lease) follow(ctx context.Context, there Record, tag string) error {
 			l.acted, l.settled = l.claim.Now(), l.claim.Now().Add(l.settling())
 		}
 	}
-	if !there.Free && l.inherits(there) { // its leader may have ended in peace, a moment after its last call
+	// Its leader may have ended in peace, a moment after its last call. If that leader's lease expired, all has settled.
+	if l.inherits(there) && (!there.Free || !l.claim.Under.before.Free) {
 		l.settled = l.claim.Under.settled
 		l.acted = l.settled.Add(-l.settling())
 	}

@@ -81,6 +81,22 @@ func TestAStoredLeaseLastsAsLongAsItSays(t *testing.T) {
 	}
 }
 
+func TestCallsOfALeaderWhoseLeaseExpiredHaveSettled(t *testing.T) {
+	for leader, want := range map[string]time.Duration{`{"id":"old"}`: 0, `{"id":"old","free":true,"settled":true}`: 8 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			c := by(1, 0)
+			c.Under = take(t, &shelf{data: []byte(leader)}, c)
+			began := time.Now()
+			l := take(t, &shelf{data: []byte(`{"id":"x","free":true,"under":"old"}`)}, c)
+			if err := l.Settle(t.Context()); err != nil || time.Since(began) != want {
+				t.Errorf("after %s: work begins after %s (%v), want %s", leader, time.Since(began), err, want)
+			}
+			release(t, l)
+			release(t, c.Under)
+		})
+	}
+}
+
 func TestALeaseIsNotOverwrittenIfItIsDamagedOrTheWaitIsCancelled(t *testing.T) {
 	for stored, says := range map[string]string{``: "damaged", `{"id":`: "damaged", `{"seconds":120}`: "deadline"} {
 		synctest.Test(t, func(t *testing.T) {
