@@ -163,7 +163,7 @@ func (w *world) startService() {
 	w.must(err)
 	defer log.Close()
 	service := w.command(context.Background(), "quorate", "run", "--repo", "origin.git", "--state", "state", "--listen", w.listen,
-		"--poll", "200ms", "--soon", "400ms", "--drift", "@every 1s")
+		"--poll", "400ms", "--soon", "400ms", "--drift", "@every 1s")
 	service.Env = append(w.env[:len(w.env):len(w.env)], "AWS_ACCESS_KEY_ID="+serviceKey)
 	service.Stdout, service.Stderr = log, log
 	service.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
