@@ -176,7 +176,7 @@ var table = map[string]row{
 	"sim/chaos/member":       {[]string{"sim/etcdmanager"}, "it is a member of etcd and nothing else"},
 	"sim/chaos/mutate":       {nil, "it changes the text of the program and looks whether its judge notices"},
 	"sim/contract":           {nil, "it holds tests only, and these may import what they like"},
-	"sim/randomuser": {nil, "it holds tests only, and these may import what they like"},
+	"sim/randomuser":         {nil, "it holds tests only, and these may import what they like"},
 	"sim/resizing":           {nil, "it holds tests only, and these may import what they like"},
 	"sim/realmachines":       {nil, "it holds tests only, and these may import what they like"},
 	"internal/instancetypes": {[]string{"desired/instancetype", "internal/awsapi"}, "it asks AWS and writes down the answer"},
