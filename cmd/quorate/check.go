@@ -31,13 +31,15 @@ Every finding is ok, a warning, a failure or unknown, with what to do. Unknown
 is never ok: use --without to leave out a check that you give no access to.
 
 Exits 0 if nothing failed and nothing is unknown, 1 otherwise, and 2 if the
-command line or the manifest is wrong. With --wait it asks until all is well.`,
+command line or the manifest is wrong. With --wait it asks until all is well.
+Without valid manifests a cluster is checked with its last accepted settings:
+quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 	}
 	f := c.Flags()
 	f.DurationVar(&x.wait, "wait", 0, "ask again until the cluster is healthy, for at most so long, e.g. 10m")
 	f.DurationVar(&x.every, "every", 10*time.Second, "time between two checks of --wait")
 	f.StringSliceVar(&x.without, "without", nil, "checks to leave out: "+strings.Join(checkup.Checks(), ", "))
-	x.clusterFlags(c)
+	x.healthFlags(c)
 	cli.AddOutputFlag(c, &x.output, "text", "json")
 	x.judge(c, x.run)
 	cli.AddCheck(c, func() error {
@@ -61,6 +63,12 @@ func (x *chosen) clusterFlags(c *cobra.Command) {
 	x.selection.flags(c)
 	config := accessFlags(c, true)
 	x.access = sync.OnceValue(func() *access.Provider { return access.New(config()) })
+}
+
+// healthFlags is clusterFlags for the commands that also work without valid manifests.
+func (x *chosen) healthFlags(c *cobra.Command) {
+	x.clusterFlags(c)
+	x.healthAccess = x.access
 }
 
 // judges is the annotation of commands whose exit code 1 speaks of a cluster: it is [codeUsage] for their own misuse.

@@ -27,7 +27,7 @@ roll. Nothing is changed. To judge a cluster's health, run quorate check.
 Exits 0 whatever it waits for, 1 if the cluster or a part of it could not be
 observed, and 2 if the command line or the manifest is wrong.`,
 	}
-	x.clusterFlags(c)
+	x.healthFlags(c)
 	cli.AddOutputFlag(c, &output, "text", "json")
 	x.judge(c, func(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
 		facts, err := x.access().Facts(ctx, cluster)

@@ -1,16 +1,20 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/reconcile"
 )
 
 // selection is which clusters a command is about; all commands are told in the same way.
@@ -19,6 +23,8 @@ type selection struct {
 	paths       []string
 	// sketched gives the clusters what kops makes of them, without AWS.
 	sketched bool
+	// healthAccess is set by the commands that only report health. They also take clusters without valid manifests.
+	healthAccess func() *access.Provider
 }
 
 // pathFlags makes the arguments of the command paths of manifests.
@@ -88,6 +94,13 @@ func (s *selection) clusters(ctx context.Context, w io.Writer) (found []desired.
 		err = errProblems
 		fmt.Fprintln(w, p)
 	}
+	if s.healthAccess != nil {
+		accepted := s.acceptedClusters(ctx, w, m)
+		if s.name != "" && len(accepted) > 0 {
+			return accepted, nil, nil
+		}
+		found = append(found, accepted...)
+	}
 	switch {
 	case s.name != "":
 		return nil, nil, fmt.Errorf("no cluster %s can be read in %s", s.name, s.where())
@@ -95,6 +108,43 @@ func (s *selection) clusters(ctx context.Context, w io.Writer) (found []desired.
 		err = noCluster(s.paths, warnings)
 	}
 	return found, warnings, err
+}
+
+// acceptedClusters are the chosen clusters that have no valid manifests, as their last accepted settings describe them.
+func (s *selection) acceptedClusters(ctx context.Context, w io.Writer, m localManifests) (found []desired.Cluster) {
+	wanted := []string{s.name}
+	if s.name == "" {
+		wanted = nil
+		for _, u := range m.units {
+			if len(u.Errors()) > 0 {
+				wanted = append(wanted, u.Names...)
+			}
+		}
+		slices.Sort(wanted)
+	}
+	for _, name := range slices.Compact(wanted) {
+		manifest, _ := findManifest(name, s.paths) // two that disagree are among the problems
+		base := manifest.configBase
+		if store := stateStore(s.store, s.paths[0]); store != "" && (base == "" || s.store != "") {
+			base = strings.TrimRight(store, "/") + "/" + name
+		}
+		if !strings.HasPrefix(base, "s3://") || !clusterName.MatchString(name) {
+			continue
+		}
+		store, err := s.healthAccess().ClusterStore(ctx, desired.Cluster{Name: name, ConfigBase: base, Region: cmp.Or(manifest.region, os.Getenv("AWS_REGION"), "us-east-1")})
+		var settings desired.Settings
+		if err == nil {
+			settings, _, err = reconcile.AcceptedSettings(ctx, store)
+		}
+		switch {
+		case err != nil:
+			fmt.Fprintf(w, "%s has no valid manifests, and its last accepted settings cannot be read: %v\n", name, explained(err))
+		case settings.Name == name:
+			fmt.Fprintf(w, "%s has no valid manifests here; using its last accepted settings.\n", name)
+			found = append(found, settings.Cluster())
+		}
+	}
+	return found
 }
 
 func (s *selection) where() string { return strings.Join(s.paths, ", ") }

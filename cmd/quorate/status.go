@@ -43,7 +43,7 @@ that wait for a person. It asks AWS, etcd and Kubernetes, or with --server a
 running service, and changes nothing. quorate explain says more. Exits 1 if a
 cluster could not be observed, or is not ready after --wait.`,
 	}
-	x.clusterFlags(c)
+	x.healthFlags(c)
 	cli.AddOutputFlag(c, &output, "text", "json")
 	c.Flags().DurationVar(&patience, "wait", 0, "wait until all clusters are ready, at most so long; what they wait for is told on standard error")
 	c.Flags().StringVar(&service.url, "server", "", "ask the service at this `URL`; needs no manifests and no access to AWS")
@@ -209,13 +209,10 @@ func (r remote) statuses(ctx context.Context, problems io.Writer) (all []cluster
 		for i, raw := range c.Waiting {
 			err = errors.Join(err, json.Unmarshal(raw, &waiting[i]))
 		}
-		s := clusterStatus{Cluster: c.Name, Region: c.Region, Kubernetes: c.Kubernetes, Commit: c.Commit.Hash, State: c.State, Waiting: append([]json.RawMessage{}, c.Waiting...)}
+		s := clusterStatus{Cluster: c.Name, Region: c.Region, Kubernetes: c.Kubernetes, Commit: c.Commit.Hash, Etcd: c.Etcd, State: c.State, Waiting: append([]json.RawMessage{}, c.Waiting...)}
 		s.unseen = c.State == condition.Unknown || slices.ContainsFunc(waiting, condition.Condition.Unseen)
 		if _, why := condition.Foremost(waiting); c.State != condition.Ready {
 			s.why = why.Worded(c.Text)
-		}
-		if c.Fresh() {
-			s.Etcd = c.Etcd
 		}
 		if r.cluster == "" || r.cluster == c.Name {
 			all = append(all, s)

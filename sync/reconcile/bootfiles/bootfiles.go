@@ -9,6 +9,7 @@
 package bootfiles
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -134,12 +135,16 @@ const authority = "pki/private/kubernetes-ca/keyset.yaml"
 // A RefusalError is what speaks against manifests, for their author to repair.
 type RefusalError struct{ Problems []desired.Problem }
 
+var unknownType = regexp.MustCompile(`instance type "[^"]*" is not known$`)
+
 func refusalOf(c desired.Cluster, made rendering.Result) (r RefusalError) {
 	for _, p := range made.Problems {
 		if blamesMachineType(p, made.Problems) {
 			continue
 		}
-		problem := c.Problem(p.Group, p.Path, "kops "+made.KopsVersion+" does not take it: "+p.Message)
+		// A commit status has 140 characters, and kops names an unknown type three times.
+		message := cmp.Or(unknownType.FindString(p.Message), "kops "+made.KopsVersion+" does not take it: "+p.Message)
+		problem := c.Problem(p.Group, p.Path, message)
 		if remedy := c.Remedy(p.Group, problem.Path); remedy != "" {
 			problem.Message += "; " + remedy
 		}
