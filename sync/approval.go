@@ -14,13 +14,13 @@ import (
 
 const rulesContext = "quorate/rules"
 
-// learn lets the rules go by how the reconcile ended, and runs those again who waited for it.
-func (s *controller) learn(ctx context.Context, head gitrepo.Commit, want desired.Cluster, r reconcile.Result) {
+// recordProgress lets the rules go by how the reconcile ended, and runs those again who waited for it.
+func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, want desired.Cluster, r reconcile.Result) {
 	if ctx.Err() != nil {
 		return // what a stopping service did not see to its end says nothing about the cluster
 	}
 	if r.Decision != nil && r.Decision.Override != "" && !r.BlockedByRules() {
-		s.say(ctx, commitstatus.Status{Commit: head.Hash, Context: rulesContext, State: commitstatus.Success, Description: r.Decision.Reason.String()})
+		s.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: rulesContext, State: commitstatus.Success, Description: r.Decision.Reason.String()})
 	}
 	for _, name := range s.cfg.Promotion.Record(r.Outcome(want, head.Hash)) {
 		s.cfg.Schedule.At(name, time.Now())
@@ -33,7 +33,7 @@ func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (prom
 	book, err := s.cfg.Promotion.Read(commit.Hash)
 	if err != nil {
 		s.cfg.Log.Error("cannot read the rules", "commit", commit.Hash, "error", err)
-		s.fail(ctx, commit.Hash, rulesContext, commitstatus.Error, condition.Of(condition.CommitUnreadable, "why", err))
+		s.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Error, condition.Of(condition.CommitUnreadable, "why", err))
 		return promotion.Rulebook{}, false
 	}
 	for _, p := range book.Problems {
@@ -41,16 +41,16 @@ func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (prom
 	}
 	switch before := s.cfg.Promotion.Current(); {
 	case len(book.Problems) > 0:
-		s.fail(ctx, commit.Hash, rulesContext, commitstatus.Failure, book.Broken())
+		s.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Failure, book.Broken())
 	case book.Text != before.Text:
-		s.say(ctx, commitstatus.Status{Commit: commit.Hash, Context: rulesContext, State: commitstatus.Success, Description: book.Summary()})
+		s.postStatus(ctx, commitstatus.Status{Commit: commit.Hash, Context: rulesContext, State: commitstatus.Success, Description: book.Summary()})
 	}
 	return book, true
 }
 
-// takeRules makes rules and clusters of the commit those that count, and returns the clusters whose waiting may
+// acceptRules makes rules and clusters of the commit those that count, and returns the clusters whose waiting may
 // have ended with that. The service is locked.
-func (s *controller) takeRules(commit gitrepo.Commit, book promotion.Rulebook) []string {
+func (s *controller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook) []string {
 	var clusters []promotion.Cluster
 	for name, m := range s.clusters {
 		if m.skip == nil {

@@ -161,7 +161,7 @@ type pull struct {
 //	                                       makes the cluster what the working copy says
 //	unhealthy CLUSTER WHY… | well CLUSTER       how the cluster is
 //	restart | forget                       the service ends and another starts, with its state or without
-//	audit                                  what the trail says of overrides and approvals
+//	audit                                  what the audit log says of overrides and approvals
 func (k *talk) hear(words []string) error {
 	rest := strings.Join(words[min(2, len(words)):], " ")
 	switch verb := words[0]; verb {

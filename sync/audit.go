@@ -16,16 +16,16 @@ import (
 // startRecord is the audit record of a reconcile that is about to carry out its plan.
 func startRecord(of reconcile.Result, commit, author string) audit.Record {
 	r := audit.Record{Began: of.Planned.At, Author: author}
-	about(of, &r, of.Planned.Cluster, commit, "")
+	fillRecord(of, &r, of.Planned.Cluster, commit, "")
 	for _, s := range of.Planned.Steps {
 		r.Steps = append(r.Steps, audit.Step{Ref: s.Change.Ref.String(), Effect: s.Change.Effect.String(), State: "unknown", Zone: s.Zone})
 	}
 	return r
 }
 
-// audit ends the trail of a reconcile: with a record if it changed or refused anything.
+// audit ends the audit log of a reconcile: with a record if it changed or refused anything.
 func (s *controller) audit(ctx context.Context, commit gitrepo.Commit, reason schedule.Reason, want desired.Cluster, r reconcile.Result, began time.Time) {
-	s.writeTrail(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
+	s.writeAuditLog(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
 		record, tells := recordOf(r)
 		switch {
 		case r.Err != nil && !r.Report.Acted():
@@ -33,56 +33,56 @@ func (s *controller) audit(ctx context.Context, commit gitrepo.Commit, reason sc
 		case !tells:
 			return s.cfg.Auditor.Forget(want.Name)
 		}
-		about(r, &record, want, commit.Hash, reason)
+		fillRecord(r, &record, want, commit.Hash, reason)
 		record.Author, record.Began, record.Ended = commit.Author, began, time.Now()
 		return s.cfg.Auditor.Record(ctx, record)
 	})
 }
 
-// writeTrail bounds the time of a write, if there is a trail. What is not pushed now is pushed later.
-func (s *controller) writeTrail(ctx context.Context, cluster string, write func(context.Context) error) {
+// writeAuditLog bounds the time of a write, if there is a trail. What is not pushed now is pushed later.
+func (s *controller) writeAuditLog(ctx context.Context, cluster string, write func(context.Context) error) {
 	if s.cfg.Auditor == nil {
 		return
 	}
 	limited, cancel := context.WithTimeout(ctx, postLimit)
 	defer cancel()
 	if err := write(limited); err != nil && ctx.Err() == nil {
-		s.cfg.Log.Warn("audit trail not pushed yet", "cluster", cluster, "error", err)
+		s.cfg.Log.Warn("audit log not pushed yet", "cluster", cluster, "error", err)
 	}
 }
 
-// about fills in what a record tells of a cluster whatever a reconcile comes to.
-func about(r reconcile.Result, record *audit.Record, c desired.Cluster, commit string, reason schedule.Reason) {
+// fillRecord fills in what a record tells of a cluster whatever a reconcile comes to.
+func fillRecord(r reconcile.Result, record *audit.Record, c desired.Cluster, commit string, reason schedule.Reason) {
 	if d := r.Planned.Drift; d != nil {
-		record.Upkeep = d.Known && !d.Answered()
+		record.Maintenance = d.Known && !d.Answered()
 		if d.Fixing() > 0 {
 			reason = schedule.Drift // whatever the reconcile was made for
 		}
 	}
 	record.Cluster, record.Commit, record.Trigger = c.Name, commit, string(reason)
-	record.Manifest, record.Plan, record.Home = c.Digest, r.Planned.Plan.Digest(), auditedIdentity(r)
+	record.Manifest, record.Plan, record.Identity = c.Digest, r.Planned.Plan.Digest(), auditedIdentity(r)
 	if d := r.Decision; d != nil {
 		record.PullRequest, record.Approver, record.Override = d.PullRequest, d.Approvers, d.Override
 	}
 }
 
-// auditedIdentity is where the cluster was seen, for the trail; nil if it was not observed, or an operator must say what is true.
-func auditedIdentity(r reconcile.Result) *audit.Home {
+// auditedIdentity is where the cluster was seen, for the audit log; nil if it was not observed, or an operator must say what is true.
+func auditedIdentity(r reconcile.Result) *audit.Identity {
 	p := r.Planned
 	h := p.Identity.Identity
 	switch {
 	case h.Deleting && r.Mode == reconcile.Teardown:
-		return &audit.Home{}
+		return &audit.Identity{}
 	case h.Account == "" || len(p.Identity.Refused) > 0:
 		return nil
 	}
-	return &audit.Home{Account: h.Account, Region: h.Region, VPC: h.VPC}
+	return &audit.Identity{Account: h.Account, Region: h.Region, VPC: h.VPC}
 }
 
-// flushTrail pushes what could not be pushed before, in the background.
-func (s *controller) flushTrail(ctx context.Context) {
+// flushAuditLog pushes what could not be pushed before, in the background.
+func (s *controller) flushAuditLog(ctx context.Context) {
 	s.tasks.Go(func() {
-		s.writeTrail(ctx, repositoryTrail, func(ctx context.Context) error { return s.cfg.Auditor.Flush(ctx) })
+		s.writeAuditLog(ctx, repositoryTrail, func(ctx context.Context) error { return s.cfg.Auditor.Flush(ctx) })
 	})
 }
 

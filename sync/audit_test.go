@@ -107,9 +107,9 @@ func TestOnlyATeardownRemovesTheIdentityFromTheAuditLog(t *testing.T) {
 	deleting := reconcile.Planned{Identity: identity.Result{Identity: identity.Identity{Account: "111111111111", VPC: "vpc-1", Deleting: true}}}
 	for answer, want := range map[reconcile.Mode]string{reconcile.FinishInFlight: "vpc-1", reconcile.PlanOnly: "vpc-1", reconcile.Teardown: ""} {
 		var record audit.Record
-		about(reconcile.Result{Planned: deleting, Mode: answer}, &record, desired.Cluster{}, "abc", "")
-		if record.Home == nil || record.Home.VPC != want {
-			t.Errorf("%s: the trail says %+v", answer, record.Home)
+		fillRecord(reconcile.Result{Planned: deleting, Mode: answer}, &record, desired.Cluster{}, "abc", "")
+		if record.Identity == nil || record.Identity.VPC != want {
+			t.Errorf("%s: the audit log says %+v", answer, record.Identity)
 		}
 	}
 }

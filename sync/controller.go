@@ -118,7 +118,7 @@ type member struct {
 	// else was said since. Only the reconcile at work touches the two.
 	calmOf string
 	calmAt time.Time
-	// changes is what the trail said last of the commit changesOf. Only the reconcile at work touches the two.
+	// changes is what the audit log said last of the commit changesOf. Only the reconcile at work touches the two.
 	changesOf, changes string
 	// observed says that a reconcile was made since the service started. Only the reconcile at work touches it.
 	observed bool
@@ -148,7 +148,7 @@ func (s *controller) Run(ctx context.Context) {
 			default: // one is due already
 			}
 		default:
-			for _, name := range s.named(trigger) {
+			for _, name := range s.triggeredClusters(trigger) {
 				s.start(ctx, name, trigger.Reason)
 			}
 		}
@@ -162,7 +162,7 @@ func (s *controller) pollAndStart(ctx context.Context, reason schedule.Reason) {
 	if ctx.Err() != nil || !s.cfg.Leads(ctx) {
 		return
 	}
-	s.flushTrail(ctx)
+	s.flushAuditLog(ctx)
 	changed, err := s.poll(ctx)
 	if ctx.Err() != nil {
 		return
@@ -178,9 +178,9 @@ func (s *controller) pollAndStart(ctx context.Context, reason schedule.Reason) {
 
 var errNoCommit = errors.New("the head of the branch was not accepted; see its commit status")
 
-// named are the clusters that a trigger is about. Those that have a drift schedule of their own are not
+// triggeredClusters are the clusters that a trigger is about. Those that have a drift schedule of their own are not
 // checked with all others.
-func (s *controller) named(trigger schedule.Trigger) []string {
+func (s *controller) triggeredClusters(trigger schedule.Trigger) []string {
 	if trigger.Cluster != "" {
 		return []string{trigger.Cluster}
 	}
@@ -234,17 +234,17 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	}
 	want := t.cluster
 	if t.skip == nil && reason != schedule.Drift && reason != schedule.Retry {
-		s.say(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.observed})
+		s.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.observed})
 	}
 	m.observed = true
-	result := s.guarded(ctx, t)
+	result := s.runRecovering(ctx, t)
 	s.recordAccepted(m, t, result)
 	state, text := s.reportResult(ctx, m, t, result)
 	head.Hash = cmp.Or(head.Hash, entry.Commit) // a repair is audited also without Git
 	s.audit(ctx, head, reason, want, result, began)
-	s.plan(want.Name, result)
+	s.scheduleNext(want.Name, result)
 	if t.skip == nil {
-		s.learn(ctx, head, want, result)
+		s.recordProgress(ctx, head, want, result)
 	}
 	if state == commitstatus.Error { // a status may have no room for all of it
 		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
@@ -273,28 +273,28 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	}
 	if t.skip != nil {
 		if commit != "" {
-			s.post(ctx, commit, want.Name, state, text)
+			s.postApplyStatus(ctx, commit, want.Name, state, text)
 		}
 		return state, text
 	}
 	if state != commitstatus.Success || m.changesOf != commit || m.changes == "" { // a success that stands costs no request
 		m.changesOf, m.changes = commit, s.changes(ctx, want, state, commit)
 	}
-	s.post(ctx, commit, want.Name, state, m.changes+text)
+	s.postApplyStatus(ctx, commit, want.Name, state, m.changes+text)
 	s.endPending(ctx, commit, want, state, text)
-	s.tellDrift(ctx, m, commit, want, result)
+	s.reportDrift(ctx, m, commit, want, result)
 	return state, m.changes + text
 }
 
-// guarded keeps a bug in one cluster's reconcile from ending the whole service.
-func (s *controller) guarded(ctx context.Context, t task) (result reconcile.Result) {
+// runRecovering keeps a bug in one cluster's reconcile from ending the whole service.
+func (s *controller) runRecovering(ctx context.Context, t task) (result reconcile.Result) {
 	defer condition.Recover(&result.Err)
 	return s.cfg.Run(ctx, t)
 }
 
-// plan says when the cluster is run next, by how this reconcile ended. What a person must
+// scheduleNext says when the cluster is run next, by how this reconcile ended. What a person must
 // repair first is left to the next commit, or the next check for drift.
-func (s *controller) plan(cluster string, r reconcile.Result) {
+func (s *controller) scheduleNext(cluster string, r reconcile.Result) {
 	switch {
 	case r.Idle():
 		s.cfg.Schedule.Settles(cluster)

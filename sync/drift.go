@@ -13,9 +13,9 @@ import (
 // commit (https://docs.github.com/en/rest/commits/statuses), which at this pace last 250 days.
 const calmPause = 6 * time.Hour
 
-// tellDrift posts how the cluster fares since its commit was applied. While that is on its way there is no
+// reportDrift posts how the cluster fares since its commit was applied. While that is on its way there is no
 // such thing, and nothing is said.
-func (s *controller) tellDrift(ctx context.Context, m *member, commit string, want desired.Cluster, r reconcile.Result) {
+func (s *controller) reportDrift(ctx context.Context, m *member, commit string, want desired.Cluster, r reconcile.Result) {
 	report := r.Planned.Drift
 	if r.Err != nil || report == nil || r.Planned.Plan.EndsCluster() || !report.Known && !r.Converged() {
 		return
@@ -27,5 +27,5 @@ func (s *controller) tellDrift(ctx context.Context, m *member, commit string, wa
 	} else if m.calmOf, m.calmAt = "", now; calm {
 		m.calmOf = commit
 	}
-	s.say(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: state, Description: text})
+	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: state, Description: text})
 }

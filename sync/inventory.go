@@ -77,7 +77,7 @@ func (s *controller) withoutRepository(why error) (added []string) {
 		if m == nil {
 			m, added = &member{want: entry.cluster(), unit: entry.Unit}, append(added, name)
 			s.clusters[name] = m
-			s.checkDrift(name, entry.DriftSchedule)
+			s.scheduleDrift(name, entry.DriftSchedule)
 		}
 		m.skip = skip
 	}

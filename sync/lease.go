@@ -109,7 +109,7 @@ type cachedLease struct {
 // leaseIdleTimeout is how long a lease is kept without a reconcile: the cluster's manifest may have been removed.
 const leaseIdleTimeout = 2 * time.Minute
 
-// take returns the kept lease; nil if there is none, or it was lost.
+// acceptCommit returns the kept lease; nil if there is none, or it was lost.
 func (c *leaseCache) take(cluster leader.Location) *cachedLease {
 	c.mu.Lock()
 	defer c.mu.Unlock()

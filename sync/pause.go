@@ -96,7 +96,7 @@ func (r *repository) pollPause(ctx context.Context, c *controller, cluster desir
 		r.log.Warn("a pause or resume is not audited yet", "cluster", cluster.Name, "error", err)
 		return
 	}
-	c.flushTrail(ctx)
+	c.flushAuditLog(ctx)
 }
 
 // auditPauses moves events to the audit log. If it is interrupted it can be repeated, for a record has its event's ID.

@@ -34,12 +34,12 @@ func (s *controller) advance(ctx context.Context, commit gitrepo.Commit) []strin
 	unmoved := commit.Hash == s.head.Hash || commit.Hash == s.refused
 	s.mu.Unlock()
 	if unmoved {
-		return s.reread(ctx)
+		return s.rereadIfDisputed(ctx)
 	}
-	if was := s.rewritten(commit); was != "" {
-		s.tellRewritten(ctx, commit, was)
+	if was := s.rewrittenHead(commit); was != "" {
+		s.reportForcePush(ctx, commit, was)
 	}
-	commit, apply := s.admit(ctx, commit)
+	commit, apply := s.verifyCommit(ctx, commit)
 	if !apply {
 		return nil
 	}
@@ -47,31 +47,31 @@ func (s *controller) advance(ctx context.Context, commit gitrepo.Commit) []strin
 	if !read {
 		return nil
 	}
-	changed := s.take(ctx, commit, book)
+	changed := s.acceptCommit(ctx, commit, book)
 	if err := s.cfg.Promotion.Follow(ctx); err != nil {
 		s.cfg.Log.Error("cannot tell which rules are agreed to", "commit", commit.Hash, "error", err)
 	}
 	return changed
 }
 
-// reread reads the commit that counts once more, if another repository claimed one of its clusters or gave
+// rereadIfDisputed reads the commit that counts once more, if another repository claimed one of its clusters or gave
 // one up.
-func (s *controller) reread(ctx context.Context) []string {
+func (s *controller) rereadIfDisputed(ctx context.Context) []string {
 	s.mu.Lock()
 	head := s.head
 	s.mu.Unlock()
 	if !s.cfg.Claimant.disputed() || head.Hash == "" {
 		return nil
 	}
-	return s.take(ctx, head, s.cfg.Promotion.Current())
+	return s.acceptCommit(ctx, head, s.cfg.Promotion.Current())
 }
 
-// take makes the manifests of a commit those that count.
-func (s *controller) take(ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook) []string {
+// acceptCommit makes the manifests of a commit those that count.
+func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook) []string {
 	units, err := s.manifests.At(commit.Hash, book.Rules.StateStore)
 	if err != nil {
 		s.cfg.Log.Error("cannot read the manifests", "commit", commit.Hash, "error", err)
-		s.fail(ctx, commit.Hash, "quorate/manifests", commitstatus.Error, condition.Of(condition.CommitUnreadable, "why", err))
+		s.postFailure(ctx, commit.Hash, "quorate/manifests", commitstatus.Error, condition.Of(condition.CommitUnreadable, "why", err))
 		return nil
 	}
 	s.mu.Lock()
@@ -80,30 +80,30 @@ func (s *controller) take(ctx context.Context, commit gitrepo.Commit, book promo
 	if old == nil && commit.Previous != "" {
 		// What an earlier process saw last tells of manifests that vanished while no service ran. It may be gone.
 		old, _ = s.manifests.At(commit.Previous, book.Rules.StateStore)
-		s.keepOwn(old)
+		s.dropForeignClusters(old)
 	}
-	s.keepOwn(units)
-	if err := s.refuseRivals(units); err != nil {
+	s.dropForeignClusters(units)
+	if err := s.refuseDuplicateClusters(units); err != nil {
 		s.cfg.Log.Error("nothing is taken from this commit, for it cannot be noted what it describes", "commit", commit.Hash, "error", err)
 		return nil
 	}
 	s.mu.Lock()
 	members := s.members(units)
 	s.mu.Unlock()
-	s.report(ctx, commit.Hash, old, units, members)
+	s.reportManifests(ctx, commit.Hash, old, units, members)
 	s.cfg.OnHead(commit, units, slices.Sorted(maps.Keys(members)))
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	changed := s.replace(units, members)
+	changed := s.replaceMembers(units, members)
 	s.head, s.units = commit, units
-	changed = append(changed, s.takeRules(commit, book)...)
+	changed = append(changed, s.acceptRules(commit, book)...)
 	slices.Sort(changed)
 	return slices.Compact(changed)
 }
 
-// keepOwn drops the clusters that are followed elsewhere, and the units that hold no others.
-func (s *controller) keepOwn(units map[string]manifests.Unit) {
+// dropForeignClusters drops the clusters that are followed elsewhere, and the units that hold no others.
+func (s *controller) dropForeignClusters(units map[string]manifests.Unit) {
 	if s.cfg.Own == nil {
 		return
 	}
@@ -116,8 +116,8 @@ func (s *controller) keepOwn(units map[string]manifests.Unit) {
 	}
 }
 
-// refuseRivals refuses every unit with a cluster that another repository of this service describes, too.
-func (s *controller) refuseRivals(units map[string]manifests.Unit) error {
+// refuseDuplicateClusters refuses every unit with a cluster that another repository of this service describes, too.
+func (s *controller) refuseDuplicateClusters(units map[string]manifests.Unit) error {
 	unreadable := slices.ContainsFunc(slices.Collect(maps.Values(units)), func(u manifests.Unit) bool { return len(u.Errors()) > 0 })
 	rivals, err := s.cfg.Claimant.claim(slices.Collect(maps.Keys(manifests.Clusters(units))), unreadable)
 	if err != nil {
@@ -133,11 +133,11 @@ func (s *controller) refuseRivals(units map[string]manifests.Unit) error {
 	return nil
 }
 
-// report posts what is wrong with the manifests of the commit: problems, and
+// reportManifests posts what is wrong with the manifests of the commit: problems, and
 // clusters whose manifest is gone.
-func (s *controller) report(ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]member) {
+func (s *controller) reportManifests(ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]member) {
 	for _, path := range slices.Sorted(maps.Keys(units)) {
-		status := commitstatus.Status{Commit: commit, Context: "quorate/manifests/" + word(path), State: commitstatus.Success, Description: "the manifests are valid"}
+		status := commitstatus.Status{Commit: commit, Context: "quorate/manifests/" + statusContext(path), State: commitstatus.Success, Description: "the manifests are valid"}
 		if refused := units[path].Errors(); len(refused) > 0 {
 			status.State, status.Description = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestInvalid, "why", desired.Brief(refused)))
 			for _, p := range refused {
@@ -146,7 +146,7 @@ func (s *controller) report(ctx context.Context, commit string, old, units map[s
 		} else if len(old[path].Errors()) == 0 {
 			continue // it was valid and is: there is nothing new to post
 		}
-		s.say(ctx, status)
+		s.postStatus(ctx, status)
 	}
 	now, before := manifests.Clusters(units), manifests.Clusters(old)
 	s.mu.Lock()
@@ -162,14 +162,14 @@ func (s *controller) report(ctx context.Context, commit string, old, units map[s
 		_, held := members[name]
 		invalid := slices.ContainsFunc(paths[name], func(path string) bool { return len(units[path].Errors()) > 0 }) // they may still describe it
 		if !described && !held && !invalid {
-			s.tasks.Go(func() { s.tellVanished(ctx, commit, c) })
+			s.tasks.Go(func() { s.reportRemovedManifest(ctx, commit, c) })
 		}
 	}
 }
 
-// replace installs the members and returns those whose manifests are new or changed. A running reconcile goes on with
+// replaceMembers installs the members and returns those whose manifests are new or changed. A running reconcile goes on with
 // what it began, and is followed by another.
-func (s *controller) replace(units map[string]manifests.Unit, members map[string]member) []string {
+func (s *controller) replaceMembers(units map[string]manifests.Unit, members map[string]member) []string {
 	var changed []string
 	clusters := map[string]*member{}
 	for name, next := range members {
@@ -182,12 +182,12 @@ func (s *controller) replace(units map[string]manifests.Unit, members map[string
 		}
 		m.want, m.unit, m.skip = next.want, next.unit, next.skip
 		clusters[name] = m
-		s.checkDrift(name, m.want.Policy.DriftSchedule)
+		s.scheduleDrift(name, m.want.Policy.DriftSchedule)
 	}
 	for name := range s.clusters {
 		if clusters[name] == nil {
 			s.cfg.Schedule.Settles(name)
-			s.checkDrift(name, "")
+			s.scheduleDrift(name, "")
 		}
 	}
 	s.clusters = clusters
@@ -196,15 +196,15 @@ func (s *controller) replace(units map[string]manifests.Unit, members map[string
 	return changed
 }
 
-// checkDrift gives a cluster its own schedule of checks for drift.
-func (s *controller) checkDrift(cluster, line string) {
+// scheduleDrift gives a cluster its own schedule of checks for drift.
+func (s *controller) scheduleDrift(cluster, line string) {
 	if err := s.cfg.Schedule.ChecksDrift(cluster, line); err != nil {
 		s.cfg.Log.Error("drift is checked with that of all others", "cluster", cluster, "error", err)
 	}
 }
 
-// word makes a path fit for a status context, which has no spaces.
-func word(path string) string {
+// statusContext makes a path fit for a status context, which has no spaces.
+func statusContext(path string) string {
 	if path == "" || path == "." {
 		return "root"
 	}

@@ -85,7 +85,7 @@ func (r *repository) AuditedIdentity(ctx context.Context, cluster string) (ident
 	if r.service.cfg.PlanOnly {
 		return identity.Identity{}, nil
 	}
-	h, err := r.auditLog.Home(ctx, cluster)
+	h, err := r.auditLog.Identity(ctx, cluster)
 	return identity.Identity{Account: h.Account, Region: h.Region, VPC: h.VPC}, err
 }
 

@@ -182,7 +182,7 @@ func (r *repository) openAuditLog() (*audit.Log, error) {
 			return r.git.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
 		Tampered: func(f audit.Finding) {
-			r.log.Error("the audit trail was tampered with", "cluster", f.Cluster, "finding", f.Text)
+			r.log.Error("the audit log was tampered with", "cluster", f.Cluster, "finding", f.Text)
 		},
 	})
 }

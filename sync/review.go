@@ -130,7 +130,7 @@ func (r *repository) auditCommand(ctx context.Context, o review.Command) error {
 	}
 	err := r.auditLog.Flush(ctx)
 	if errors.Is(err, audit.ErrDeferred) {
-		r.log.Warn("audit trail not pushed yet", "cluster", o.Cluster, "error", err)
+		r.log.Warn("audit log not pushed yet", "cluster", o.Cluster, "error", err)
 		return nil
 	}
 	return err

@@ -16,9 +16,9 @@ import (
 // which has a dot.
 const repositoryTrail = "repository"
 
-// admit is the commit to be applied: the head, or what was applied last if a service that has just
+// verifyCommit is the commit to be applied: the head, or what was applied last if a service that has just
 // started finds the head refused. It is false if there is nothing to be done.
-func (s *controller) admit(ctx context.Context, head gitrepo.Commit) (gitrepo.Commit, bool) {
+func (s *controller) verifyCommit(ctx context.Context, head gitrepo.Commit) (gitrepo.Commit, bool) {
 	if s.cfg.Signatures == nil {
 		return head, true
 	}
@@ -33,12 +33,12 @@ func (s *controller) admit(ctx context.Context, head gitrepo.Commit) (gitrepo.Co
 			head.Previous = before // what was refused in between never counted
 		}
 		if a.InForce && before != head.Hash {
-			s.say(ctx, commitstatus.Status{Commit: head.Hash, Context: "quorate/signatures", State: commitstatus.Success, Description: a.Praise(before)})
+			s.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: "quorate/signatures", State: commitstatus.Success, Description: a.Praise(before)})
 		}
 		return head, true
 	}
 	s.cfg.Log.Error("the push is not applied", "head", head.Hash, "commit", a.Verdict.Commit, "reason", a.Verdict.Reason.Cause())
-	s.fail(ctx, head.Hash, "quorate/signatures", commitstatus.Failure, a.Verdict.Reason.Prefix("not applied: "))
+	s.postFailure(ctx, head.Hash, "quorate/signatures", commitstatus.Failure, a.Verdict.Reason.Prefix("not applied: "))
 	s.note(ctx, head, audit.Refused, a.Verdict.Reason)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,9 +46,9 @@ func (s *controller) admit(ctx context.Context, head gitrepo.Commit) (gitrepo.Co
 	return gitrepo.Commit{Hash: a.Commit}, a.Commit != "" && s.head.Hash == ""
 }
 
-// rewritten is the commit that the branch no longer contains; empty if there is none. What was applied last is
+// rewrittenHead is the commit that the branch no longer contains; empty if there is none. What was applied last is
 // compared too, for the process may have ended between the fetch and the telling.
-func (s *controller) rewritten(head gitrepo.Commit) string {
+func (s *controller) rewrittenHead(head gitrepo.Commit) string {
 	if head.Rewritten {
 		return head.Previous
 	}
@@ -62,18 +62,18 @@ func (s *controller) rewritten(head gitrepo.Commit) string {
 	return last
 }
 
-// tellRewritten says, and puts on record, that history was rewritten.
-func (s *controller) tellRewritten(ctx context.Context, head gitrepo.Commit, was string) {
+// reportForcePush says, and puts on record, that history was rewritten.
+func (s *controller) reportForcePush(ctx context.Context, head gitrepo.Commit, was string) {
 	s.cfg.Log.Warn("the branch was rewritten", "was", was, "is", head.Hash)
 	why := condition.Of(condition.BranchRewritten, "commit", fmt.Sprintf("%.10s", was))
-	s.fail(ctx, head.Hash, "quorate/history", commitstatus.Failure, why)
+	s.postFailure(ctx, head.Hash, "quorate/history", commitstatus.Failure, why)
 	s.note(ctx, head, audit.Noticed, why)
 }
 
 // note puts on record what became of a push, whatever clusters it is about.
 func (s *controller) note(ctx context.Context, head gitrepo.Commit, result audit.Result, why condition.Condition) {
 	now := time.Now()
-	s.writeTrail(context.WithoutCancel(ctx), repositoryTrail, func(ctx context.Context) error {
+	s.writeAuditLog(context.WithoutCancel(ctx), repositoryTrail, func(ctx context.Context) error {
 		return s.cfg.Auditor.Record(ctx, audit.Record{
 			Cluster: repositoryTrail, Commit: head.Hash, Author: head.Author, Trigger: string(schedule.Poll),
 			Result: result, Reason: why.Cause(), Code: string(why.Code), Began: now, Ended: now,

@@ -21,13 +21,13 @@ const postLimit = 10 * time.Second
 // applyContext is the name under which the fate of a commit is posted.
 func applyContext(cluster string) string { return "quorate/apply/" + cluster }
 
-// post says it even while the service stops, or commits would stay pending for ever.
+// postApplyStatus says it even while the service stops, or commits would stay pending for ever.
 // That it could not be said is logged: the poster keeps it and tries again.
-func (s *controller) post(ctx context.Context, commit, cluster string, state commitstatus.State, text string) {
-	s.say(ctx, commitstatus.Status{Commit: commit, Context: applyContext(cluster), State: state, Description: text})
+func (s *controller) postApplyStatus(ctx context.Context, commit, cluster string, state commitstatus.State, text string) {
+	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: applyContext(cluster), State: state, Description: text})
 }
 
-func (s *controller) say(ctx context.Context, status commitstatus.Status) {
+func (s *controller) postStatus(ctx context.Context, status commitstatus.Status) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
 	defer cancel()
 	if err := s.cfg.Poster.Post(ctx, status); err != nil {
@@ -65,14 +65,14 @@ func (s *controller) endPending(ctx context.Context, commit string, want desired
 		case old.Context != applyContext(want.Name) || old.Commit == commit:
 		case s.digestAt(old.Commit, want.Name) == want.Digest:
 			commits = append(commits, old.Commit) // its change may have been applied while later commits counted
-			s.post(ctx, old.Commit, want.Name, state, s.changes(ctx, want, state, commits...)+text)
+			s.postApplyStatus(ctx, old.Commit, want.Name, state, s.changes(ctx, want, state, commits...)+text)
 		default:
-			s.post(ctx, old.Commit, want.Name, commitstatus.Success, fmt.Sprintf("superseded by commit %.10s before it was applied", commit))
+			s.postApplyStatus(ctx, old.Commit, want.Name, commitstatus.Success, fmt.Sprintf("superseded by commit %.10s before it was applied", commit))
 		}
 	}
 }
 
-// changes begins a success with what the commits changed, or with nothing if that is unknown. Only the trail knows: the
+// changes begins a success with what the commits changed, or with nothing if that is unknown. Only the audit log knows: the
 // last reconcile of a change has an empty plan, and may be another process's.
 func (s *controller) changes(ctx context.Context, want desired.Cluster, state commitstatus.State, commits ...string) string {
 	if state != commitstatus.Success || s.cfg.Auditor == nil || want.Policy.Deletion {
@@ -82,7 +82,7 @@ func (s *controller) changes(ctx context.Context, want desired.Cluster, state co
 	defer cancel()
 	switch n, err := s.cfg.Auditor.Changes(ctx, want.Name, commits...); {
 	case err != nil:
-		s.cfg.Log.Warn("cannot read in the audit trail what the commit changed", "cluster", want.Name, "error", err)
+		s.cfg.Log.Warn("cannot read in the audit log what the commit changed", "cluster", want.Name, "error", err)
 		return ""
 	case n > 0:
 		return "applied " + printable.Count(n, "change") + "; "
@@ -96,7 +96,7 @@ func (s *controller) digestAt(commit, cluster string) string {
 	return manifests.Clusters(units)[cluster].Digest
 }
 
-// fail posts why a commit is not applied.
-func (s *controller) fail(ctx context.Context, commit, name string, state commitstatus.State, why condition.Condition) {
-	s.say(ctx, commitstatus.Status{Commit: commit, Context: name, State: state, Description: commitstatus.Describe(why)})
+// postFailure posts why a commit is not applied.
+func (s *controller) postFailure(ctx context.Context, commit, name string, state commitstatus.State, why condition.Condition) {
+	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: name, State: state, Description: commitstatus.Describe(why)})
 }

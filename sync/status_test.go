@@ -33,7 +33,7 @@ type notes struct {
 	down, readOnly atomic.Bool
 }
 
-// log is the trail of a service with a state folder of its own.
+// log is the audit log of a service with a state folder of its own.
 func (n *notes) log(t *testing.T) *audit.Log {
 	t.Helper()
 	l, err := audit.Open(audit.Config{State: statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")), Tampered: func(audit.Finding) {}, Write: func(_ context.Context, change func(audit.Tree) error) error {

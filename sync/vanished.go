@@ -9,22 +9,22 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// tellVanished says what it means that a cluster's manifest is gone from the branch:
+// reportRemovedManifest says what it means that a cluster's manifest is gone from the branch:
 // nothing is wrong if the cluster was deleted before.
-func (s *controller) tellVanished(ctx context.Context, commit string, c desired.Cluster) {
+func (s *controller) reportRemovedManifest(ctx context.Context, commit string, c desired.Cluster) {
 	state, text := commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
 	if !c.Policy.Deletion {
 		s.cfg.Log.Warn("a manifest is gone; nothing is destroyed", "cluster", c.Name, "commit", commit)
 	} else {
-		state, text = s.vanished(ctx, c)
+		state, text = s.removedManifestStatus(ctx, c)
 		s.cfg.Log.Info("the manifest of a cluster that was to be deleted is gone", "cluster", c.Name, "commit", commit, "text", text)
 	}
-	s.post(ctx, commit, c.Name, state, text)
+	s.postApplyStatus(ctx, commit, c.Name, state, text)
 	s.endPending(ctx, commit, c, state, text)
 }
 
-// vanished finds out from AWS whether the deletion was finished.
-func (s *controller) vanished(ctx context.Context, c desired.Cluster) (commitstatus.State, string) {
+// removedManifestStatus finds out from AWS whether the deletion was finished.
+func (s *controller) removedManifestStatus(ctx context.Context, c desired.Cluster) (commitstatus.State, string) {
 	planned, err := s.cfg.Plan(ctx, c)
 	switch {
 	case err != nil:

@@ -80,7 +80,7 @@ func TestAnUnobservedClusterIsNotCalledGone(t *testing.T) {
 	s := newController(controllerConfig{Inventory: &memoryDocument{}, Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
 		return reconcile.Planned{}, errors.New("no credentials")
 	}})
-	if state, text := s.vanished(t.Context(), desired.Cluster{Policy: desired.Policy{Deletion: true}}); state != commitstatus.Error || !strings.Contains(text, "no credentials") {
+	if state, text := s.removedManifestStatus(t.Context(), desired.Cluster{Policy: desired.Policy{Deletion: true}}); state != commitstatus.Error || !strings.Contains(text, "no credentials") {
 		t.Errorf("%s: %s", state, text)
 	}
 }

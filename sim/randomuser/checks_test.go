@@ -210,7 +210,7 @@ func (w *world) await(what string, done func(view) bool) {
 	w.t.Helper()
 	var fresh view // the last without a stale claim
 	freshAt, deadline := time.Time{}, time.Now().Add(*patience)
-	for ; ; <-time.After(400 * time.Millisecond) {
+	for ; ; <-time.After(250 * time.Millisecond) {
 		v := w.readView()
 		w.tellView(v)
 		w.checkInvariants(v)

@@ -98,7 +98,7 @@ func (w *world) watchQuorum() (stop func()) {
 	watch := w.etcd.Follow()
 	var sampler sync.WaitGroup
 	sampler.Go(func() {
-		for ; ctx.Err() == nil; <-time.After(250 * time.Millisecond) {
+		for ; ctx.Err() == nil; <-time.After(100 * time.Millisecond) {
 			watch.Sample(ctx)
 		}
 	})

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -164,8 +163,8 @@ func (w *world) startService() {
 	w.must(err)
 	defer log.Close()
 	service := w.command(context.Background(), "quorate", "run", "--repo", "origin.git", "--state", "state", "--listen", w.listen,
-		"--poll", "400ms", "--soon", "400ms", "--drift", "@every 1s")
-	service.Env = append(slices.Clip(w.env), "AWS_ACCESS_KEY_ID="+serviceKey)
+		"--poll", "200ms", "--soon", "400ms", "--drift", "@every 1s")
+	service.Env = append(w.env[:len(w.env):len(w.env)], "AWS_ACCESS_KEY_ID="+serviceKey)
 	service.Stdout, service.Stderr = log, log
 	service.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	w.must(service.Start())

@@ -18,10 +18,8 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/state"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -121,17 +119,7 @@ func (c *conversation) edit(text string) {
 
 func (c *conversation) plan() string {
 	c.Helper()
-	cluster := clusterOf(c, c.manifest)
-	planner := c.life.planner(c, cluster)
-	// The accepted timeouts are those of unhurriedly. The plan would report the manifest's as a change.
-	store, err := planner.Store(c.Context(), cluster)
-	if err == nil {
-		err = state.Update(c.Context(), store, "settings.json", func(s *desired.Settings) error { s.Rolling = nil; return nil })
-	}
-	if err != nil {
-		c.Fatal(err)
-	}
-	planned, err := planner.Plan(c.Context(), cluster)
+	planned, err := c.life.planHurried(c, clusterOf(c, c.manifest))
 	if err != nil {
 		c.Fatal(err)
 	}

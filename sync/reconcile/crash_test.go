@@ -35,6 +35,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -68,6 +69,8 @@ type life struct {
 	// latePause, if set, answers each read of the pause but the first of a reconcile, which is the planner's.
 	latePause  http.HandlerFunc
 	pauseReads atomic.Int32
+	// stateWrites counts the writes below .quorate/, apart from the lease.
+	stateWrites atomic.Int32
 
 	// leases has the lease of this life, which is renewed in real time: in the region it would disturb the count of calls, and
 	// the next life would have to wait for it. The scripts and the chaos suite are about leases.
@@ -99,6 +102,9 @@ func (l *life) RoundTrip(request *http.Request) (response *http.Response, err er
 	recorder := httptest.NewRecorder()
 	if request.Body == nil {
 		request.Body = http.NoBody // what a server makes of it
+	}
+	if request.Method == http.MethodPut && strings.Contains(request.URL.Path, "/.quorate/") && l.regionFor(request) == l.region {
+		l.stateWrites.Add(1)
 	}
 	if l.latePause != nil && strings.HasSuffix(request.URL.Path, "/pause.json") && l.pauseReads.Add(1) > 1 {
 		l.latePause(recorder, request)
@@ -280,6 +286,21 @@ func unhurriedly(c desired.Cluster) desired.Cluster {
 		c.Rolling[ref] = pace
 	}
 	return c
+}
+
+// planHurried plans with the timeouts of the manifest. It first forgets the accepted ones of [unhurriedly], from which
+// these would be a change.
+func (l *life) planHurried(t testing.TB, c desired.Cluster) (reconcile.Planned, error) {
+	t.Helper()
+	planner := l.planner(t, c)
+	store, err := planner.Store(t.Context(), c)
+	if err == nil {
+		err = state.Update(t.Context(), store, "settings.json", func(s *desired.Settings) error { s.Rolling = nil; return nil })
+	}
+	if err != nil {
+		return reconcile.Planned{}, err
+	}
+	return planner.Plan(t.Context(), c)
 }
 
 const (

@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
@@ -32,6 +35,31 @@ func (n *scenario) found() []string {
 func (n *scenario) word() commitstatus.State {
 	word, _ := n.last.Planned.Drift.Status(its, n.clock.Now())
 	return word
+}
+
+// changes counts the mutating calls so far, apart from writes of Quorate's own state.
+func (n *scenario) changes() int {
+	return n.sim.region.MutatingCalls() - int(n.life.stateWrites.Load())
+}
+
+func TestALostEtcdVolumeIsOnlyReplacedWhenTheManifestNamesIt(t *testing.T) {
+	t.Parallel()
+	n := newWatch(t, small)
+	lost := n.id("volume/a.etcd-main.ha.example.com")
+	n.suspend(aMaster, "Launch")
+	n.terminate(n.instanceOf(aMaster))
+	for range 10 {
+		n.minute()
+	}
+	n.did(n.EC2.DeleteVolume(n.Context(), &ec2.DeleteVolumeInput{VolumeId: &lost}))
+	n.did(n.AutoScaling.ResumeProcesses(n.Context(), &autoscaling.ResumeProcessesInput{AutoScalingGroupName: new(aMaster)}))
+	n.reconciles(3)
+	if n.last.Mode.Proceeds() || n.word() != commitstatus.Failure || !strings.Contains(n.last.Hold.String(), lost) {
+		t.Fatalf("mode %s, drift status %s: %s", n.last.Mode, n.word(), n.last.Hold)
+	}
+	n.commits(strings.Replace(small, "metadata:\n", "metadata:\n  annotations:\n    quorate.dev/lost: "+lost+"\n", 1), "give it up")
+	n.until("the member has a new volume", 3*time.Hour, n.well)
+	n.wantQuorum()
 }
 
 // guarded is the HA example with a policy.
@@ -91,12 +119,12 @@ func TestWhatIsAskedOrReportedIsLeftAsItIsUntilACommit(t *testing.T) {
 			before := m.read(n)
 			m.do(n)
 			drifted := m.read(n)
-			calls := n.sim.region.MutatingCalls()
+			calls := n.changes()
 			for range 3 {
 				n.reconcile()
 				n.minute()
 			}
-			if made := n.sim.region.MutatingCalls() - calls; made > 0 || m.read(n) != drifted {
+			if made := n.changes() - calls; made > 0 || m.read(n) != drifted {
 				t.Errorf("%d calls were made, and it is\n%s", made, m.read(n))
 			}
 			if n.word() != word || !slices.Contains(n.found(), m.field) || n.well() {
@@ -134,12 +162,12 @@ func TestAnAnswerPutsBackWhatItNamesAndNothingElse(t *testing.T) {
 			n.wantQuorum()
 
 			m.do(n)
-			calls := n.sim.region.MutatingCalls()
+			calls := n.changes()
 			for range 3 {
 				n.reconcile()
 				n.minute()
 			}
-			if made := n.sim.region.MutatingCalls() - calls; made > 0 {
+			if made := n.changes() - calls; made > 0 {
 				t.Errorf("%d calls were made for what drifted later", made)
 			}
 			if again := n.last.Planned.Drift.Answer(); n.word() != commitstatus.Pending || again == "" || again == answer {

@@ -28,7 +28,7 @@ func TestTheAuthorOfDriftIsNamed(t *testing.T) {
 	n.operator = newOperator(t, n.sim)
 	var fields []string
 	for _, m := range meddlings {
-		if slices.Contains([]string{"workers are gone with their group", "a control-plane node is gone with its group", "an etcd volume is gone", "a lifecycle hook is removed"}, m.name) {
+		if slices.Contains([]string{"workers are gone with their group", "a control-plane node is gone with its group", "a lifecycle hook is removed"}, m.name) {
 			continue // or what was done to them besides would be gone, too
 		}
 		m.do(n)

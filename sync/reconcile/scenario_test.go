@@ -42,6 +42,8 @@ type scenario struct {
 	outside bool
 	// unapproved makes the rules block every plan.
 	unapproved bool
+	// auditError is what writing the audit log fails with.
+	auditError error
 	// ids are those of what the cluster was made of.
 	ids topology.Bindings
 }
@@ -92,7 +94,7 @@ func (n *scenario) reconcile() {
 	if n.outside {
 		w.nodes = nil
 	}
-	n.last = n.life.run(n.TB, w, n.want, n.commit, repository{unapproved: n.unapproved})
+	n.last = n.life.run(n.TB, w, n.want, n.commit, repository{unapproved: n.unapproved, full: n.auditError})
 	if n.last.Err != nil && !n.life.killed.Load() && !n.failing {
 		n.Fatalf("pass: %v", n.last.Err)
 	}

@@ -69,7 +69,7 @@ func TestWorkersLeaveAtThePaceOfTheirGroup(t *testing.T) {
 			o := newOperator(t, sim)
 			l := &life{region: sim.region}
 			want := clusterOf(t, c.after)
-			planned, err := l.planner(t, want).Plan(t.Context(), want)
+			planned, err := l.planHurried(t, want)
 			o.must(err)
 			leave := 0
 			for _, stage := range planned.Rollout.Stages {

@@ -54,6 +54,8 @@ func newStory(t testing.TB) *story {
 	s.robot, s.bob = s.gitea.Person(t, "robot"), s.gitea.Person(t, "bob")
 	s.robot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
 	s.robot.Do(t, http.MethodPut, "/repos/"+storyRepository+"/collaborators/bob", map[string]any{"permission": "write"}, nil)
+	rules := "apiVersion: quorate.dev/v1\nkind: Rules\nstateStore: s3://" + stateBucket + "\n" // a pull request is planned only in a known state store
+	s.robot.Do(t, http.MethodPost, "/repos/"+storyRepository+"/contents/quorate.yaml", map[string]any{"content": base64.StdEncoding.EncodeToString([]byte(rules)), "branch": "main"}, nil)
 	s.repository = s.gitea.URL + "/" + storyRepository + ".git"
 	s.serve()
 	return s

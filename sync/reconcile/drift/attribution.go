@@ -41,7 +41,7 @@ const (
 // CloudTrail tells.
 type Trace struct {
 	// Sort is what sort of finding it is, which tells the calls that can have made it.
-	Sort sort `json:"sort"`
+	Sort sort `json:"category"`
 	// Since is when the finding was first seen.
 	Since time.Time `json:"since"`
 	// IDs are what AWS calls the resource and, where that is gone or has no history, what it belongs to.

@@ -19,7 +19,7 @@ type Holder struct {
 	Web      string `json:"web,omitempty"`
 	Webhooks string `json:"webhooks,omitempty"`
 	// Secret is the secret by which a leader knows the others. Only those who may read the state store have it.
-	Secret string `json:"pass,omitempty"`
+	Secret string `json:"secret,omitempty"`
 }
 
 func (h Holder) String() string {
@@ -40,9 +40,9 @@ type Record struct {
 	// Seconds is for how long it holds when it is not renewed.
 	Seconds float64 `json:"seconds"`
 	// Under is the ID of the lease without which this one counts for nothing.
-	Under string `json:"under,omitempty"`
+	Under string `json:"parent,omitempty"`
 	// Free says that it was given back, and Settled that everything was visible then that the holder had done.
-	Free    bool `json:"free,omitempty"`
+	Free    bool `json:"released,omitempty"`
 	Settled bool `json:"settled,omitempty"`
 }
 

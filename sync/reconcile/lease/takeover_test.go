@@ -63,10 +63,10 @@ func TestAStoredLeaseLastsAsLongAsItSays(t *testing.T) {
 	for stored, want := range map[string]time.Duration{
 		`{"id":"x","seconds":60}`: time.Minute,
 		`{"id":"x"}`:              20 * time.Second,
-		`{"id":"x","renewed":"1990-01-01T00:00:00Z"}`:        20 * time.Second,
-		`{"id":"x","under":"the leader of another service"}`: 20 * time.Second,
-		`{"id":"x","free":true}`:                             8 * time.Second,
-		`{"id":"x","free":true,"settled":true}`:              0,
+		`{"id":"x","renewed":"1990-01-01T00:00:00Z"}`:         20 * time.Second,
+		`{"id":"x","parent":"the leader of another service"}`: 20 * time.Second,
+		`{"id":"x","released":true}`:                          8 * time.Second,
+		`{"id":"x","released":true,"settled":true}`:           0,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c, began := by(1, 0), time.Now()
@@ -82,12 +82,12 @@ func TestAStoredLeaseLastsAsLongAsItSays(t *testing.T) {
 }
 
 func TestCallsOfALeaderWhoseLeaseExpiredHaveSettled(t *testing.T) {
-	for leader, want := range map[string]time.Duration{`{"id":"old"}`: 0, `{"id":"old","free":true,"settled":true}`: 8 * time.Second} {
+	for leader, want := range map[string]time.Duration{`{"id":"old"}`: 0, `{"id":"old","released":true,"settled":true}`: 8 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			c := by(1, 0)
 			c.Under = take(t, &shelf{data: []byte(leader)}, c)
 			began := time.Now()
-			l := take(t, &shelf{data: []byte(`{"id":"x","free":true,"under":"old"}`)}, c)
+			l := take(t, &shelf{data: []byte(`{"id":"x","released":true,"parent":"old"}`)}, c)
 			if err := l.Settle(t.Context()); err != nil || time.Since(began) != want {
 				t.Errorf("after %s: work begins after %s (%v), want %s", leader, time.Since(began), err, want)
 			}

@@ -132,8 +132,8 @@ func appendRecord(t Tree, r Record, known Link) (written, error) {
 	if r.After, err = newest(t); err != nil {
 		return written{}, err
 	}
-	if r.Home == nil {
-		r.Home = newest0.Home
+	if r.Identity == nil {
+		r.Identity = newest0.Identity
 	}
 	r.Sequence, r.Previous = newest0.Sequence+1, newest0.SHA256
 	if known.Sequence > newest0.Sequence {

@@ -160,24 +160,24 @@ func (l *Log) Append(r Record) error {
 	return spooled(l.cfg.State.Flush())
 }
 
-// Home is where the newest record of a cluster says that it lives; empty if none does.
-func (l *Log) Home(ctx context.Context, cluster string) (Home, error) {
-	var home Home
+// Identity is where the newest record of a cluster says that it lives; empty if none does.
+func (l *Log) Identity(ctx context.Context, cluster string) (Identity, error) {
+	var identity Identity
 	err := l.cfg.Write(ctx, func(t Tree) error { // and changes nothing
 		newest, err := head(t, cluster)
-		if newest.Home != nil {
-			home = *newest.Home
+		if newest.Identity != nil {
+			identity = *newest.Identity
 		}
 		return err
 	})
 	if err != nil {
-		return Home{}, fmt.Errorf("read the trail of %s: %w", cluster, err)
+		return Identity{}, fmt.Errorf("read the trail of %s: %w", cluster, err)
 	}
-	return home, nil
+	return identity, nil
 }
 
 // Changes counts the resources of a cluster that were changed to apply its latest commits, by whichever service.
-// Records that wait to be pushed count, too. Refusals, repairs and upkeep do not.
+// Records that wait to be pushed count, too. Refusals, repairs and maintenance do not.
 func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (int, error) {
 	l.mu.Lock()
 	all := slices.Clone(l.spool.Backlog) // before the notes, to which they may move meanwhile
@@ -193,7 +193,7 @@ func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (i
 	changed := map[string]bool{}
 	for _, r := range all {
 		for _, s := range r.Steps {
-			if r.Cluster == cluster && slices.Contains(commits, r.Commit) && !r.Upkeep && r.Result != Refused && s.Effect != "repair" {
+			if r.Cluster == cluster && slices.Contains(commits, r.Commit) && !r.Maintenance && r.Result != Refused && s.Effect != "repair" {
 				changed[s.Ref] = true
 			}
 		}

@@ -69,15 +69,15 @@ type Record struct {
 	Override string `json:"override,omitempty"`
 	// Trigger is why the reconcile ran: poll, webhook, drift, retry, …
 	Trigger string `json:"trigger,omitempty"`
-	// Upkeep is set if the manifests had been applied to their end before, and no author asked for what was done.
-	Upkeep bool `json:"upkeep,omitempty"`
+	// Maintenance is set if the manifests had been applied to their end before, and no author asked for what was done.
+	Maintenance bool `json:"maintenance,omitempty"`
 	// Manifest and Plan are digests, in hexadecimal: of what the manifests say, and of what the
 	// plan would change.
 	Manifest string `json:"manifestDigest,omitempty"`
 	Plan     string `json:"planDigest,omitempty"`
 
-	// Home is where the cluster was seen. One that says nothing of it has that of the record before it.
-	Home *Home `json:"home,omitempty"`
+	// Identity is where the cluster was seen. One that says nothing of it has that of the record before it.
+	Identity *Identity `json:"identity,omitempty"`
 
 	Result Result    `json:"result"`
 	Reason string    `json:"reason,omitempty"` // a sentence, for all but Changed
@@ -94,8 +94,8 @@ type Record struct {
 	Holder  string `json:"holder,omitempty"`  // of the cluster's lease
 }
 
-// A Home is where a cluster lives; empty after its deletion was ordered.
-type Home struct {
+// An Identity is where a cluster lives; empty after its deletion was ordered.
+type Identity struct {
 	Account string `json:"account,omitempty"`
 	Region  string `json:"region,omitempty"`
 	VPC     string `json:"vpc,omitempty"`

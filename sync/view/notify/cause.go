@@ -39,7 +39,7 @@ type Cause struct {
 	// sentences tell for how long and how many, and go on counting.
 	Code     condition.Code `json:"code,omitempty"`
 	About    string         `json:"about,omitempty"`
-	Sentence string         `json:"sentence"`
+	Sentence string         `json:"message"`
 	Remedy   string         `json:"remedy,omitempty"`
 }
 

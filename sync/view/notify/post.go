@@ -102,11 +102,11 @@ func plain(n Notice) any {
 		Cluster  string    `json:"cluster"`
 		Commit   string    `json:"commit"`
 		Kind     Kind      `json:"kind"`
-		Sentence string    `json:"sentence"`
+		Sentence string    `json:"message"`
 		Code     string    `json:"code,omitempty"`
 		Remedy   string    `json:"remedy,omitempty"`
 		Since    time.Time `json:"since"`
-		Over     time.Time `json:"over,omitzero"`
+		Over     time.Time `json:"resolved,omitzero"`
 		URL      string    `json:"url,omitempty"`
 	}{title, n.Cluster, n.Commit, n.Kind, printable.Line(n.Sentence), string(n.Code), printable.Line(n.Remedy), n.Since.UTC(), n.Over.UTC(), n.URL}
 }

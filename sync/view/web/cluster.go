@@ -52,9 +52,6 @@ func (c Cluster) Why() *condition.Condition {
 	return &why
 }
 
-// Fresh reports that the control plane was asked when the rest was observed.
-func (c Cluster) Fresh() bool { return c.Asked.Equal(c.Observed) }
-
 // A Commit is a commit as the pages show it.
 type Commit struct {
 	Hash    string `json:"hash"`
@@ -149,6 +146,8 @@ func found(was Cluster, commit Commit, r reconcile.Result, at time.Time) Cluster
 	}
 	if len(c.Etcd)+len(c.ControlPlane) > 0 {
 		c.Asked = at
+	} else if r.Planned.Gone() {
+		c.Asked = time.Time{}
 	}
 	for _, g := range topology.Of[topology.AutoScalingGroup](want.Topology) {
 		if g.Role != topology.ControlPlane {
