@@ -53,7 +53,8 @@ func (r Result) InProgress() bool {
 	if r.Report.Recovering {
 		return !slices.ContainsFunc(r.Report.Repairs, func(m controlplane.Repair) bool { return m.Err != nil })
 	}
-	return !r.Idle() && !r.Failed() && !(r.BlockedByRules() && r.rests())
+	blocked := r.BlockedByRules() || r.Hold.Code == condition.Paused
+	return !r.Idle() && !r.Failed() && (!blocked || !r.rests())
 }
 
 // rests reports that a reconcile of a blocked plan has nothing left to finish: every zone that
