@@ -200,7 +200,9 @@ func checkAnnotations(m manifest, s kopsspec.Source, written map[string]string, 
 		}
 		path := annotationPath(ours)
 		a, found := known[ours]
-		if !found {
+		if ours == "bootstrap" {
+			r.warnf(s, path, "this annotation has no effect; remove it")
+		} else if !found {
 			r.errorf(s, path, "%s", unknownAnnotation(ours, known))
 		} else if complaint := a.check(m, written[name]); complaint != "" {
 			r.errorf(s, path, "%s", complaint)

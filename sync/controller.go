@@ -114,12 +114,14 @@ type member struct {
 	again schedule.Reason
 	// wait is what its last reconcile waited for; only the reconcile that runs has it in hand.
 	wait wait
-	// calmOf is the commit at which it was said last, at calmAt, that there is no drift; empty if something
+	// noDriftCommit is the commit at which it was said last, at noDriftAt, that there is no drift; empty if something
 	// else was said since. Only the reconcile at work touches the two.
-	calmOf string
-	calmAt time.Time
+	noDriftCommit string
+	noDriftAt     time.Time
 	// changes is what the audit log said last of the commit changesOf. Only the reconcile at work touches the two.
 	changesOf, changes string
+	// succeeded is the commit whose last status is a success. Only the running reconcile touches it.
+	succeeded string
 	// observed says that a reconcile was made since the service started. Only the reconcile at work touches it.
 	observed bool
 }
@@ -234,6 +236,7 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	}
 	want := t.cluster
 	if t.skip == nil && reason != schedule.Drift && reason != schedule.Retry {
+		m.succeeded = ""
 		s.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.observed})
 	}
 	m.observed = true
@@ -261,6 +264,9 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	state, text := result.Status(time.Since(m.wait.since))
 	if ctx.Err() != nil && errors.Is(result.Err, context.Canceled) {
 		state, text = commitstatus.Pending, commitstatus.Describe(condition.Of(condition.ServiceStopping))
+		if m.succeeded == commit {
+			return state, text // a check for drift was interrupted; the commit keeps its success
+		}
 	}
 	s.mu.Lock()
 	gone := s.clusters[want.Name] != m
@@ -279,6 +285,9 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	}
 	if state != commitstatus.Success || m.changesOf != commit || m.changes == "" { // a success that stands costs no request
 		m.changesOf, m.changes = commit, s.changes(ctx, want, state, commit)
+	}
+	if m.succeeded = ""; state == commitstatus.Success {
+		m.succeeded = commit
 	}
 	s.postApplyStatus(ctx, commit, want.Name, state, m.changes+text)
 	s.endPending(ctx, commit, want, state, text)

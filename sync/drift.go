@@ -22,10 +22,10 @@ func (s *controller) reportDrift(ctx context.Context, m *member, commit string, 
 	}
 	now := time.Now()
 	state, text := report.Status(want.Name, now)
-	if calm := state == commitstatus.Success; calm && m.calmOf == commit && now.Sub(m.calmAt) < calmPause {
+	if calm := state == commitstatus.Success; calm && m.noDriftCommit == commit && now.Sub(m.noDriftAt) < calmPause {
 		return
-	} else if m.calmOf, m.calmAt = "", now; calm {
-		m.calmOf = commit
+	} else if m.noDriftCommit, m.noDriftAt = "", now; calm {
+		m.noDriftCommit = commit
 	}
 	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: state, Description: text})
 }

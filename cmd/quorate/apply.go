@@ -90,7 +90,7 @@ func (a *application) run(ctx context.Context) error {
 	if err != nil {
 		return explained(err)
 	}
-	defer session.Close(ctx) //nolint:errcheck // one that cannot be given back ends by itself
+	defer session.Close(ctx)
 	first, err := session.Plan(ctx, a.cluster)
 	if err != nil {
 		return explained(err)

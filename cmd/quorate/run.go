@@ -35,20 +35,8 @@ credential; ssh uses the agent or --ssh-key, and known_hosts. Several
 repositories are listed in a file, each with its own credentials.`,
 		Args: cobra.NoArgs,
 	}
-	repositoryFlags(c, &cfg.Repository)
-	f := c.Flags()
-	f.StringVar(&cfg.RepositoriesFile, "repositories", "", "file that lists several repositories, rather than --repo; see docs/watching.md")
-	f.StringVar(&cfg.StateDir, "state", "", "cache folder for Git mirrors and pages; it may be deleted at any time (default in the user's cache)")
-	f.StringVar(&cfg.StateStore, "state-store", "", "state store of the clusters, s3://BUCKET: where to find the service's state if Git is down and --state is empty")
-	f.DurationVar(&cfg.Schedule.Poll, "poll", 30*time.Second, "time between polls of the repository")
-	f.StringVar(&cfg.Schedule.Drift, "drift", "*/10 * * * *", "cron schedule of the checks for drift")
-	f.DurationVar(&cfg.Schedule.Soon, "soon", 5*time.Second, "time until a cluster that waits is reconciled again")
-	f.IntVar(&cfg.Parallel, "parallel", 4, "number of clusters to reconcile at once")
-	f.BoolVar(&cfg.PlanOnly, "plan-only", false, "post what would be done to the clusters, and how they drift, and change nothing")
-	pullRequestFlags(c, &cfg.PullRequests)
+	serviceFlags(c, &cfg)
 	ui.register(c)
-	f.StringVar(&cfg.NotifyFile, "notify-file", "", "file that lists who is notified, a line for each: slack, teams, webhook or email, a space, and the address (default the lines in $QUORATE_NOTIFY)")
-	f.StringVar(&cfg.WebhookAddress, "webhook-listen", "", "address for the Git host's webhooks, such as :8080 (default none)")
 	accessConfig := accessFlags(c, true)
 	cli.AddCheck(c, func() error {
 		if (cfg.Repository.Git.URL == "") == (cfg.RepositoriesFile == "") {
@@ -79,6 +67,22 @@ repositories are listed in a file, each with its own credentials.`,
 		return service.Run(c.Context())
 	}
 	return c
+}
+
+func serviceFlags(c *cobra.Command, cfg *sync.Config) {
+	repositoryFlags(c, &cfg.Repository)
+	pullRequestFlags(c, &cfg.PullRequests)
+	f := c.Flags()
+	f.StringVar(&cfg.RepositoriesFile, "repositories", "", "file that lists several repositories, rather than --repo; see docs/watching.md")
+	f.StringVar(&cfg.StateDir, "state", "", "cache folder for Git mirrors and pages; it may be deleted at any time (default in the user's cache)")
+	f.StringVar(&cfg.StateStore, "state-store", "", "state store of the clusters, s3://BUCKET: where to find the service's state if Git is down and --state is empty")
+	f.DurationVar(&cfg.Schedule.Poll, "poll", 30*time.Second, "time between polls of the repository")
+	f.StringVar(&cfg.Schedule.Drift, "drift", "*/10 * * * *", "cron schedule of the checks for drift")
+	f.DurationVar(&cfg.Schedule.Soon, "soon", 5*time.Second, "time until a cluster that waits is reconciled again")
+	f.IntVar(&cfg.Parallel, "parallel", 4, "number of clusters to reconcile at once")
+	f.BoolVar(&cfg.PlanOnly, "plan-only", false, "post what would be done to the clusters, and how they drift, and change nothing")
+	f.StringVar(&cfg.NotifyFile, "notify-file", "", "file that lists who is notified, a line for each: slack, teams, webhook or email, a space, and the address (default the lines in $QUORATE_NOTIFY)")
+	f.StringVar(&cfg.WebhookAddress, "webhook-listen", "", "address for the Git host's webhooks, such as :8080 (default none)")
 }
 
 // checkPlanRoles keeps pull requests from a role that can write, if the operator has asked for a separate one.
