@@ -2,23 +2,13 @@ package demo
 
 import (
 	"context"
-	"log/slog"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
 	"testing"
 
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sim/statetest"
-	service "github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/approval/promotion"
-	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/schedule"
 )
 
 // printed receives each paragraph of the screen as one line.
@@ -41,14 +31,7 @@ func (p printed) await(ctx context.Context, t *testing.T, pattern string) {
 	}
 }
 
-type posterFunc func(commitstatus.Status)
-
-func (f posterFunc) Post(_ context.Context, s commitstatus.Status) error {
-	f(s)
-	return nil
-}
-
-// The service and the repository are real. There is no region: every reconcile finds nothing to do.
+// A status has no room for every problem of a commit, so the demo reads them from the repository.
 func TestAfterTheStoryTheDemoReportsTheUsersCommits(t *testing.T) {
 	check := func(err error) {
 		t.Helper()
@@ -60,11 +43,12 @@ func TestAfterTheStoryTheDemoReportsTheUsersCommits(t *testing.T) {
 	check(err)
 	out := make(printed, 100)
 	s := &story{screen: screen{out: out}, stage: &stage{repo: repo}, fates: map[string]commitstatus.State{}}
-	serving := s.serving()
-	mirror, err := gitrepo.Open(gitrepo.Config{URL: serving.Repository, Branch: "main", Dir: t.TempDir()})
-	check(err)
-	pace, err := schedule.New(serving.Pace)
-	check(err)
+	post := func(state commitstatus.State) string {
+		head, err := repo.work.Head()
+		check(err)
+		s.serving().OnStatus(commitstatus.Status{Commit: head.Hash().String(), Context: "quorate/apply/ha.example.com", State: state})
+		return head.Hash().String()[:7]
+	}
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, stop := context.WithTimeout(t.Context(), chapterLimit)
@@ -73,26 +57,13 @@ func TestAfterTheStoryTheDemoReportsTheUsersCommits(t *testing.T) {
 	out.await(ctx, t, "git push")
 
 	check(repo.push("apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata:\n  name: a: b\n", "Break it"))
-	quiet := slog.New(slog.DiscardHandler)
-	running.Go(func() {
-		service.New(service.Config{
-			Repository: mirror, Path: serving.Path, Schedule: pace, Poster: posterFunc(serving.OnStatus), Log: quiet, Slots: service.NewSlots(1),
-			Promotion: promotion.New(promotion.Config{History: mirror, Branch: "main", State: statetest.Document(t, filepath.Join(t.TempDir(), "promotion.json")), Log: quiet}),
-			Leads:     func(context.Context) bool { return true }, Pending: func() []commitstatus.Status { return nil },
-			OnTurn: func() {}, OnPoll: func(error) {}, OnHead: func(gitrepo.Commit, map[string]manifests.Unit) {},
-			OnResult: func(schedule.Reason, desired.Cluster, reconcile.Result) {},
-			Run: func(_ context.Context, c desired.Cluster, _ string) reconcile.Result {
-				return reconcile.Result{Planned: reconcile.Planned{Cluster: c}}
-			},
-		}).Run(ctx)
-	})
-	out.await(ctx, t, "failure: .*"+manifestPath+":4:")
+	post(commitstatus.Failure)
+	out.await(ctx, t, manifestPath+":4:")
 
 	check(repo.push(string(examples.HA), "Repair it"))
-	head, err := repo.work.Head()
-	check(err)
-	out.await(ctx, t, head.Hash().String()[:7]+" quorate/apply/ha.example.com: success")
+	out.await(ctx, t, post(commitstatus.Success)+" quorate/apply/ha.example.com: success")
 
 	check(repo.push(strings.Replace(string(examples.HA), "maxSize:", "maxSiez:", 1), "Misspell a field"))
+	post(commitstatus.Failure)
 	out.await(ctx, t, manifestPath+`:\d+:3: .*maxSiez.*did you mean "maxSize"`)
 }
