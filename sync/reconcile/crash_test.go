@@ -253,7 +253,7 @@ func (l *life) run(t testing.TB, w world, c desired.Cluster, commit string, sour
 	l.world = w
 	l.pauseReads.Store(0)
 	if l.session == nil {
-		l.leases = awssim.New(awssim.Config{})
+		l.leases = awssim.New(awssim.Config{Region: c.Region})
 		l.leases.AddBucket(stateBucket)
 		service, err := sync.New(sync.Config{Access: l.access(&l.world), Log: slog.New(slog.DiscardHandler)})
 		if err == nil {
@@ -360,7 +360,7 @@ var (
 func inventory(r *awssim.Region) map[string]int {
 	things := map[string]int{}
 	for _, item := range r.Inventory() {
-		if _, backup := item.Tags[topology.TagBackup]; backup {
+		if _, backup := item.Tags[topology.TagBackup]; backup || isOwnState(item) {
 			continue
 		}
 		name := item.Tags["Name"]
@@ -370,6 +370,11 @@ func inventory(r *awssim.Region) map[string]int {
 		things[item.Type+" "+name]++
 	}
 	return things
+}
+
+// isOwnState recognizes the documents that Quorate keeps about a cluster.
+func isOwnState(item awssim.Item) bool {
+	return item.Type == "object" && strings.Contains(item.ID+item.Name, ".quorate/")
 }
 
 // A crash is one way to die: at which mutating call, and what becomes of that call.

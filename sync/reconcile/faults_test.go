@@ -225,13 +225,13 @@ func TestNothingBeginsWhileAClusterIsPaused(t *testing.T) {
 	if n.want.Policy.Paused == "" {
 		t.Fatal("the manifest is not paused")
 	}
-	n.sim.region.ResetCalls()
+	earlier := n.changes()
 	for range 5 {
 		n.reconcile()
 		n.minute()
 	}
 	n.wantHeard("paused: the auditors are here")
-	if calls := n.sim.region.MutatingCalls(); calls != 0 {
+	if calls := n.changes() - earlier; calls != 0 {
 		t.Errorf("%d calls changed something", calls)
 	}
 	// What is down is repaired all the same.

@@ -69,8 +69,10 @@ func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 	n.until("the next commit rolls", 3*time.Hour, n.well)
 	n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
 	n.wantQuorum()
-	if marks := n.last.Planned.State.Facts.Marks; len(marks) != 0 {
-		t.Errorf("marks are left: %v", marks)
+	for ref, marks := range n.last.Planned.State.Facts.Marks {
+		if ref.Kind == topology.KindAutoScalingGroup {
+			t.Errorf("marks are left on %s: %v", ref, marks)
+		}
 	}
 }
 

@@ -32,6 +32,7 @@ func still(t *testing.T, region string) (*sim, *awssim.ManualClock) {
 	if err := g.region.AddHostedZone("example.com"); err != nil {
 		t.Fatal(err)
 	}
+	g.region.AddBucket(stateBucket)
 	return g, clock
 }
 
@@ -162,7 +163,7 @@ func TestAfterItsEndTheAccountIsAsBeforeTheClusterButForSnapshots(t *testing.T) 
 				}
 				if item.Type == "snapshot" {
 					snapshots[item.Name] = true
-				} else {
+				} else if !isOwnState(item) {
 					after = append(after, item)
 				}
 			}

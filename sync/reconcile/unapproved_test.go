@@ -145,9 +145,9 @@ func TestAWarmPoolIsNotRenewedWhileTheClusterIsPaused(t *testing.T) {
 	n.reconciles(3)
 	n.commits(withAnnotation(warm, "nodes", `roll-at: "`+n.clock.Now().Format(time.RFC3339)+`"`), "roll")
 	n.want.Policy.Paused = "it is Friday"
-	n.sim.region.ResetCalls()
-	if n.reconciles(1); n.sim.region.MutatingCalls() > 0 {
-		t.Errorf("%d calls changed AWS", n.sim.region.MutatingCalls())
+	before := n.changes()
+	if n.reconciles(1); n.changes() > before {
+		t.Errorf("%d calls changed AWS", n.changes()-before)
 	}
 	n.want.Policy.Paused = ""
 	n.reconciles(1)

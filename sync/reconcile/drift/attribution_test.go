@@ -127,7 +127,7 @@ func TestACloudTrailThatMayNotBeReadIsSaidOnceAndHoldsNothingUp(t *testing.T) {
 			t.Fatalf("%+v", report)
 		}
 	}
-	if said := strings.Count(w.log.String(), "cannot be told"); said != 1 || total != maxAttempts {
+	if said := strings.Count(w.log.String(), "cannot attribute drift"); said != 1 || total != maxAttempts {
 		t.Errorf("said %d times, asked %d times", said, total)
 	}
 }
