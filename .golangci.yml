@@ -139,6 +139,10 @@ linters:
       # them off has been answered. What goes wrong around it does as well.
       - path: ^sim/(awssim|chaos|etcdmanager|kopsnode|standalone)/
         linters: [contextcheck]
+      # A session of the state store has its own timeouts, so that it can still be saved after SIGTERM.
+      - path: ^sync/
+        linters: [contextcheck]
+        text: Flush->upload|Open->claim
       # These structs are decoded by name, and AWS spells it this way.
       - path: ^sim/awssim/
         linters: [revive]

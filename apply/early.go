@@ -64,7 +64,8 @@ func (r *run) mayRepin(ctx context.Context, c diff.Change) (bool, error) {
 	if !c.MovesPin() {
 		return c.Effect == diff.InPlace, nil
 	}
-	if r.control.MayRoll() != nil || disruption.ChangesKubernetesVersion(c) || slices.ContainsFunc(r.in.Plan.Changes, disruption.ChangesEtcdVersion) {
+	mayRoll := r.control.MayRoll() == nil
+	if !mayRoll || disruption.ChangesKubernetesVersion(c) || slices.ContainsFunc(r.in.Plan.Changes, disruption.ChangesEtcdVersion) {
 		return false, nil
 	}
 	live, err := r.applier.groups.Group(ctx, c.Ref.Name)

@@ -85,7 +85,7 @@ func (r *repository) checkCommitOrder(ctx context.Context, c desired.Cluster, co
 // in between two reconciles.
 func (s *Service) releaseLease(ctx context.Context, c desired.Cluster, commit string, held *lease.Lease, inProgress bool) {
 	if inProgress && ctx.Err() == nil {
-		s.leases.put(locationOf(c), held, commit != "")
+		s.leases.put(locationOf(c), held, commit != "") //nolint:contextcheck // it outlives this reconcile
 		return
 	}
 	if err := held.Release(ctx); err != nil {

@@ -25,7 +25,7 @@ func (s *Service) openRepositories(session *state.Session) ([]*repository, error
 	for _, r := range all {
 		repo, err := s.openRepository(r, slots, session)
 		if err != nil {
-			return nil, fmt.Errorf("%s%repo", prefix(r.Name), err)
+			return nil, fmt.Errorf("%s%w", prefix(r.Name), err)
 		}
 		repos = append(repos, repo)
 	}
@@ -43,7 +43,7 @@ func prefix(name string) string {
 func readRepositoriesFile(file string) ([]repositories.Repository, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("--repositories: %repo", err)
+		return nil, fmt.Errorf("--repositories: %w", err)
 	}
 	found, problems := repositories.Read(file, data)
 	if len(problems) > 0 {
@@ -97,7 +97,7 @@ func (s *Service) webhookHandler(repos []*repository) (http.Handler, error) {
 		}
 		handler, err := newWebhookHandler(repo.Repository, repo.handleWebhook, repo.log)
 		if err != nil {
-			return nil, fmt.Errorf("%s%repo", prefix(repo.Name), err)
+			return nil, fmt.Errorf("%s%w", prefix(repo.Name), err)
 		}
 		mux.Handle("/"+repo.Name, handler)
 		handlers++

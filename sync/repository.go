@@ -254,8 +254,9 @@ func (r *repository) runController(ctx context.Context) {
 	c := newController(controllerConfig{
 		Repository: r.git, Path: r.Path, Own: r.owns, Claimant: r.claimant, Pending: r.spool.Pending, Auditor: r.auditor(), Signatures: r.signatures, Promotion: r.promotion,
 		Poster:   notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
-		Schedule: r.schedule, Judge: r.validateWithKops, Run: r.reconcile, Inventory: r.inventory, Plan: r.plan, Slots: r.slots, Log: r.log, OnResult: r.resultHandler(),
-		OnTurn: func() { s.health.Turn(r.title()) },
+		Schedule: r.schedule, Judge: r.validateWithKops, Run: r.reconcile, Inventory: r.inventory, Plan: r.plan, Slots: r.slots, Log: r.log,
+		OnResult: r.resultHandler(), //nolint:contextcheck // it has its own timeout
+		OnTurn:   func() { s.health.Turn(r.title()) },
 		OnPoll: func(commit string, err error) {
 			s.health.Read(r.title(), err)
 			s.cfg.Listeners.OnPoll(commit, err)

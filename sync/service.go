@@ -166,7 +166,7 @@ func (s *Service) Run(ctx context.Context) error {
 	if s.cfg.StateDir == "" {
 		return errors.New("--state is required: this user has no cache directory")
 	}
-	stopWebServer, err := s.startWebServer()
+	stopWebServer, err := s.startWebServer() //nolint:contextcheck // it serves until the shutdown has finished
 	if err != nil {
 		return err
 	}
@@ -214,7 +214,7 @@ func (s *Service) runTerm(ctx context.Context) error {
 		return nil
 	}
 	term.Monitor(s.selfCheck(repos, pollAsLeader))
-	return s.work(term.Context, repos, term.State)
+	return s.work(term.Context, repos, term.State) //nolint:contextcheck // the term's context derives from ctx
 }
 
 // work runs the repositories until ctx ends.

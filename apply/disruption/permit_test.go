@@ -135,7 +135,7 @@ func TestNoDisruptiveCallIsSentWithoutAValidPermit(t *testing.T) {
 			}
 		}
 	}
-	for _, operation := range strings.Fields(`TerminateInstances TerminateInstanceInAutoScalingGroup StopInstances RebootInstances DetachInstances
+	for operation := range strings.FieldsSeq(`TerminateInstances TerminateInstanceInAutoScalingGroup StopInstances RebootInstances DetachInstances
 		EnterStandby SetInstanceHealth SetDesiredCapacity UpdateAutoScalingGroup DeleteAutoScalingGroup StartInstanceRefresh ResumeProcesses
 		ExecutePolicy PutScalingPolicy PutScheduledUpdateGroupAction AttachLoadBalancerTargetGroups AttachTrafficSources CompleteLifecycleAction
 		DeleteLifecycleHook DetachVolume DeleteVolume DeregisterTargets DeregisterInstancesFromLoadBalancer DeleteLoadBalancer`) {

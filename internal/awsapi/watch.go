@@ -74,18 +74,12 @@ func (o Options) watch(stack *middleware.Stack) error {
 		if operation = awsmiddleware.GetOperationName(ctx); isDryRun(in.Parameters) {
 			operation = dryRunPrefix + operation
 		} else if Mutating(operation) {
-			if err := o.allow(ctx, operation); err != nil {
-				return middleware.InitializeOutput{}, middleware.Metadata{}, err
-			}
-			expires, err := o.authorize(ctx, operation, in.Parameters)
+			permitted, cancel, err := o.permit(ctx, operation, in.Parameters)
 			if err != nil {
 				return middleware.InitializeOutput{}, middleware.Metadata{}, err
 			}
-			if !expires.IsZero() {
-				var cancel context.CancelFunc
-				ctx, cancel = context.WithDeadline(ctx, expires)
-				defer cancel()
-			}
+			defer cancel()
+			ctx = permitted
 		}
 		return next.HandleInitialize(ctx, in)
 	})
@@ -115,6 +109,19 @@ func (o Options) watch(stack *middleware.Stack) error {
 		stack.Initialize.Add(guard, middleware.After),
 		stack.Finalize.Insert(attempt, "Retry", middleware.After),
 	)
+}
+
+// permit checks the lease and the permit of a mutating call. The context that it returns ends with the permit.
+func (o Options) permit(ctx context.Context, operation string, parameters any) (context.Context, context.CancelFunc, error) {
+	if err := o.allow(ctx, operation); err != nil {
+		return ctx, nil, err
+	}
+	expires, err := o.authorize(ctx, operation, parameters)
+	if err != nil || expires.IsZero() {
+		return ctx, func() {}, err
+	}
+	ctx, cancel := context.WithDeadline(ctx, expires)
+	return ctx, cancel, nil
 }
 
 // errLate is why a mutating call ends with the right to make it.

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -164,7 +165,7 @@ func (w *world) startService() {
 	defer log.Close()
 	service := w.command(context.Background(), "quorate", "run", "--repo", "origin.git", "--state", "state", "--listen", w.listen,
 		"--poll", "200ms", "--soon", "400ms", "--drift", "@every 1s")
-	service.Env = append(w.env[:len(w.env):len(w.env)], "AWS_ACCESS_KEY_ID="+serviceKey)
+	service.Env = append(slices.Clip(w.env), "AWS_ACCESS_KEY_ID="+serviceKey)
 	service.Stdout, service.Stderr = log, log
 	service.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	w.must(service.Start())
