@@ -2,6 +2,7 @@ package reconcile_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	gosync "sync"
@@ -69,11 +70,16 @@ func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 	n.until("the next commit rolls", 3*time.Hour, n.well)
 	n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
 	n.wantQuorum()
-	for ref, marks := range n.last.Planned.State.Facts.Marks {
-		if ref.Kind == topology.KindAutoScalingGroup {
-			t.Errorf("marks are left on %s: %v", ref, marks)
-		}
+	if marks := n.groupMarks(); len(marks) != 0 {
+		t.Errorf("marks are left: %v", marks)
 	}
+}
+
+// groupMarks are the tags that rollouts and repairs had left on groups at the last reconcile.
+func (n *scenario) groupMarks() map[topology.Ref]topology.Tags {
+	marks := maps.Clone(n.last.Planned.State.Facts.Marks)
+	maps.DeleteFunc(marks, func(ref topology.Ref, _ topology.Tags) bool { return ref.Kind != topology.KindAutoScalingGroup })
+	return marks
 }
 
 func TestResumeLetsTheSameTemplateRollAgain(t *testing.T) {

@@ -107,7 +107,7 @@ func TestADayCutOffFromAControlPlaneNodeEndsNoInstance(t *testing.T) {
 			n.cutOff()
 			n.until("all is well when it is reached again", time.Hour, n.well)
 			n.reconcile() // which sees what the one before did
-			if marks := n.last.Planned.State.Facts.Marks; n.instanceOf(masterIn(c.zone)) != instance || len(marks) != 0 {
+			if marks := n.groupMarks(); n.instanceOf(masterIn(c.zone)) != instance || len(marks) != 0 {
 				t.Errorf("%s was replaced, or marks are left: %v", instance, marks)
 			}
 		})
