@@ -8,7 +8,7 @@ var (
 	GroupNotJudged    = code("GroupNotJudged", AWS, "{group} cannot be diagnosed", "AWS or Kubernetes did not answer.", "")
 	GroupStepsBack    = code("GroupStepsBack", Service, "{story}; {group} goes back to version {version}", "The launch template version worked before.", "")
 	GroupSuspended    = code("GroupSuspended", Operator, "{group} has no instance: its process Launch is suspended; {do}", "It was suspended by hand.", "run aws autoscaling resume-processes --auto-scaling-group-name {name} --scaling-processes Launch")
-	GroupWantsNone    = code("GroupWantsNone", Operator, "{group} has no instance: its desired capacity was set to 0; {do}", "It was set by hand.", "run aws autoscaling set-desired-capacity --auto-scaling-group-name {name} --desired-capacity 1")
+	GroupWantsNone    = code("GroupWantsNone", Operator, "{group} has no instance: its desired capacity was set to 0; {do}", "It was set by hand.", "run aws autoscaling update-auto-scaling-group --auto-scaling-group-name {name} --min-size 1 --max-size 1")
 	InstanceStepsBack = code("InstanceStepsBack", Service, "{story}; instance {instance} is terminated, and {group} makes one of version {version}", "The launch template version worked before.", "")
 	MemberDamaged     = code("MemberDamaged", Operator, "member {member} of etcd {etcd} in {zone}: {why}. Its volume holds what is left of its data, so Quorate does not replace it: {do}", "A new instance would get the same volume.", "give the member an empty volume as docs/restoring.md says")
 	NodeEnded         = code("NodeEnded", Service, "{what}, and has been so for more than {limit}; it is terminated, and {group} makes another", "Two witnesses say that the instance is broken, and none that it is well.", "")

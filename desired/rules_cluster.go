@@ -2,6 +2,7 @@ package desired
 
 import (
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -84,6 +85,12 @@ func stateStoreRule(m manifest, r *report) {
 	}
 	if !isStore(base) {
 		r.errorf(m.Source, "spec.configBase", "%q is not a state store; write s3://BUCKET/%s", m.Spec.ConfigBase, m.Name())
+		return
+	}
+	// A copied manifest with the old configBase would take another cluster's keys and backups for its own.
+	store, folder := path.Split(base)
+	if strings.Contains(folder, ".") && !strings.HasSuffix(store, "://") && folder != m.Name() {
+		r.errorf(m.Source, "spec.configBase", "this is the folder of a cluster named %s; write %s%s, or correct metadata.name", folder, store, m.Name())
 	}
 }
 

@@ -124,7 +124,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 		"forbidden": {func(f *Facts) {
 			f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "it would destroy")}}
 		}, []told{
-			{What: "forbidden: autoscaling-group/nodes: it would destroy", Who: condition.Author, Action: "run quorate validate"},
+			{What: "forbidden: autoscaling-group/nodes: it would destroy", Who: condition.Author, Action: "run quorate plan"},
 		}},
 		"a control-plane node boots": {func(f *Facts) {
 			f.notBack(2*time.Minute, "volume/b.etcd-main is not attached to instance i-b yet", "member b of etcd main is unhealthy")

@@ -68,6 +68,8 @@ type controllerConfig struct {
 	OnPoll func(commit string, err error)
 	// OnHead hears which commit counts from now on, with its manifests by path, and the clusters that are reconciled.
 	OnHead func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string)
+	// OnRemoved is called when a cluster is no longer managed. It must not call the controller.
+	OnRemoved func(cluster string)
 	// Leads is asked before each poll of the repository. Nothing is checked and nothing said while it is false.
 	Leads func(context.Context) bool
 }
@@ -122,6 +124,8 @@ type member struct {
 	changesOf, changes string
 	// succeeded is the commit whose last status is a success. Only the running reconcile touches it.
 	succeeded string
+	// unobserved counts the reconciles that could not observe it since its manifests were removed.
+	unobserved int
 	// observed says that a reconcile was made since the service started. Only the reconcile at work touches it.
 	observed bool
 }
@@ -255,6 +259,9 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", head.Hash, "trigger", reason, "mode", result.Mode, "state", state,
 		"changes", len(result.Planned.Plan.Changes), "text", text, "code", result.Why().Code)
 	s.cfg.OnResult(reason, want, result)
+	if errors.Is(t.skip, errManifestGone) {
+		s.releaseRemoved(m, result)
+	}
 }
 
 // reportResult posts the statuses of a reconcile, and returns that of the commit.
@@ -269,7 +276,7 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 		}
 	}
 	s.mu.Lock()
-	gone := s.clusters[want.Name] != m
+	gone := s.clusters[want.Name] != m || errors.Is(m.skip, errManifestGone)
 	s.mu.Unlock()
 	if state == commitstatus.Pending && gone {
 		state, text = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
@@ -278,7 +285,7 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 		return state, text // the next reconcile reports on that commit; this one keeps its status
 	}
 	if t.skip != nil {
-		if commit != "" {
+		if commit != "" && !gone { // reportRemovedManifest says more
 			s.postApplyStatus(ctx, commit, want.Name, state, text)
 		}
 		return state, text

@@ -157,6 +157,7 @@ func (w *world) config(t *testing.T, stream *schedule.Schedule) controllerConfig
 // alone is for a service that always leads, shares no slots, and has no listener.
 func alone(cfg controllerConfig) controllerConfig {
 	cfg.Slots, cfg.Leads = NewSlots(4), func(context.Context) bool { return true }
+	cfg.OnRemoved = func(string) {}
 	cfg.OnTurn, cfg.OnPoll = func() {}, func(string, error) {}
 	cfg.OnHead = func(gitrepo.Commit, map[string]manifests.Unit, []string) {}
 	if cfg.Inventory == nil {

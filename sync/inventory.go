@@ -1,6 +1,7 @@
 package sync
 
 import (
+	"errors"
 	"maps"
 	"slices"
 
@@ -26,6 +27,8 @@ type inventoryEntry struct {
 	Commit        string `json:"commit"`
 	Unit          string `json:"unit"`
 	DriftSchedule string `json:"driftSchedule,omitempty"`
+	// InFlight says that the last reconcile left something unfinished.
+	InFlight bool `json:"inFlight,omitempty"`
 }
 
 // clusterAt has only what is needed to find the cluster's lease and its last accepted settings.
@@ -59,7 +62,11 @@ func (s *controller) recordAccepted(m *member, t task, r reconcile.Result) {
 	_, listed := s.inventory[t.cluster.Name]
 	accepted := r.Mode != "" && r.Hold.Code == ""
 	if t.skip == nil && s.clusters[t.cluster.Name] == m && (accepted || !listed && (r.Err == nil || r.HealthKnown())) {
-		s.inventory[t.cluster.Name] = inventoryEntry{locationOf(t.cluster), t.commit, m.unit, t.cluster.Policy.DriftSchedule}
+		s.inventory[t.cluster.Name] = inventoryEntry{locationOf(t.cluster), t.commit, m.unit, t.cluster.Policy.DriftSchedule, r.InProgress()}
+		s.saveInventory()
+	} else if entry := s.inventory[t.cluster.Name]; listed && r.HealthKnown() && entry.InFlight != r.InProgress() {
+		entry.InFlight = r.InProgress()
+		s.inventory[t.cluster.Name] = entry
 		s.saveInventory()
 	}
 }
@@ -108,5 +115,45 @@ func (s *controller) members(units map[string]manifests.Unit) map[string]member 
 			}
 		}
 	}
+	for name, entry := range s.inventory {
+		_, described := all[name]
+		running := s.clusters[name] != nil && s.clusters[name].running
+		if !described && (entry.InFlight || running) && (s.cfg.Own == nil || s.cfg.Own(name)) {
+			all[name] = member{want: entry.cluster(), unit: entry.Unit, skip: errManifestGone}
+		}
+	}
 	return all
+}
+
+// errManifestGone is why a cluster whose manifests were removed is reconciled until its in-flight work is at a safe point.
+var errManifestGone = condition.Fail(condition.Of(condition.ManifestGone))
+
+// maxUnobserved is how many reconciles may fail to observe such a cluster before Quorate gives it up.
+const maxUnobserved = 5
+
+// releaseRemoved stops managing a cluster without manifests once it is at a safe point.
+func (s *controller) releaseRemoved(m *member, r reconcile.Result) {
+	if !r.HealthKnown() {
+		m.unobserved++
+	}
+	s.mu.Lock()
+	name := m.want.Name
+	if !errors.Is(m.skip, errManifestGone) || s.clusters[name] != m || r.InProgress() || !r.HealthKnown() && m.unobserved < maxUnobserved {
+		s.mu.Unlock()
+		return
+	}
+	delete(s.clusters, name)
+	delete(s.inventory, name)
+	s.forget(name)
+	s.saveInventory()
+	head, units, names := s.head, s.units, slices.Sorted(maps.Keys(s.clusters))
+	s.mu.Unlock()
+	s.cfg.OnHead(head, units, names)
+}
+
+// forget ends the schedule and the metrics of a cluster that is no longer managed.
+func (s *controller) forget(name string) {
+	s.cfg.Schedule.Settles(name)
+	s.scheduleDrift(name, "")
+	s.cfg.OnRemoved(name)
 }

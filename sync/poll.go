@@ -2,6 +2,7 @@ package sync
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -159,7 +160,8 @@ func (s *controller) reportManifests(ctx context.Context, commit string, old, un
 	paths := manifests.Paths(old)
 	for name, c := range before {
 		_, described := now[name]
-		_, held := members[name]
+		next, held := members[name]
+		held = held && !errors.Is(next.skip, errManifestGone)
 		invalid := slices.ContainsFunc(paths[name], func(path string) bool { return len(units[path].Errors()) > 0 }) // they may still describe it
 		if !described && !held && !invalid {
 			s.tasks.Go(func() { s.reportRemovedManifest(ctx, commit, c) })
@@ -186,8 +188,7 @@ func (s *controller) replaceMembers(units map[string]manifests.Unit, members map
 	}
 	for name := range s.clusters {
 		if clusters[name] == nil {
-			s.cfg.Schedule.Settles(name)
-			s.scheduleDrift(name, "")
+			s.forget(name)
 		}
 	}
 	s.clusters = clusters

@@ -264,7 +264,7 @@ func (r *repository) runController(ctx context.Context) {
 		OnHead: func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
 			s.board.Follow(r.title(), r.describeCommit(commit.Hash), units, clusters...)
 		},
-		Leads: s.active,
+		Leads: s.active, OnRemoved: s.metrics.Forget,
 	})
 	r.controller.Store(c)
 	c.tasks.Go(func() { r.watchPauses(ctx, c) })

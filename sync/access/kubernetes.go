@@ -51,6 +51,7 @@ func (p *Provider) kubernetes(ctx context.Context, cluster desired.Cluster) (*ku
 	}
 	config.UserAgent = "quorate"
 	config.QPS = -1 // the API server says itself when it has too much to do
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return quickRetries{next} })
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("open the Kubernetes API of %s: %w", cluster.Name, err)

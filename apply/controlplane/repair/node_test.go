@@ -124,7 +124,7 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 
 		{"a group makes another by itself", master(0, noInstance), Wait, "", "AWS makes one", condition.AWS},
 		{"a group that rolls is not told of", master(0, noInstance, rolledFrom6), "", "", "", ""},
-		{"a group that wants none is named", master(0, noInstance, func(m *Node) { m.Desired = 0 }), Wait, "", "its desired capacity was set to 0; run aws autoscaling set-desired-capacity --auto-scaling-group-name master-b --desired-capacity 1", condition.Operator},
+		{"a group that wants none is named", master(0, noInstance, func(m *Node) { m.Desired = 0 }), Wait, "", "its desired capacity was set to 0; run aws autoscaling update-auto-scaling-group --auto-scaling-group-name master-b --min-size 1 --max-size 1", condition.Operator},
 		{"a group that may not is named", master(0, noInstance, func(m *Node) { m.Suspended = true }), Wait, "", "process Launch is suspended", condition.Operator},
 		{"a group that cannot is explained", master(0, launchFails(time.Hour, noRoom)), Wait, "", "has failed to launch instances for 1 h: InsufficientInstanceCapacity", condition.AWS},
 		{"a group that AWS deletes is left alone", master(time.Hour, noInstance, func(m *Node) { m.Deleting = true }), "", "", "", ""},

@@ -53,7 +53,7 @@ func (m *Metrics) Reconciler(cluster string, r reconcile.Result, took time.Durat
 	}
 	m.drifted(cluster, r.Planned)
 	if r.Planned.Gone() {
-		m.forget(cluster)
+		m.Forget(cluster)
 	}
 }
 
@@ -95,8 +95,8 @@ func number(is bool) float64 {
 	return 0
 }
 
-// forget lets go of a cluster that is no more.
-func (m *Metrics) forget(cluster string) {
+// Forget lets go of a cluster that is no more.
+func (m *Metrics) Forget(cluster string) {
 	for _, vec := range m.of {
 		vec.DeletePartialMatch(prometheus.Labels{"cluster": cluster})
 	}

@@ -169,8 +169,8 @@ func TestEachReceiverIsSpokenToInItsWay(t *testing.T) {
 	defer server.Close()
 	evil := reconcile.Result{Planned: reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "<!channel> [here](https://evil.example.com)")}}}}}
 	for name, want := range map[string]string{
-		"slack":   "*ha.example.com: needs action*\nvpc/ha.example.com: &lt;!channel&gt; [here](https://evil.example.com); run quorate validate [ManifestRefused]\n<https://q.example.com/runs/ha.example.com/abc|More>",
-		"teams":   `vpc/ha.example.com: <!channel> \[here\](https://evil.example.com); run quorate validate \[ManifestRefused\]`,
+		"slack":   "*ha.example.com: needs action*\nvpc/ha.example.com: &lt;!channel&gt; [here](https://evil.example.com); run quorate plan [ManifestRefused]\n<https://q.example.com/runs/ha.example.com/abc|More>",
+		"teams":   `vpc/ha.example.com: <!channel> \[here\](https://evil.example.com); run quorate plan \[ManifestRefused\]`,
 		"webhook": "vpc/ha.example.com: <!channel> [here](https://evil.example.com)",
 	} {
 		in.got = nil

@@ -1,0 +1,30 @@
+package access
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+)
+
+func TestAnUnavailableAPIServerIsNotRetriedForLong(t *testing.T) {
+	for name, answer := range map[string]func(http.ResponseWriter){
+		"it closes the connection": func(http.ResponseWriter) { panic(http.ErrAbortHandler) },
+		"it asks to come back": func(w http.ResponseWriter) {
+			w.Header().Set("Retry-After", "1")
+			w.WriteHeader(http.StatusServiceUnavailable)
+		},
+	} {
+		var requests atomic.Int32
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { requests.Add(1); answer(w) }))
+		t.Cleanup(server.Close)
+		client := kubernetes.NewForConfigOrDie(&rest.Config{Host: server.URL, Transport: quickRetries{http.DefaultTransport}})
+		if _, err := client.CoreV1().Nodes().List(t.Context(), metav1.ListOptions{}); err == nil || requests.Load() > readAttempts {
+			t.Errorf("%s: %d requests, error %v", name, requests.Load(), err)
+		}
+	}
+}
