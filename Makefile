@@ -171,7 +171,7 @@ test-crash: $(RENDERER) $(PROMETHEUS) ## Kill the service at DEATHS (8) AWS call
 	CI=true go test -count=1 -timeout 15m -run '^Test(Killed|ADay)' $(call with,'^func Test(Killed|ADay)') -deaths $(DEATHS)
 
 # Scripts wait more than they compute, so more of them run at once than there are processors.
-E2E := CI=true go test -count=1 -timeout 30m -parallel $$((2 * $$(nproc)))
+E2E := CI=true go test -count=1 -timeout 30m -parallel $$((3 * $$(nproc)))
 
 .PHONY: test-e2e
 test-e2e: build $(KOPS) $(GITEA) $(PROMETHEUS) ## Run the end-to-end scripts on bin/quorate, and the comparisons with kops; SCRIPT=name runs one script

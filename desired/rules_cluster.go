@@ -89,7 +89,7 @@ func stateStoreRule(m manifest, r *report) {
 	}
 	// A copied manifest with the old configBase would take another cluster's keys and backups for its own.
 	store, folder := path.Split(base)
-	if strings.Contains(folder, ".") && !strings.HasSuffix(store, "://") && folder != m.Name() {
+	if strings.Contains(folder, ".") && strings.Contains(m.Name(), ".") && !strings.HasSuffix(store, "://") && folder != m.Name() {
 		r.errorf(m.Source, "spec.configBase", "this is the folder of a cluster named %s; write %s%s, or correct metadata.name", folder, store, m.Name())
 	}
 }
