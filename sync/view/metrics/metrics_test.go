@@ -211,7 +211,7 @@ func TestAStandbyTellsNothingOfClusters(t *testing.T) {
 
 func TestAClusterThatIsGoneTakesItsSeriesWithIt(t *testing.T) {
 	m := used(t)
-	m.forget(ha)
+	m.Forget(ha)
 	w := httptest.NewRecorder()
 	m.Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil))
 	if strings.Contains(w.Body.String(), ha) {
