@@ -1,6 +1,7 @@
 package resizing
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -79,7 +80,8 @@ func shrink(t *testing.T, s *chaos.Stage) {
 	s.Region.SetIntercept(func(c awssim.Call) awssim.Fate {
 		mu.Lock()
 		defer mu.Unlock()
-		if c.Mutating {
+		// Quorate writes its lease and its state. The object that matters is etcd-manager's, with the number of members.
+		if c.Mutating && (c.Operation != "PutObject" || bytes.Contains(c.Body, []byte("memberCount"))) {
 			changes = append(changes, c.Operation)
 		}
 		return awssim.Proceed
