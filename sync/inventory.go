@@ -115,6 +115,12 @@ func (s *controller) members(units map[string]manifests.Unit) map[string]member 
 			}
 		}
 	}
+	s.addRemoved(all)
+	return all
+}
+
+// addRemoved adds the clusters whose manifests were removed in the middle of a change. It needs the lock.
+func (s *controller) addRemoved(all map[string]member) {
 	for name, entry := range s.inventory {
 		_, described := all[name]
 		running := s.clusters[name] != nil && s.clusters[name].running
@@ -122,7 +128,6 @@ func (s *controller) members(units map[string]manifests.Unit) map[string]member 
 			all[name] = member{want: entry.cluster(), unit: entry.Unit, skip: errManifestGone}
 		}
 	}
-	return all
 }
 
 // errManifestGone is why a cluster whose manifests were removed is reconciled until its in-flight work is at a safe point.
