@@ -220,7 +220,11 @@ func (k *talk) hear(words []string) error {
 		k.serve()
 	case "audit":
 		for _, r := range k.trail {
-			k.fresh = append(k.fresh, fmt.Sprintf("  %s %s: pull request %q, approved by %q, override %q\n", r.Cluster, r.Result, r.PullRequest, r.Approver, r.Override))
+			line := fmt.Sprintf("  %s %s: pull request %q, approved by %q, override %q\n", r.Cluster, r.Result, r.PullRequest, r.Approver, r.Override)
+			// A check for drift runs beside the poll of the same minute, so it may repeat a refusal once more.
+			if r.Result != "refused" || !slices.Contains(k.fresh, line) {
+				k.fresh = append(k.fresh, line)
+			}
 		}
 		k.trail = nil
 	default:
