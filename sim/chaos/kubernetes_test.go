@@ -161,6 +161,7 @@ func onItsOwnEtcd(t *testing.T, s *Stage) *kubetest.ControlPlane {
 		}
 	}
 	k8s := kubetest.StartOn(t, endpoints["main"], endpoints["events"])
+	k8s.KubeletVersion = "v1.34.2" // as in the manifest, or the rollout is refused as a downgrade
 	join := func(instance, zone string) func() {
 		kubelet, err := k8s.Register(context.WithoutCancel(t.Context()), instance, zone, instance, nil)
 		if err != nil {

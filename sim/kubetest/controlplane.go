@@ -37,6 +37,8 @@ type ControlPlane struct {
 	Client kubernetes.Interface
 	// Authority signed the server's certificate, and the server believes clients that it signed for.
 	Authority Authority
+	// KubeletVersion is what the nodes that join from now on report, as in v1.34.2. Empty is the API server's version.
+	KubeletVersion string
 
 	// programs is their folder, and folder has all else.
 	programs, folder string

@@ -1,6 +1,7 @@
 package kubetest
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"testing"
@@ -15,13 +16,17 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
+// serverVersion is the version of Kubernetes in controlplane/go.mod.
+const serverVersion = "v1.36.3"
+
 // A Kubelet keeps one node: it registers it, starts the pods that are put there, and ends those that are
 // to go.
 type Kubelet struct {
-	Node   string
-	client kubernetes.Interface
-	stop   context.CancelFunc
-	done   chan struct{}
+	Node    string
+	version string
+	client  kubernetes.Interface
+	stop    context.CancelFunc
+	done    chan struct{}
 }
 
 // Join registers a node for the instance, and keeps it until the test ends.
@@ -37,7 +42,7 @@ func (c *ControlPlane) Join(t testing.TB, node, zone, instance string, labels ma
 
 // Register is [ControlPlane.Join] for an instance that dies before the test ends: call [Kubelet.Die].
 func (c *ControlPlane) Register(ctx context.Context, node, zone, instance string, labels map[string]string) (*Kubelet, error) {
-	k := &Kubelet{Node: node, client: c.Client, done: make(chan struct{})}
+	k := &Kubelet{Node: node, version: cmp.Or(c.KubeletVersion, serverVersion), client: c.Client, done: make(chan struct{})}
 	object := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: node, Labels: map[string]string{"topology.kubernetes.io/zone": zone, "kubernetes.io/hostname": node}},
 		Spec:       corev1.NodeSpec{ProviderID: "aws:///" + zone + "/" + instance},
@@ -90,10 +95,10 @@ func (k *Kubelet) mine() metav1.ListOptions {
 	return metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector("spec.nodeName", k.Node).String()}
 }
 
-func ready(status corev1.ConditionStatus) corev1.NodeStatus {
+func (k *Kubelet) status(status corev1.ConditionStatus) corev1.NodeStatus {
 	size := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4"), corev1.ResourceMemory: resource.MustParse("8Gi"), corev1.ResourcePods: resource.MustParse("110")}
 	return corev1.NodeStatus{
-		Capacity: size, Allocatable: size, NodeInfo: corev1.NodeSystemInfo{KubeletVersion: "v1.36.3"},
+		Capacity: size, Allocatable: size, NodeInfo: corev1.NodeSystemInfo{KubeletVersion: k.version},
 		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: status, LastHeartbeatTime: metav1.Now(), LastTransitionTime: metav1.Now()}},
 	}
 }
@@ -111,7 +116,7 @@ func (k *Kubelet) report(ctx context.Context, status corev1.ConditionStatus) err
 	if err != nil {
 		return err
 	}
-	node.Status = ready(status)
+	node.Status = k.status(status)
 	_, err = k.client.CoreV1().Nodes().UpdateStatus(ctx, node, metav1.UpdateOptions{})
 	return err
 }
