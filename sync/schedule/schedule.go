@@ -42,7 +42,7 @@ type Trigger struct {
 type Config struct {
 	Poll  time.Duration // between polls of the repository; 30 s
 	Drift string        // cron line of five fields, local time; every 10 minutes
-	// DriftJitter spreads the drift checks of many services over the start of a slot; 30 s.
+	// DriftJitter spreads the drift checks of many services over the start of a slot; 30 s, and at most a tenth of the slot.
 	DriftJitter time.Duration
 
 	Soon       time.Duration // until a reconcile that waits is run again; 5 s
@@ -235,7 +235,9 @@ func (s *Schedule) at(t Trigger, moment time.Time) {
 
 // checks sets the next check for drift, which never lands in the slot that was just served, since jitter only ever adds.
 func (s *Schedule) checks(cluster string) {
-	s.at(Trigger{Drift, cluster}, s.drift[cluster].times.Next(time.Now()).Add(s.jitter(s.cfg.DriftJitter)))
+	times := s.drift[cluster].times
+	next := times.Next(time.Now())
+	s.at(Trigger{Drift, cluster}, next.Add(s.jitter(min(s.cfg.DriftJitter, times.Next(next).Sub(next)/10))))
 }
 
 // pop takes the trigger that is due, or says how long there is none.

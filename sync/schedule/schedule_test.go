@@ -72,6 +72,14 @@ func TestDriftChecksFollowTheCronLineAndNeverServeASlotTwice(t *testing.T) {
 	})
 }
 
+func TestJitterDoesNotStretchAShortDriftInterval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := calm()
+		cfg.Drift, cfg.DriftJitter, cfg.Rand = "@every 10s", 30*time.Second, func() float64 { return 0.5 }
+		check(t, take(t, newSchedule(t, cfg), 3, func(Trigger) {}), "0s poll", "10.5s drift", "20.5s drift")
+	})
+}
+
 func TestAWaitingClusterIsAskedForSoonAndAFailingOneLessAndLessOften(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, calm())
