@@ -121,7 +121,8 @@ func (w *world) runKops(*rand.Rand) {
 	w.tell("runs kops")
 	w.mustRun(w.kops, "replace", "--force", "-f", "laptop.yaml")
 	// The service may be deleting the group while kops still works on it.
-	if output, ok := w.run(w.kops, "update", "cluster", clusterName, "--yes", "--create-kube-config=false"); !ok && w.head().drift != "fix" {
+	output, ok := w.run(w.kops, "update", "cluster", clusterName, "--yes", "--create-kube-config=false")
+	if w.tell("    kops update succeeds: %t", ok); !ok && w.head().drift != "fix" {
 		w.t.Fatalf("kops no longer works on the cluster:\n%s", output)
 	}
 	clear(w.tampering)
@@ -157,7 +158,10 @@ func (w *world) togglePauseCommand(*rand.Rand) {
 		w.freeze(w.settled)
 	} else {
 		w.freeze(false)
-		w.mustRun("quorate", "resume", clusterName, "--state-store", "s3://"+bucket)
+		// It exits with 1 while the last accepted manifests have the annotation.
+		if output, ok := w.run("quorate", "resume", clusterName, "--state-store", "s3://"+bucket); !ok && !strings.Contains(output, "still paused by the annotation") {
+			w.t.Fatalf("quorate resume failed:\n%s", output)
+		}
 		w.tell("runs quorate resume")
 	}
 	w.settled = false

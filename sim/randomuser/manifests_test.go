@@ -91,8 +91,9 @@ func (t tree) clusterManifest() string {
 		}
 	}
 	name := "  name: " + clusterName + "\n"
-	// Without a channel, kops asks nothing outside this computer.
-	return strings.NewReplacer(name, name+annotations, "t3.medium", t.controlPlaneType, "channel: stable", "channel: none").Replace(text)
+	// Without a channel and a public DNS zone, kops asks nothing outside this computer.
+	return strings.NewReplacer(name, name+annotations, "t3.medium", t.controlPlaneType, "channel: stable", "channel: none",
+		"dns:\n      type: Public", "dns:\n      type: None", "  masterPublicName: api."+clusterName+"\n", "").Replace(text)
 }
 
 func groupManifest(name, instanceType string, minSize, maxSize int) string {

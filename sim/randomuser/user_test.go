@@ -159,7 +159,7 @@ var remedies = []struct {
 	{regexp.MustCompile(`quorate.dev/kops-version: "([0-9.]+)"`), func(w *world, version string) {
 		w.edit("sets quorate.dev/kops-version", func(t *tree) { t.kopsVersion = version })
 	}},
-	{regexp.MustCompile(`(remove quorate.dev/paused)`), func(w *world, _ string) {
+	{regexp.MustCompile(`(remove quorate.dev/paused|success: .*paused: lunch)`), func(w *world, _ string) {
 		w.edit("removes quorate.dev/paused", func(t *tree) { t.paused = "" })
 	}},
 	{regexp.MustCompile(`set correct-drift: ([0-9a-f]{12})`), func(w *world, answer string) {
