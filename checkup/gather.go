@@ -54,7 +54,7 @@ type Sources struct {
 type KubernetesAPI interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
 	System(ctx context.Context) (kube.System, error)
-	Rehearse(ctx context.Context, nodes []kube.Node, pace topology.RollingUpdate) ([]kube.Obstacle, error)
+	Rehearse(ctx context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error)
 	Owners(ctx context.Context, pods []string) ([]string, error)
 }
 

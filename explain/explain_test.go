@@ -299,8 +299,8 @@ func (k fakeKubernetes) Nodes(context.Context) (map[string]kube.Node, error) {
 
 func (fakeKubernetes) System(context.Context) (kube.System, error) { return kube.System{}, nil }
 
-func (fakeKubernetes) Rehearse(_ context.Context, nodes []kube.Node, _ topology.RollingUpdate) ([]kube.Obstacle, error) {
-	return []kube.Obstacle{{Pods: []string{"shop/" + nodes[0].Name}}}, nil
+func (fakeKubernetes) Rehearse(_ context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error) {
+	return [][]kube.Obstacle{{{Pods: []string{"shop/" + groups[0].Nodes[0].Name}}}}, nil
 }
 
 func (fakeKubernetes) Owners(_ context.Context, pods []string) ([]string, error) {

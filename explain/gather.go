@@ -47,8 +47,8 @@ func drains(ctx context.Context, kubernetes checkup.KubernetesAPI, f Facts) []Dr
 
 func drainOf(ctx context.Context, kubernetes checkup.KubernetesAPI, node kube.Node, group topology.Ref, pace topology.RollingUpdate) Drain {
 	d := Drain{Node: node, Group: group}
-	var err error
-	if d.Obstacles, err = kubernetes.Rehearse(ctx, []kube.Node{node}, pace); err == nil && len(d.Obstacles) > 0 {
+	found, err := kubernetes.Rehearse(ctx, []kube.NodeGroup{{Nodes: []kube.Node{node}, Settings: pace}})
+	if d.Obstacles = slices.Concat(found...); len(d.Obstacles) > 0 {
 		d.Owners, err = kubernetes.Owners(ctx, d.Obstacles[0].Pods)
 	}
 	if err != nil {

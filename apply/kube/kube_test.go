@@ -106,6 +106,13 @@ func (s *scene) pod(name string, owned bool) {
 	})
 }
 
+func (s *scene) rehearse(nodes ...kube.Node) []kube.Obstacle {
+	s.Helper()
+	found, err := s.cluster.Rehearse(s.Context(), []kube.NodeGroup{{Nodes: nodes}})
+	s.must(err)
+	return found[0]
+}
+
 // emptyAll goes on until the node is empty.
 func (s *scene) emptyAll(letter string, pace topology.RollingUpdate) {
 	s.Helper()
@@ -179,8 +186,7 @@ func budgetIsNamed(t *testing.T, k8s *kubetest.ControlPlane) {
 		letter = "b"
 	}
 	pod := s.namespace + "/" + s.podsOn(letter)[0]
-	obstacles, err := s.cluster.Rehearse(t.Context(), []kube.Node{s.node("a"), s.node("b")}, topology.RollingUpdate{})
-	s.must(err)
+	obstacles := s.rehearse(s.node("a"), s.node("b"))
 	want := []kube.Obstacle{{Budget: s.namespace + "/db", Pods: []string{pod}, Never: true,
 		Reason: "it wants 1 of 1 pods healthy at all times, so none can ever be evicted; run more pods or allow one to be unavailable"}}
 	if d := cmp.Diff(want, obstacles); d != "" {
@@ -318,8 +324,7 @@ func twoBudgets(t *testing.T, k8s *kubetest.ControlPlane) {
 	second.Spec.MinAvailable, second.Spec.MaxUnavailable = nil, &most
 	_, err := k8s.Client.PolicyV1().PodDisruptionBudgets(s.namespace).Create(t.Context(), second, metav1.CreateOptions{})
 	s.must(err)
-	obstacles, err := s.cluster.Rehearse(t.Context(), []kube.Node{s.node("a")}, topology.RollingUpdate{})
-	s.must(err)
+	obstacles := s.rehearse(s.node("a"))
 	if len(obstacles) != 2 || !obstacles[0].Never || !strings.Contains(obstacles[0].Reason, "several budgets") {
 		t.Errorf("obstacles: %v", obstacles)
 	}

@@ -38,42 +38,90 @@ func (o Obstacle) String() string {
 	return what + ": " + o.Reason
 }
 
-// Rehearse finds what would block the draining of the nodes, one after another. It costs a list of pods
-// for each node and one of budgets, and changes nothing. The obstacles come sorted, those first that no
-// waiting helps.
-func (c Cluster) Rehearse(ctx context.Context, nodes []Node, pace topology.RollingUpdate) ([]Obstacle, error) {
-	var pods []corev1.Pod
-	for _, n := range nodes {
-		list, errs := c.helper(ctx).GetPodsForDeletion(n.Name)
-		if len(errs) > 0 {
-			return nil, fmt.Errorf("list the pods of node %s: %w", n.Name, errs[0])
-		}
-		pods = append(pods, list.Pods()...)
-	}
-	budgets, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+// A NodeGroup is a set of nodes that are drained with the same settings.
+type NodeGroup struct {
+	Nodes    []Node
+	Settings topology.RollingUpdate
+}
+
+// rehearsalPage is the number of pods in one response. With Kubernetes' limit of 110 pods per node, 1,000 nodes take 22 requests.
+const rehearsalPage = 5000
+
+// Rehearse finds what would block the draining of the nodes, one after another, and changes nothing. It returns the
+// obstacles of each group, in the order of the groups; those that no waiting helps come first. It lists the
+// PodDisruptionBudgets and the pods once, however many nodes and groups there are.
+func (c Cluster) Rehearse(ctx context.Context, groups []NodeGroup) ([][]Obstacle, error) {
+	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("list PodDisruptionBudgets: %w", err)
 	}
-	return rehearse(pods, budgets.Items, pace), nil
+	pods, err := c.listEvictions(ctx, groups, indexBudgets(list.Items))
+	if err != nil {
+		return nil, err
+	}
+	obstacles := make([][]Obstacle, len(groups))
+	for i, group := range groups {
+		obstacles[i] = findObstacles(pods[i], list.Items, group.Settings)
+	}
+	return obstacles, nil
 }
 
-func rehearse(pods []corev1.Pod, budgets []policyv1.PodDisruptionBudget, pace topology.RollingUpdate) []Obstacle {
+// An eviction is what a rehearsal keeps of a pod. The pods themselves would take gigabytes in a large cluster.
+type eviction struct {
+	pod       string
+	unmanaged bool
+	budgets   []string
+}
+
+// listEvictions returns the pods that a drain would evict, by the index of their group.
+func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets budgetIndex) ([][]eviction, error) {
+	groupOf, options := map[string]int{}, metav1.ListOptions{Limit: rehearsalPage}
+	for i, group := range groups {
+		for _, node := range group.Nodes {
+			groupOf[node.Name], options.FieldSelector = i, "spec.nodeName="+node.Name
+		}
+	}
+	if len(groupOf) != 1 {
+		options.FieldSelector = "status.phase!=Succeeded,status.phase!=Failed"
+	}
+	evictions := make([][]eviction, len(groups))
+	for {
+		page, err := c.api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
+		if err != nil {
+			return nil, fmt.Errorf("list pods: %w", err)
+		}
+		for _, pod := range page.Items {
+			if i, drained := groupOf[pod.Spec.NodeName]; drained && needsEviction(pod) {
+				evictions[i] = append(evictions[i], eviction{nameOf(pod), metav1.GetControllerOf(&pod) == nil, budgets.covering(pod)})
+			}
+		}
+		if options.Continue = page.Continue; page.Continue == "" {
+			return evictions, nil
+		}
+	}
+}
+
+// needsEviction is false for static pods and those of DaemonSets, which stay, and for pods that end by themselves.
+func needsEviction(pod corev1.Pod) bool {
+	_, static := pod.Annotations[corev1.MirrorPodAnnotationKey]
+	owner := metav1.GetControllerOf(&pod)
+	return !static && (owner == nil || owner.Kind != "DaemonSet") && pod.DeletionTimestamp == nil && !finished(pod)
+}
+
+func findObstacles(pods []eviction, budgets []policyv1.PodDisruptionBudget, settings topology.RollingUpdate) []Obstacle {
 	var obstacles []Obstacle
 	covered := map[string][]string{} // budget → pods
 	for _, pod := range pods {
-		if pod.DeletionTimestamp != nil || finished(pod) {
-			continue
+		if pod.unmanaged && !settings.Unmanaged {
+			obstacles = append(obstacles, Obstacle{Pods: []string{pod.pod}, Never: true, Reason: "no controller would make it again elsewhere"})
 		}
-		if metav1.GetControllerOf(&pod) == nil && !pace.Unmanaged {
-			obstacles = append(obstacles, Obstacle{Pods: []string{nameOf(pod)}, Never: true, Reason: "no controller would make it again elsewhere"})
-		}
-		over := coveredBy(pod, budgets)
+		over := pod.budgets
 		if len(over) > 1 {
-			obstacles = append(obstacles, Obstacle{Pods: []string{nameOf(pod)}, Never: true, Reason: "several budgets cover it, " + strings.Join(over, " and ") + ", and Kubernetes then evicts nothing; keep one"})
+			obstacles = append(obstacles, Obstacle{Pods: []string{pod.pod}, Never: true, Reason: "several budgets cover it, " + strings.Join(over, " and ") + ", and Kubernetes then evicts nothing; keep one"})
 			continue
 		}
 		for _, b := range over {
-			covered[b] = append(covered[b], nameOf(pod))
+			covered[b] = append(covered[b], pod.pod)
 		}
 	}
 	obstacles = append(obstacles, holding(budgets, covered)...)
@@ -90,16 +138,32 @@ func urgency(o Obstacle) int {
 	return 1
 }
 
-// coveredBy names the budgets over a pod.
-func coveredBy(pod corev1.Pod, budgets []policyv1.PodDisruptionBudget) []string {
-	var over []string
+// budgetIndex has the selectors of the PodDisruptionBudgets, by namespace and name.
+type budgetIndex map[string]map[string]labels.Selector
+
+func indexBudgets(budgets []policyv1.PodDisruptionBudget) budgetIndex {
+	index := budgetIndex{}
 	for _, b := range budgets {
-		selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
-		if err == nil && b.Namespace == pod.Namespace && selector.Matches(labels.Set(pod.Labels)) {
-			over = append(over, b.Namespace+"/"+b.Name)
+		if index[b.Namespace] == nil {
+			index[b.Namespace] = map[string]labels.Selector{}
+		}
+		if selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector); err == nil {
+			index[b.Namespace][b.Name] = selector
 		}
 	}
-	return over
+	return index
+}
+
+// covering names the budgets that select a pod, as NAMESPACE/NAME, sorted.
+func (index budgetIndex) covering(pod corev1.Pod) []string {
+	var names []string
+	for name, selector := range index[pod.Namespace] {
+		if selector.Matches(labels.Set(pod.Labels)) {
+			names = append(names, pod.Namespace+"/"+name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // holding are the budgets that let none of their pods go.

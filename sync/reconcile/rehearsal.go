@@ -17,7 +17,7 @@ import (
 // Kubernetes is what a plan asks the Kubernetes API of a cluster; [kube.Cluster] answers.
 type Kubernetes interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
-	Rehearse(ctx context.Context, nodes []kube.Node, pace topology.RollingUpdate) ([]kube.Obstacle, error)
+	Rehearse(ctx context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error)
 }
 
 // nodesLimit bounds the question for nodes: a Kubernetes that is down must not hold up its own repair.
@@ -66,46 +66,54 @@ func (p Planner) rehearse(ctx context.Context, planned Planned, n nodes) []strin
 	if n.err != nil {
 		notes = append(notes, fmt.Sprintf("whether nodes ask to be replaced, and whether instances can be drained, is unknown: %v", n.err))
 	}
-	var undrained []string
+	var undrained, names []string
+	var groups []kube.NodeGroup
 	for _, change := range planned.Plan.Changes {
 		group, ok := change.Drains()
-		switch {
+		switch going := n.replacedBy(change); {
 		case !ok || group.Role == topology.ControlPlane || group.Role == topology.Bastion:
 		case p.Kubernetes == nil:
 			undrained = append(undrained, group.Name)
-		default:
-			notes = append(notes, p.rehearseGroup(ctx, change, planned.Cluster.Rolling[group.Ref()], n)...)
+		case len(going) > 0:
+			names, groups = append(names, change.Ref.Name), append(groups, kube.NodeGroup{Nodes: going, Settings: planned.Cluster.Rolling[group.Ref()]})
 		}
 	}
 	if len(undrained) > 0 {
 		notes = append(notes, "no access to Kubernetes: whether the instances of "+strings.Join(undrained, ", ")+
 			" can be drained is unknown, and without it they are terminated undrained; give --keys-from-state or --kubeconfig")
 	}
-	return notes
+	return append(notes, p.rehearseGroups(ctx, names, groups)...)
 }
 
-// rehearseGroup tries to empty the instances of one group that go.
-func (p Planner) rehearseGroup(ctx context.Context, change diff.Change, pace topology.RollingUpdate, n nodes) []string {
+// replacedBy returns the nodes of the instances that a change terminates.
+func (n nodes) replacedBy(change diff.Change) []kube.Node {
 	var going []kube.Node
 	for _, m := range change.Old {
 		if node, known := n.known[m.ID]; known {
 			going = append(going, node)
 		}
 	}
-	if len(going) == 0 {
+	return going
+}
+
+// rehearseGroups rehearses all groups at once, so that the pods are listed once.
+func (p Planner) rehearseGroups(ctx context.Context, names []string, groups []kube.NodeGroup) []string {
+	if len(groups) == 0 {
 		return nil
 	}
-	obstacles, err := p.Kubernetes.Rehearse(ctx, going, pace)
+	found, err := p.Kubernetes.Rehearse(ctx, groups)
 	if err != nil {
-		return []string{fmt.Sprintf("whether the instances of %s can be drained is unknown: %v", change.Ref.Name, err)}
+		return []string{fmt.Sprintf("whether the instances of %s can be drained is unknown: %v", strings.Join(names, ", "), err)}
 	}
 	var notes []string
-	for _, o := range obstacles {
-		verb := "would be blocked now"
-		if o.Never {
-			verb = "can never end"
+	for i, obstacles := range found {
+		for _, o := range obstacles {
+			verb := "would be blocked now"
+			if o.Never {
+				verb = "can never end"
+			}
+			notes = append(notes, fmt.Sprintf("the roll of %s %s: %s", names[i], verb, o))
 		}
-		notes = append(notes, fmt.Sprintf("the roll of %s %s: %s", change.Ref.Name, verb, o))
 	}
 	return notes
 }
