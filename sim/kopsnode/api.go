@@ -3,14 +3,13 @@ package kopsnode
 import (
 	"encoding/json"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
 	"strings"
 
-	jsonpatch "gopkg.in/evanphx/json-patch.v4"
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
@@ -50,19 +49,11 @@ func (n *node) routes() http.Handler {
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, version.Info{GitVersion: "v" + strings.TrimPrefix(n.nodeup.KubernetesVersion, "v")})
 	})
-	mux.HandleFunc("GET /api/v1/nodes", n.listNodes)
-	mux.HandleFunc("GET /api/v1/nodes/{name}", n.getNode)
-	mux.HandleFunc("PATCH /api/v1/nodes/{name}", n.patchNode)
-	mux.HandleFunc("GET /api/v1/pods", n.listPods)
-	mux.HandleFunc("GET /api/v1/namespaces/{namespace}/pods", n.listPods)
-	mux.HandleFunc("GET /api/v1/namespaces/{namespace}/pods/{name}", n.getPod)
 	mux.HandleFunc("/api/v1/namespaces/{namespace}/pods/{name}/portforward", n.forwardPort)
 	mux.HandleFunc("GET /api/v1/namespaces/{namespace}/pods/{name}/proxy/{path...}", n.proxy)
-	mux.HandleFunc("POST /api/v1/namespaces/{namespace}/pods", n.createPod)
-	mux.HandleFunc("DELETE /api/v1/namespaces/{namespace}/pods/{name}", n.deletePod)
-	mux.HandleFunc("POST /api/v1/namespaces/{namespace}/pods/{name}/eviction", n.evictPod)
-	mux.HandleFunc("POST /apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets", n.createBudget)
-	mux.HandleFunc("GET /apis/policy/v1/poddisruptionbudgets", n.listBudgets)
+	for pattern, handle := range handlers {
+		mux.HandleFunc(pattern, n.serveObjects(handle))
+	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		refuse(w, apierrors.NewGenericServerResponse(http.StatusNotFound, r.Method, schema.GroupResource{}, "", "the simulated region does not have "+r.URL.Path, 0, true))
 	})
@@ -82,140 +73,118 @@ func refuse(w http.ResponseWriter, err *apierrors.StatusError) {
 	_ = json.NewEncoder(w).Encode(status)
 }
 
-func notFound(w http.ResponseWriter, resource, name string) {
-	refuse(w, apierrors.NewNotFound(schema.GroupResource{Resource: resource}, name))
+func notFound(resource, name string) *apierrors.StatusError {
+	return apierrors.NewNotFound(schema.GroupResource{Resource: resource}, name)
 }
 
-// peers are all nodes of the cluster whose instances exist.
-func (n *node) peers() []*node {
-	exists := map[string]bool{}
-	for _, i := range n.host.Instances() {
-		exists[i.ID] = i.State != "terminated"
+// request is an API request whose body has been read.
+type request struct {
+	*http.Request
+	body []byte
+}
+
+func (r request) name() string      { return r.PathValue("name") }
+func (r request) namespace() string { return r.PathValue("namespace") }
+
+// key is NAMESPACE/NAME of the object in the path.
+func (r request) key() string { return r.namespace() + "/" + r.name() }
+
+// selector returns the filter of a list request: its namespace, labelSelector and fieldSelector.
+func (r request) selector() func(object metav1.Object, extra fields.Set) bool {
+	byLabel, labelErr := labels.Parse(r.FormValue("labelSelector"))
+	byField, fieldErr := fields.ParseSelector(r.FormValue("fieldSelector"))
+	return func(object metav1.Object, extra fields.Set) bool {
+		all := fields.Set{"metadata.name": object.GetName(), "metadata.namespace": object.GetNamespace()}
+		maps.Copy(all, extra)
+		return labelErr == nil && fieldErr == nil && (r.namespace() == "" || r.namespace() == object.GetNamespace()) &&
+			byLabel.Matches(labels.Set(object.GetLabels())) && byField.Matches(all)
 	}
-	return n.cluster.all(exists)
 }
 
-func (n *node) peer(name string) *node {
-	for _, peer := range n.peers() {
-		if peer.host.InstanceID == name {
-			return peer
+// A handler runs with the cluster locked, and returns the object to send.
+type handler func(*cluster, request) (any, *apierrors.StatusError)
+
+var handlers = map[string]handler{
+	"GET /api/v1":                   (*cluster).listResources,
+	"GET /api/v1/namespaces":        (*cluster).listNamespaces,
+	"GET /api/v1/namespaces/{name}": (*cluster).getNamespace,
+
+	"GET /api/v1/nodes":           (*cluster).listNodes,
+	"GET /api/v1/nodes/{name}":    (*cluster).getNode,
+	"PATCH /api/v1/nodes/{name}":  (*cluster).patchNode,
+	"DELETE /api/v1/nodes/{name}": (*cluster).deleteNode,
+
+	"GET /api/v1/pods":                                         (*cluster).listPods,
+	"GET /api/v1/namespaces/{namespace}/pods":                  (*cluster).listPods,
+	"GET /api/v1/namespaces/{namespace}/pods/{name}":           (*cluster).getPod,
+	"POST /api/v1/namespaces/{namespace}/pods":                 (*cluster).createPod,
+	"DELETE /api/v1/namespaces/{namespace}/pods/{name}":        (*cluster).deletePod,
+	"POST /api/v1/namespaces/{namespace}/pods/{name}/eviction": (*cluster).evictPod,
+
+	"GET /apis/apps/v1/daemonsets":                                   (*cluster).listDaemonSets,
+	"GET /apis/apps/v1/namespaces/{namespace}/daemonsets/{name}":     (*cluster).getDaemonSet,
+	"GET /apis/apps/v1/namespaces/{namespace}/replicasets/{name}":    (*cluster).getReplicaSet,
+	"POST /apis/apps/v1/namespaces/{namespace}/deployments":          (*cluster).createDeployment,
+	"GET /apis/apps/v1/namespaces/{namespace}/deployments/{name}":    (*cluster).getDeployment,
+	"DELETE /apis/apps/v1/namespaces/{namespace}/deployments/{name}": (*cluster).deleteDeployment,
+
+	"GET /apis/policy/v1/poddisruptionbudgets":                                  (*cluster).listBudgets,
+	"POST /apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets":          (*cluster).createBudget,
+	"DELETE /apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets/{name}": (*cluster).deleteBudget,
+}
+
+// serveObjects runs the controllers and then the handler. It does no I/O under the lock, so a client that stalls
+// blocks no other.
+func (n *node) serveObjects(handle handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			refuse(w, apierrors.NewBadRequest(err.Error()))
+			return
 		}
-	}
-	return nil
-}
-
-// selected says whether an object is among those that a list is asked for.
-func selected(r *http.Request, own map[string]string, is fields.Set) bool {
-	byLabel, err := labels.Parse(r.FormValue("labelSelector"))
-	if err != nil {
-		return false
-	}
-	byField, err := fields.ParseSelector(r.FormValue("fieldSelector"))
-	return err == nil && byLabel.Matches(labels.Set(own)) && byField.Matches(is)
-}
-
-func (n *node) listNodes(w http.ResponseWriter, r *http.Request) {
-	list := corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}}
-	for _, peer := range n.peers() {
-		if object := peer.current(); selected(r, object.Labels, fields.Set{"metadata.name": object.Name}) {
-			list.Items = append(list.Items, object)
+		var object any
+		var failure *apierrors.StatusError
+		n.withCluster(func(c *cluster) { object, failure = handle(c, request{r, body}) })
+		if failure != nil {
+			refuse(w, failure)
+			return
 		}
+		answer(w, object)
 	}
-	answer(w, list)
 }
 
-func (n *node) getNode(w http.ResponseWriter, r *http.Request) {
-	peer := n.peer(r.PathValue("name"))
-	if peer == nil {
-		notFound(w, "nodes", r.PathValue("name"))
-		return
-	}
-	answer(w, peer.current())
+var success = metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusSuccess}
+
+// listResources tells kubectl's drain library that pods can be evicted. Without it, kops would delete them.
+func (*cluster) listResources(request) (any, *apierrors.StatusError) {
+	return metav1.APIResourceList{
+		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "APIResourceList"}, GroupVersion: "v1",
+		APIResources: []metav1.APIResource{{Name: "pods/eviction", Namespaced: true, Group: "policy", Version: "v1", Kind: "Eviction"}},
+	}, nil
 }
 
-// patchNode takes merge patches, with which clients cordon and mark nodes.
-func (n *node) patchNode(w http.ResponseWriter, r *http.Request) {
-	peer := n.peer(r.PathValue("name"))
-	if peer == nil {
-		notFound(w, "nodes", r.PathValue("name"))
-		return
-	}
-	patch, err := io.ReadAll(r.Body)
-	if err == nil {
-		err = peer.patch(patch)
-	}
-	if err != nil {
-		refuse(w, apierrors.NewBadRequest(err.Error()))
-		return
-	}
-	answer(w, peer.current())
-}
-
-func (n *node) patch(patch []byte) error {
-	n.cluster.mu.Lock()
-	defer n.cluster.mu.Unlock()
-	before, err := json.Marshal(n.cluster.objects[n.host.InstanceID])
-	if err != nil {
-		return err
-	}
-	after, err := jsonpatch.MergePatch(before, patch)
-	if err != nil {
-		return err
-	}
-	var object corev1.Node
-	if err := json.Unmarshal(after, &object); err != nil {
-		return err
-	}
-	n.cluster.objects[n.host.InstanceID] = &object
-	return nil
-}
-
-func (n *node) listPods(w http.ResponseWriter, r *http.Request) {
-	list := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}
-	for _, peer := range n.peers() {
-		for _, pod := range peer.pods() {
-			is := fields.Set{"metadata.name": pod.Name, "metadata.namespace": pod.Namespace, "spec.nodeName": pod.Spec.NodeName, "status.phase": string(pod.Status.Phase)}
-			if in := r.PathValue("namespace"); (in == "" || in == pod.Namespace) && selected(r, pod.Labels, is) {
-				list.Items = append(list.Items, pod)
-			}
+// locatePod returns the node of the pod with this NAMESPACE/NAME, or nil.
+func (n *node) locatePod(key string) (on *node) {
+	n.withCluster(func(c *cluster) {
+		if pod, found := c.findPod(key); found {
+			on = c.nodes[pod.Spec.NodeName]
 		}
-	}
-	answer(w, list)
-}
-
-// findPod gives a pod and its node.
-func (n *node) findPod(namespace, name string) (corev1.Pod, *node) {
-	for _, peer := range n.peers() {
-		for _, pod := range peer.pods() {
-			if pod.Namespace == namespace && pod.Name == name {
-				return pod, peer
-			}
-		}
-	}
-	return corev1.Pod{}, nil
-}
-
-func (n *node) getPod(w http.ResponseWriter, r *http.Request) {
-	pod, on := n.findPod(r.PathValue("namespace"), r.PathValue("name"))
-	if on == nil {
-		notFound(w, "pods", r.PathValue("name"))
-		return
-	}
-	answer(w, pod)
+	})
+	return on
 }
 
 // proxy hands a request on to a port of a pod, named as POD:PORT. Pods of the control plane have the addresses
 // of their nodes.
 func (n *node) proxy(w http.ResponseWriter, r *http.Request) {
 	name, port, _ := strings.Cut(r.PathValue("name"), ":")
-	pod, on := n.findPod(r.PathValue("namespace"), name)
+	on := n.locatePod(r.PathValue("namespace") + "/" + name)
 	if on == nil {
-		notFound(w, "pods", name)
+		refuse(w, notFound("pods", name))
 		return
 	}
 	to := httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
-			p.SetURL(&url.URL{Scheme: "http", Host: net.JoinHostPort(pod.Status.PodIP, port)})
+			p.SetURL(&url.URL{Scheme: "http", Host: net.JoinHostPort(on.host.PrivateIP.String(), port)})
 			p.Out.URL.Path = "/" + r.PathValue("path")
 		},
 		Transport: &http.Transport{DialContext: n.config.Network.DialContext, DisableKeepAlives: true},

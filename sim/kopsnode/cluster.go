@@ -7,19 +7,28 @@ import (
 	"strings"
 	"sync"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 )
 
-// cluster is what its nodes have in common: the objects of Kubernetes that are about them. A real API server
-// keeps them in etcd.
+// cluster holds the Kubernetes objects that a real API server keeps in etcd. Statuses are not stored: they are computed
+// for each request from the nodes, the clock and the faults. Methods other than register and controllers need mu held.
 type cluster struct {
+	region *Nodes
+
 	mu      sync.Mutex
 	nodes   map[string]*node        // by name, which is the instance's id
-	objects map[string]*corev1.Node // what clients may have changed
+	objects map[string]*corev1.Node // by name; missing for a Node that was deleted
+	serial  int                     // the last number used in a pod's name or UID
 
-	workloads map[string]corev1.Pod // by NAMESPACE/NAME
-	budgets   []policyv1.PodDisruptionBudget
+	// By NAMESPACE/NAME.
+	pods        map[string]*storedPod
+	deployments map[string]*appsv1.Deployment
+	budgets     map[string]policyv1.PodDisruptionBudget
+
+	addons  map[string]*installedAddon // by name
+	channel []byte                     // the bootstrap channel that was last applied in full
 }
 
 func (all *Nodes) cluster(name string) *cluster {
@@ -27,13 +36,17 @@ func (all *Nodes) cluster(name string) *cluster {
 	defer all.mu.Unlock()
 	c := all.clusters[name]
 	if c == nil {
-		c = &cluster{nodes: map[string]*node{}, objects: map[string]*corev1.Node{}, workloads: map[string]corev1.Pod{}}
+		c = &cluster{
+			region: all, nodes: map[string]*node{}, objects: map[string]*corev1.Node{}, pods: map[string]*storedPod{},
+			deployments: map[string]*appsv1.Deployment{coreDNSKey: newCoreDNS()},
+			budgets:     map[string]policyv1.PodDisruptionBudget{}, addons: map[string]*installedAddon{},
+		}
 		all.clusters[name] = c
 	}
 	return c
 }
 
-// register is a kubelet's first word. One that comes again finds its object as it was.
+// register creates the Node of a kubelet that has started. After a reboot the object is kept.
 func (c *cluster) register(n *node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -44,18 +57,29 @@ func (c *cluster) register(n *node) {
 	}
 }
 
-// all are the nodes whose instances exist, by name: the cloud's controller takes the others away.
-func (c *cluster) all(exists map[string]bool) []*node {
+// withCluster locks the cluster, runs its controllers, and calls f.
+func (n *node) withCluster(f func(*cluster)) {
+	c := n.cluster
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	exists := map[string]bool{}
+	for _, i := range n.host.Instances() {
+		exists[i.ID] = i.State != "terminated"
+	}
 	for name := range c.nodes {
-		if !exists[name] {
+		if !exists[name] { // as the cloud controller manager does
 			delete(c.nodes, name)
 			delete(c.objects, name)
 		}
 	}
+	c.reconcilePods()
+	f(c)
+}
+
+// registered returns the nodes that have a Node object, by name.
+func (c *cluster) registered() []*node {
 	var list []*node
-	for _, name := range slices.Sorted(maps.Keys(c.nodes)) {
+	for _, name := range slices.Sorted(maps.Keys(c.objects)) {
 		list = append(list, c.nodes[name])
 	}
 	return list

@@ -12,7 +12,7 @@ const hookInterval = 250 * time.Millisecond
 
 // handleTerminations stands for the node termination handler, a pod of the control plane: it takes the events of
 // instances that wait for their end out of the cluster's queue, and lets them go. A real one drains the node
-// first, and here nothing runs on one. Where no control plane works, an instance goes when its hook gives up.
+// first; this one does not. Where no control plane works, an instance goes when its hook gives up.
 func (n *node) handleTerminations() {
 	queue := strings.ReplaceAll(n.boot.Cluster, ".", "-") + "-nth"
 	for _, message := range n.host.Receive(queue) {

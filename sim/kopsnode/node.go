@@ -44,6 +44,7 @@ func (n *node) run(ctx context.Context) {
 	}
 	if len(n.managers) > 0 {
 		all.Go(func() { n.serve(ctx) })
+		all.Go(func() { n.runChannels(ctx) })
 	}
 	if n.nodeup.WarmPoolHook {
 		all.Go(func() { n.tellPrepared(ctx) })

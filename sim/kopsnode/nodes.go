@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/etcdmanager"
@@ -26,6 +27,8 @@ type Nodes struct {
 	running  sync.WaitGroup
 	ctx      context.Context // ends with Close
 	stop     context.CancelFunc
+
+	faults atomic.Pointer[Faults]
 
 	mu       sync.Mutex
 	clusters map[string]*cluster

@@ -1,12 +1,18 @@
 package kopsnode
 
 import (
+	"encoding/json"
+	"errors"
 	"maps"
+	"strconv"
 	"strings"
 
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/strategicpatch"
 )
 
 // object is the Node as its kubelet registers it.
@@ -34,52 +40,97 @@ func (n *node) object() *corev1.Node {
 	return object
 }
 
-// current is the object with what the controllers of Kubernetes would see now.
-func (n *node) current() corev1.Node {
-	n.cluster.mu.Lock()
-	defer n.cluster.mu.Unlock()
-	object := *n.cluster.objects[n.host.InstanceID].DeepCopy()
-	status, reason := corev1.ConditionTrue, "KubeletReady"
-	if n.ctx.Err() != nil {
-		status, reason = corev1.ConditionUnknown, "NodeStatusUnknown"
+// conditions are what the kubelet and the node controller report.
+func (n *node) conditions(since metav1.Time) []corev1.NodeCondition {
+	faults := n.currentFaults()
+	ready := corev1.NodeCondition{Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", LastHeartbeatTime: metav1.Now(), LastTransitionTime: since}
+	switch {
+	case !n.alive():
+		ready.Status, ready.Reason = corev1.ConditionUnknown, "NodeStatusUnknown"
+	case n.hasType(faults.NotReady):
+		ready.Status, ready.Reason, ready.Message = corev1.ConditionFalse, "KubeletNotReady", "container runtime network not ready: cni plugin not initialized"
 	}
-	object.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: status, Reason: reason, LastHeartbeatTime: metav1.Now(), LastTransitionTime: object.CreationTimestamp}}
+	if !n.hasType(faults.NetworkUnavailable) {
+		return []corev1.NodeCondition{ready}
+	}
+	return []corev1.NodeCondition{
+		{Type: corev1.NodeNetworkUnavailable, Status: corev1.ConditionTrue, Reason: "NoRouteCreated", Message: "Node created without a route", LastTransitionTime: since},
+		ready,
+	}
+}
+
+func (n *node) alive() bool { return n.ctx.Err() == nil }
+
+func (c *cluster) renderNode(name string) *corev1.Node {
+	object := c.objects[name].DeepCopy()
+	object.Status.Conditions = c.nodes[name].conditions(object.CreationTimestamp)
 	return object
 }
 
-// pods are those that users created, and the static ones that matter to others. Those of etcd-manager have no probe: that they are ready
-// says nothing of etcd.
-func (n *node) pods() []corev1.Pod {
-	list := n.listWorkloads()
-	for _, name := range n.nodeup.EtcdClusters {
-		list = append(list, n.pod("etcd-manager-"+name, true))
-	}
-	if len(n.managers) > 0 {
-		for _, app := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
-			list = append(list, n.pod(app, n.serving()))
+func (c *cluster) listNodes(r request) (any, *apierrors.StatusError) {
+	list, selected := corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}}, r.selector()
+	for _, n := range c.registered() {
+		if object := c.renderNode(n.host.InstanceID); selected(object, nil) {
+			list.Items = append(list.Items, *object)
 		}
 	}
-	return list
+	return list, nil
 }
 
-func (n *node) pod(app string, ready bool) corev1.Pod {
-	status := corev1.ConditionFalse
-	if ready {
-		status = corev1.ConditionTrue
+func (c *cluster) getNode(r request) (any, *apierrors.StatusError) {
+	if c.objects[r.name()] == nil {
+		return nil, notFound("nodes", r.name())
 	}
-	name := app + "-" + n.host.InstanceID
-	controls := true
-	return corev1.Pod{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
-		ObjectMeta: metav1.ObjectMeta{
-			Name: name, Namespace: metav1.NamespaceSystem, UID: types.UID(name), ResourceVersion: "1", Labels: map[string]string{"k8s-app": app},
-			Annotations:     map[string]string{corev1.MirrorPodAnnotationKey: name},
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: n.host.InstanceID, UID: types.UID(n.host.InstanceID), Controller: &controls}},
-		},
-		Spec: corev1.PodSpec{NodeName: n.host.InstanceID, HostNetwork: true, PriorityClassName: "system-cluster-critical", Containers: []corev1.Container{{Name: app}}},
-		Status: corev1.PodStatus{
-			Phase: corev1.PodRunning, PodIP: n.host.PrivateIP.String(), HostIP: n.host.PrivateIP.String(),
-			Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: status}, {Type: corev1.ContainersReady, Status: status}},
-		},
+	return c.renderNode(r.name()), nil
+}
+
+// deleteNode removes the object. As in Kubernetes, the kubelet registers again only when it restarts.
+func (c *cluster) deleteNode(r request) (any, *apierrors.StatusError) {
+	if c.objects[r.name()] == nil {
+		return nil, notFound("nodes", r.name())
 	}
+	delete(c.objects, r.name())
+	return success, nil
+}
+
+// patchNode applies a strategic merge patch or, for any other content type, a JSON merge patch.
+func (c *cluster) patchNode(r request) (any, *apierrors.StatusError) {
+	old := c.objects[r.name()]
+	if old == nil {
+		return nil, notFound("nodes", r.name())
+	}
+	patched, err := applyPatch(old, r)
+	if err != nil {
+		return nil, apierrors.NewBadRequest(err.Error())
+	}
+	if patched.ResourceVersion != "" && patched.ResourceVersion != old.ResourceVersion {
+		return nil, apierrors.NewConflict(corev1.Resource("nodes"), r.name(), errors.New("the object has been modified; please apply your changes to the latest version and try again"))
+	}
+	patched.Name, patched.ResourceVersion = old.Name, old.ResourceVersion
+	c.updateNode(patched)
+	return c.renderNode(r.name()), nil
+}
+
+func applyPatch(old *corev1.Node, r request) (*corev1.Node, error) {
+	data, err := json.Marshal(old)
+	if err != nil {
+		return nil, err
+	}
+	if r.Header.Get("Content-Type") == string(types.StrategicMergePatchType) {
+		data, err = strategicpatch.StrategicMergePatch(data, r.body, old)
+	} else {
+		data, err = jsonpatch.MergePatch(data, r.body)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var patched corev1.Node
+	return &patched, json.Unmarshal(data, &patched)
+}
+
+// updateNode stores a Node with the next resource version.
+func (c *cluster) updateNode(object *corev1.Node) {
+	version, _ := strconv.Atoi(object.ResourceVersion) // only this package writes it
+	object.ResourceVersion = strconv.Itoa(version + 1)
+	c.objects[object.Name] = object
 }

@@ -23,9 +23,9 @@ import (
 // forwardPort connects a client with ports of a pod's node, in the protocol of kubectl port-forward: SPDY,
 // which newer clients put into a WebSocket.
 func (n *node) forwardPort(w http.ResponseWriter, r *http.Request) {
-	_, on := n.findPod(r.PathValue("namespace"), r.PathValue("name"))
+	on := n.locatePod(r.PathValue("namespace") + "/" + r.PathValue("name"))
 	if on == nil {
-		notFound(w, "pods", r.PathValue("name"))
+		refuse(w, notFound("pods", r.PathValue("name")))
 		return
 	}
 	f := &forwarding{to: on, pairs: map[string]httpstream.Stream{}}

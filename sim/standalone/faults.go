@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kopsnode"
 )
 
 // FaultsPath is where the switches of a served region are read (GET) and set (PUT). No
@@ -31,6 +32,8 @@ type Faults struct {
 	// Quotas are the account's, by the codes of Service Quotas; AWS's defaults where none is said.
 	Quotas map[string]int64 `json:"quotas"`
 	Stale  metav1.Duration  `json:"stale"` // how old reads are, at AWS's own pace
+	// Faults are those of nodes, pods and addons. Their JSON keys are at the same level as the others.
+	kopsnode.Faults
 }
 
 // check refuses what could never take effect.
@@ -44,6 +47,11 @@ func (f *Faults) check(zones []string) error {
 	for _, offer := range f.Unoffered {
 		if _, zone, _ := strings.Cut(offer, "@"); !slices.Contains(zones, zone) {
 			return fmt.Errorf("unoffered %q: write a type and a zone, e.g. m5.large@%s", offer, zones[0])
+		}
+	}
+	for _, workload := range f.CrashWorkloads {
+		if !strings.Contains(workload, "/") {
+			return fmt.Errorf("crashWorkloads %q: write a namespace and a name, e.g. kube-system/coredns", workload)
 		}
 	}
 	for _, zone := range f.ZonesDown {
@@ -85,6 +93,7 @@ func covers(pattern string, c awssim.Call) bool {
 // switchboard sets the faults of one region, from the flags at first and over HTTP later.
 type switchboard struct {
 	region *awssim.Region
+	nodes  *kopsnode.Nodes
 	zones  []string
 
 	mu  sync.Mutex
@@ -99,6 +108,7 @@ func (s *switchboard) set(f Faults) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.now = f
+	s.nodes.SetFaults(f.Faults)
 	s.region.SetIntercept(f.intercept)
 	var denied func(awssim.Call) bool
 	if len(f.Deny) > 0 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kopsnode"
 )
 
 func TestFaultsHaveTheFateThatAWSWouldGiveThem(t *testing.T) {
@@ -40,7 +41,7 @@ func TestFaultsHaveTheFateThatAWSWouldGiveThem(t *testing.T) {
 }
 
 func TestFaultsAreSetAndReadOverHTTP(t *testing.T) {
-	s := &switchboard{region: awssim.New(awssim.Config{}), zones: []string{"us-east-1a", "us-east-1b"}}
+	s := &switchboard{region: awssim.New(awssim.Config{}), nodes: &kopsnode.Nodes{}, zones: []string{"us-east-1a", "us-east-1b"}}
 	cases := []struct {
 		name, method, body string
 		code               int
@@ -51,6 +52,7 @@ func TestFaultsAreSetAndReadOverHTTP(t *testing.T) {
 		{"read", http.MethodGet, "", http.StatusOK, `"us-east-1b"`},
 		{"an unknown fault", http.MethodPut, `{"throtle": 3}`, http.StatusBadRequest, `unknown field "throtle"`},
 		{"an unknown zone", http.MethodPut, `{"zonesDown": ["us-east-1f"]}`, http.StatusBadRequest, `zone "us-east-1f": the region has us-east-1a, us-east-1b`},
+		{"a workload without a namespace", http.MethodPut, `{"crashWorkloads": ["coredns"]}`, http.StatusBadRequest, `write a namespace and a name`},
 		{"no action", http.MethodPut, `{"deny": ["CreateVpc"]}`, http.StatusBadRequest, `deny "CreateVpc": write it as IAM does`},
 		{"a pattern that is none", http.MethodPut, `{"deny": ["ec2:[a"]}`, http.StatusBadRequest, `write it as IAM does`},
 		{"what was refused changed nothing", http.MethodGet, "", http.StatusOK, `"throttle": 3`},

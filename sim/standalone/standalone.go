@@ -173,7 +173,7 @@ func byName(region *awssim.Region, nodes *kopsnode.Nodes, instances simnet.Netwo
 
 // serve answers AWS's calls, and beside them the simulator's own paths and what instances download.
 func (s Simulation) serve(r *Running) error {
-	switches := &switchboard{region: r.Region, zones: s.Zones}
+	switches := &switchboard{region: r.Region, nodes: r.Nodes, zones: s.Zones}
 	if err := switches.set(s.Faults); err != nil {
 		return err
 	}

@@ -1,0 +1,234 @@
+package kopsnode
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v4"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// channelsInterval is the --interval of kops's channels pod, in simulated time.
+const channelsInterval = time.Minute
+
+// rollingUpdateLabels select the nodes to mark, by needsRollingUpdate; any other value selects all. They are those of
+// kops 1.36 (channels/pkg/channels/addon.go). No current node has the master label, so "control-plane" marks none.
+var rollingUpdateLabels = map[string]string{"control-plane": "node-role.kubernetes.io/master", "workers": "node-role.kubernetes.io/node"}
+
+// addonSpec is an entry of bootstrap-channel.yaml.
+type addonSpec struct {
+	Name               string `yaml:"name"`
+	Namespace          string `yaml:"namespace"`
+	ID                 string `yaml:"id"`
+	Manifest           string `yaml:"manifest"` // relative to the channel
+	ManifestHash       string `yaml:"manifestHash"`
+	NeedsRollingUpdate string `yaml:"needsRollingUpdate"`
+}
+
+// addonVersion is the value of an addons.k8s.io/NAME annotation: kops's ChannelVersion.
+type addonVersion struct {
+	Channel          string `json:"channel,omitempty"`
+	ID               string `json:"id,omitempty"`
+	ManifestHash     string `json:"manifestHash,omitempty"`
+	SystemGeneration int    `json:"systemGeneration,omitempty"`
+}
+
+type installedAddon struct {
+	namespace  string
+	version    addonVersion
+	workloads  []string    // its DaemonSets and Deployments, as NAMESPACE/NAME
+	daemonSets []daemonSet // those that get pods here
+	broken     bool        // see Faults.BreakAddons
+}
+
+// daemonSet is a system-node-critical DaemonSet with a pod on every node.
+type daemonSet struct{ namespace, name, container string }
+
+// ebsCSINode runs in every cluster, even before its addon is installed.
+var ebsCSINode = daemonSet{metav1.NamespaceSystem, "ebs-csi-node", "ebs-plugin"}
+
+func (d daemonSet) key() string    { return d.namespace + "/" + d.name }
+func (d daemonSet) uid() types.UID { return types.UID("daemonset-" + d.namespace + "-" + d.name) }
+
+func (d daemonSet) object() appsv1.DaemonSet {
+	return appsv1.DaemonSet{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DaemonSet"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: d.namespace, Name: d.name, UID: d.uid()},
+	}
+}
+
+// runChannels applies the bootstrap channel while this node's API server works. It also runs the controllers, which
+// otherwise run only for a request.
+func (n *node) runChannels(ctx context.Context) {
+	for {
+		pause := endpointInterval
+		if n.serving() {
+			pause = n.config.Wall(channelsInterval)
+			n.withCluster(func(c *cluster) {
+				if err := c.applyChannel(n); err != nil {
+					n.log.Debug("the bootstrap channel was not applied", "error", err)
+				}
+			})
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (c *cluster) applyChannel(n *node) error {
+	folder := strings.TrimSuffix(n.boot.Store, "/") + "/addons/"
+	url := folder + "bootstrap-channel.yaml"
+	data, err := n.host.Read(url)
+	if err != nil || bytes.Equal(data, c.channel) || n.currentFaults().SkipAddons {
+		return err
+	}
+	var channel struct {
+		Spec struct {
+			Addons []addonSpec `yaml:"addons"`
+		} `yaml:"spec"`
+	}
+	if err := yaml.Unmarshal(data, &channel); err != nil {
+		return fmt.Errorf("parse %s: %w", url, err)
+	}
+	var failures []error
+	for _, spec := range channel.Spec.Addons {
+		version := addonVersion{Channel: url, ID: spec.ID, ManifestHash: spec.ManifestHash, SystemGeneration: 1}
+		if old := c.addons[spec.Name]; old != nil && old.version.ID == spec.ID && old.version.ManifestHash == spec.ManifestHash {
+			continue
+		}
+		manifest, err := n.host.Read(folder + spec.Manifest)
+		if err != nil {
+			failures = append(failures, err)
+			continue
+		}
+		c.installAddon(spec, version, manifest)
+	}
+	if len(failures) == 0 {
+		c.channel = data
+	}
+	return errors.Join(failures...)
+}
+
+func (c *cluster) installAddon(spec addonSpec, version addonVersion, manifest []byte) {
+	addon := &installedAddon{namespace: cmp.Or(spec.Namespace, metav1.NamespaceSystem), version: version}
+	for document := range strings.SplitSeq(string(manifest), "\n---\n") {
+		addon.addWorkload(document)
+	}
+	if old := c.addons[spec.Name]; old != nil {
+		addon.broken = !old.broken && slices.Contains(c.region.currentFaults().BreakAddons, spec.Name)
+		if spec.NeedsRollingUpdate != "" {
+			c.markNodes(rollingUpdateLabels[spec.NeedsRollingUpdate])
+		}
+	}
+	c.addons[spec.Name] = addon
+}
+
+// addWorkload records a document of the addon's manifest if it is a DaemonSet or a Deployment.
+func (a *installedAddon) addWorkload(document string) {
+	isDaemonSet := strings.Contains(document, "\nkind: DaemonSet\n")
+	if !isDaemonSet && !strings.Contains(document, "\nkind: Deployment\n") {
+		return // not parsed, because CRDs are large
+	}
+	var object struct {
+		Metadata struct{ Namespace, Name string }
+		Spec     struct {
+			Template struct {
+				Spec struct {
+					PriorityClassName string `yaml:"priorityClassName"`
+					Containers        []struct{ Name string }
+				}
+			}
+		}
+	}
+	if yaml.Unmarshal([]byte(document), &object) != nil {
+		return
+	}
+	meta, pod := object.Metadata, object.Spec.Template.Spec
+	a.workloads = append(a.workloads, meta.Namespace+"/"+meta.Name)
+	if isDaemonSet && pod.PriorityClassName == nodeCritical && len(pod.Containers) > 0 && meta.Name != ebsCSINode.name {
+		a.daemonSets = append(a.daemonSets, daemonSet{meta.Namespace, meta.Name, pod.Containers[0].Name})
+	}
+}
+
+// markNodes sets kops's needs-update annotation on the nodes that have a label, or on all if it is empty.
+func (c *cluster) markNodes(label string) {
+	for _, object := range c.objects {
+		if _, found := object.Labels[label]; found || label == "" {
+			metav1.SetMetaDataAnnotation(&object.ObjectMeta, "kops.k8s.io/needs-update", "")
+			c.updateNode(object)
+		}
+	}
+}
+
+func (c *cluster) daemonSets() []daemonSet {
+	sets := []daemonSet{ebsCSINode}
+	for _, name := range slices.Sorted(maps.Keys(c.addons)) {
+		sets = append(sets, c.addons[name].daemonSets...)
+	}
+	return sets
+}
+
+func (c *cluster) listDaemonSets(request) (any, *apierrors.StatusError) {
+	list := appsv1.DaemonSetList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DaemonSetList"}}
+	for _, set := range c.daemonSets() {
+		list.Items = append(list.Items, set.object())
+	}
+	return list, nil
+}
+
+func (c *cluster) getDaemonSet(r request) (any, *apierrors.StatusError) {
+	for _, set := range c.daemonSets() {
+		if set.key() == r.key() {
+			return set.object(), nil
+		}
+	}
+	return nil, notFound("daemonsets", r.name())
+}
+
+// namespaces returns kube-system and the namespaces of addons, by name.
+func (c *cluster) namespaces() map[string]*corev1.Namespace {
+	all := map[string]*corev1.Namespace{}
+	ensure := func(name string) *corev1.Namespace {
+		if all[name] == nil {
+			all[name] = &corev1.Namespace{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Namespace"}, ObjectMeta: metav1.ObjectMeta{Name: name}}
+		}
+		return all[name]
+	}
+	ensure(metav1.NamespaceSystem)
+	for name, addon := range c.addons {
+		value, _ := json.Marshal(addon.version) // strings and a number cannot fail
+		metav1.SetMetaDataAnnotation(&ensure(addon.namespace).ObjectMeta, "addons.k8s.io/"+name, string(value))
+	}
+	return all
+}
+
+func (c *cluster) listNamespaces(request) (any, *apierrors.StatusError) {
+	list, all := corev1.NamespaceList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NamespaceList"}}, c.namespaces()
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		list.Items = append(list.Items, *all[name])
+	}
+	return list, nil
+}
+
+func (c *cluster) getNamespace(r request) (any, *apierrors.StatusError) {
+	namespace := c.namespaces()[r.name()]
+	if namespace == nil {
+		return nil, notFound("namespaces", r.name())
+	}
+	return namespace, nil
+}

@@ -1,0 +1,53 @@
+package kopsnode
+
+import "slices"
+
+// Faults are failures of nodes, pods and addons in all clusters of a region. The zero value is none.
+type Faults struct {
+	// Each of these lists instance types, and affects every node of those types.
+	CrashNodeCritical      []string `json:"crashNodeCritical"`      // system-node-critical pods crash
+	CrashClusterCritical   []string `json:"crashClusterCritical"`   // system-cluster-critical pods crash, except static ones
+	CrashControllerManager []string `json:"crashControllerManager"` // kube-controller-manager crashes
+	MissingScheduler       []string `json:"missingScheduler"`       // there is no kube-scheduler pod
+	NotReady               []string `json:"notReady"`               // the Ready condition is False
+	NetworkUnavailable     []string `json:"networkUnavailable"`     // the NetworkUnavailable condition is True
+	CrashUserPods          []string `json:"crashUserPods"`          // pods without a system priority class crash
+	RejectUserPods         []string `json:"rejectUserPods"`         // pods without a system priority class are not scheduled
+
+	// CrashWorkloads are DaemonSets and Deployments, as NAMESPACE/NAME, whose pods crash on every node.
+	CrashWorkloads []string `json:"crashWorkloads"`
+	// BreakAddons are names of addons whose pods crash on every node from the addon's next update until the one after it.
+	BreakAddons []string `json:"breakAddons"`
+	// SkipAddons stops channels from installing and updating addons.
+	SkipAddons bool `json:"skipAddons"`
+}
+
+// SetFaults replaces all faults. They take effect with the next API request.
+func (all *Nodes) SetFaults(f Faults) { all.faults.Store(&f) }
+
+func (all *Nodes) currentFaults() *Faults {
+	if f := all.faults.Load(); f != nil {
+		return f
+	}
+	return &Faults{}
+}
+
+func (n *node) hasType(types []string) bool { return slices.Contains(types, n.host.InstanceType) }
+
+// crashes reports whether a pod of this priority class and workload (NAMESPACE/NAME) crashes on a node.
+func (c *cluster) crashes(on *node, priority, workload string) bool {
+	faults := c.region.currentFaults()
+	for _, addon := range c.addons {
+		if addon.broken && slices.Contains(addon.workloads, workload) {
+			return true
+		}
+	}
+	types := faults.CrashUserPods
+	switch priority {
+	case nodeCritical:
+		types = faults.CrashNodeCritical
+	case clusterCritical:
+		types = faults.CrashClusterCritical
+	}
+	return on.hasType(types) || slices.Contains(faults.CrashWorkloads, workload)
+}

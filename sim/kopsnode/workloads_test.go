@@ -1,0 +1,154 @@
+package kopsnode
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/quorate/quorate/sim/awssim"
+)
+
+// fixture is a cluster's API without instances or etcd: the control-plane node cp, and the workers a and b, each of
+// the instance type of its name.
+type fixture struct {
+	t     *testing.T
+	all   *Nodes
+	api   *node
+	store map[string]string
+	kill  map[string]context.CancelFunc
+}
+
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{t: t, all: &Nodes{clusters: map[string]*cluster{}}, store: map[string]string{}, kill: map[string]context.CancelFunc{}}
+	for _, name := range []string{"cp", "a", "b"} {
+		n := f.all.node(awssim.Guest{
+			InstanceID: name, InstanceType: name, PrivateIP: netip.MustParseAddr("10.0.0.1"),
+			Instances: func() []awssim.Instance { return []awssim.Instance{{ID: "cp"}, {ID: "a"}, {ID: "b"}} },
+			Read: func(url string) ([]byte, error) {
+				if text, found := f.store[url]; found {
+					return []byte(text), nil
+				}
+				return nil, fs.ErrNotExist
+			},
+		}, BootConfig{Store: "s3://b/c"})
+		n.ctx, f.kill[name] = context.WithCancel(t.Context())
+		n.nodeup.Kubelet.Labels = map[string]string{"node-role.kubernetes.io/node": ""}
+		if name == "cp" {
+			n.nodeup.Kubelet.Labels, n.nodeup.Kubelet.Taints = map[string]string{controlPlaneRole: ""}, []string{controlPlaneRole + "=:NoSchedule"}
+			f.api = n
+		}
+		n.cluster.register(n)
+	}
+	return f
+}
+
+func (f *fixture) send(code int, method, path, body string) string {
+	f.t.Helper()
+	r, w := httptest.NewRequest(method, path, strings.NewReader(body)), httptest.NewRecorder()
+	r.Header.Set("Content-Type", string(types.StrategicMergePatchType))
+	if f.api.routes().ServeHTTP(w, r); w.Code != code {
+		f.t.Fatalf("%s %s: %d %s", method, path, w.Code, w.Body)
+	}
+	return w.Body.String()
+}
+
+// expect checks the nodes and states of the pods with a label, and returns their names.
+func (f *fixture) expect(label, want string) (names []string) {
+	f.t.Helper()
+	var list corev1.PodList
+	if err := json.Unmarshal([]byte(f.send(http.StatusOK, "GET", "/api/v1/pods?labelSelector="+label, "")), &list); err != nil {
+		f.t.Fatal(err)
+	}
+	var got []string
+	for _, pod := range list.Items {
+		state := "Unready"
+		switch containers := pod.Status.ContainerStatuses; {
+		case isReady(pod):
+			state = "Ready"
+		case len(containers) == 0:
+			state = string(pod.Status.Phase)
+		case containers[0].State.Waiting != nil:
+			state = containers[0].State.Waiting.Reason
+		}
+		names, got = append(names, pod.Name), append(got, pod.Spec.NodeName+":"+state)
+	}
+	if slices.Sort(got); strings.Join(got, " ") != want {
+		f.t.Fatalf("pods with %s are %v, want %s", label, got, want)
+	}
+	return names
+}
+
+func TestPodsAreRescheduledWithinTheirBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		evict := func(code int, pod string) { f.send(code, "POST", "/api/v1/namespaces/shop/pods/"+pod+"/eviction", "") }
+		f.send(200, "POST", "/apis/apps/v1/namespaces/shop/deployments", `{"metadata": {"name": "web"}, "spec": {"replicas": 2, "template": {"metadata": {"labels": {"app": "web"}}}}}`)
+		f.send(200, "POST", "/apis/policy/v1/namespaces/shop/poddisruptionbudgets", `{"metadata": {"name": "web"}, "spec": {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "web"}}}}`)
+		f.expect("app=web", "a:ContainerCreating b:ContainerCreating")
+		time.Sleep(podStartup)
+		pods := f.expect("app=web", "a:Ready b:Ready")
+
+		f.send(200, "PATCH", "/api/v1/nodes/a", `{"metadata": {"resourceVersion": "1"}, "spec": {"taints": [{"key": "old", "effect": "PreferNoSchedule"}]}}`)
+		f.send(409, "PATCH", "/api/v1/nodes/a", `{"metadata": {"resourceVersion": "1"}, "spec": {"taints": null}}`)
+		evict(200, pods[0])
+		f.expect("app=web", "b:ContainerCreating b:Ready")
+		evict(429, pods[1])
+		time.Sleep(podStartup)
+
+		f.all.SetFaults(Faults{CrashUserPods: []string{"b"}, RejectUserPods: []string{"a"}})
+		f.expect("app=web", "b:CrashLoopBackOff b:CrashLoopBackOff")
+		f.expect("k8s-app=kube-dns", "a:Ready b:Ready")
+		f.kill["b"]()
+		f.expect("k8s-app=kube-dns", "a:Ready b:Unready")
+		time.Sleep(unreachableToleration)
+		f.expect("app=web", ":Pending :Pending")
+
+		f.send(200, "DELETE", "/api/v1/nodes/a", "")
+		f.expect("k8s-app=kube-dns", "cp:ContainerCreating cp:ContainerCreating")
+		f.api.cluster.register(f.api.cluster.nodes["a"])
+		f.expect("k8s-app=kube-dns", "a:Ready a:Ready")
+	})
+}
+
+func TestAddonsAreAppliedAsByChannels(t *testing.T) {
+	f := newFixture(t)
+	f.store["s3://b/c/addons/cni.yaml"] = "apiVersion: apps/v1\nkind: DaemonSet\nmetadata: {name: cni, namespace: kube-system}\n" +
+		"spec: {template: {spec: {priorityClassName: system-node-critical, containers: [{name: agent}]}}}\n"
+	apply := func(hash, needsRollingUpdate, wantHash string, wantMarked int) {
+		t.Helper()
+		f.store["s3://b/c/addons/bootstrap-channel.yaml"] = fmt.Sprintf("spec: {addons: [{name: cni, id: k8s, manifest: cni.yaml, manifestHash: %s, needsRollingUpdate: %s}]}", hash, needsRollingUpdate)
+		if err := f.api.cluster.applyChannel(f.api); err != nil {
+			t.Fatal(err)
+		}
+		want := fmt.Sprintf(`"addons.k8s.io/cni":%q`, `{"channel":"s3://b/c/addons/bootstrap-channel.yaml","id":"k8s","manifestHash":"`+wantHash+`","systemGeneration":1}`)
+		if got := f.send(200, "GET", "/api/v1/namespaces/kube-system", ""); !strings.Contains(got, want) {
+			t.Errorf("the namespace is %s, want %s", got, want)
+		}
+		if got := strings.Count(f.send(200, "GET", "/api/v1/nodes", ""), "kops.k8s.io/needs-update"); got != wantMarked {
+			t.Errorf("%d nodes are marked, want %d", got, wantMarked)
+		}
+	}
+	f.all.SetFaults(Faults{BreakAddons: []string{"cni"}})
+	apply("first", "all", "first", 0)
+	f.expect("k8s-app=cni", "a:Ready b:Ready cp:Ready")
+	apply("second", "control-plane", "second", 0)
+	f.expect("k8s-app=cni", "a:CrashLoopBackOff b:CrashLoopBackOff cp:CrashLoopBackOff")
+	apply("third", "workers", "third", 2)
+	f.expect("k8s-app=cni", "a:Ready b:Ready cp:Ready")
+	f.all.SetFaults(Faults{SkipAddons: true})
+	apply("fourth", "all", "third", 2)
+	f.all.SetFaults(Faults{})
+	apply("fourth", "all", "fourth", 3)
+}
