@@ -25,8 +25,9 @@ const (
 const (
 	coreDNSKey       = "kube-system/coredns"
 	controlPlaneRole = "node-role.kubernetes.io/control-plane" // a label and a taint
-	// replicaSetSuffix stands for the pod template's hash. Templates never change here.
-	replicaSetSuffix = "-5d8f7c9b6"
+	// templateHash is that of every pod template: they never change here.
+	templateHash     = "5d8f7c9b6"
+	replicaSetSuffix = "-" + templateHash
 )
 
 // newCoreDNS returns the Deployment that every cluster has. Unlike kops's, it tolerates the control plane, so that a
@@ -96,7 +97,8 @@ func (c *cluster) createReplica(d *appsv1.Deployment) *storedPod {
 	set := replicaSetOf(d)
 	return c.storePod(corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: d.Namespace, GenerateName: set.Name + "-", Labels: d.Spec.Template.Labels,
+			Namespace: d.Namespace, GenerateName: set.Name + "-",
+			Labels:          labels.Merge(d.Spec.Template.Labels, labels.Set{appsv1.DefaultDeploymentUniqueLabelKey: templateHash}),
 			OwnerReferences: controllerRef("apps/v1", "ReplicaSet", set.Name, set.UID),
 		},
 		Spec: d.Spec.Template.Spec,

@@ -62,7 +62,7 @@ func (n *node) withStatus(pod corev1.Pod, state podState, started time.Time) cor
 	case podCrashing:
 		container.RestartCount = 1 + int32(time.Since(started)/n.config.Wall(crashBackOff))
 		container.State.Waiting = &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff", Message: "back-off 5m0s restarting failed container"}
-		container.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{ExitCode: 1, Reason: "Error"}
+		container.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{ExitCode: 1, Reason: "Error", FinishedAt: metav1.Now()}
 	case podReady, podUnready:
 		container.State.Running = &corev1.ContainerStateRunning{StartedAt: since}
 	}
