@@ -75,8 +75,8 @@ func kopsNodes(subnet topology.Subnet, group topology.SecurityGroup, version str
 
 type nobodysEtcd struct{}
 
-func (nobodysEtcd) Observe(context.Context, []health.Cluster) []health.Report { return nil }
-func (nobodysEtcd) HandOver(context.Context, health.Cluster, string) error    { return nil }
+func (nobodysEtcd) Observe(context.Context, []health.Cluster) []health.Report             { return nil }
+func (nobodysEtcd) TransferLeadership(context.Context, health.Cluster, string, int) error { return nil }
 
 // reconcile observes AWS, plans for the given resources alone, and runs the plan.
 func (w *world) reconcile(t *testing.T, in Input, want ...topology.Resource) (diff.Plan, Report) {

@@ -101,6 +101,7 @@ func instanceOf(i ec2types.Instance) controlplane.Instance {
 		instance.Zone = aws.ToString(i.Placement.AvailabilityZone)
 	}
 	instance.Leaving, _ = time.Parse(time.RFC3339, awsapi.TagOf(i.Tags, topology.TagLeaving))
+	instance.Transfers = controlplane.ParseTransferAttempts(awsapi.TagOf(i.Tags, topology.TagLeadershipTransfer))
 	instance.Address, _ = netip.ParseAddr(aws.ToString(i.PrivateIpAddress))
 	return instance
 }

@@ -70,6 +70,10 @@ func (m Instance) Gone() bool {
 // is given back.
 const TagLeaving = "quorate.dev/leaving"
 
+// TagLeadershipTransfer is the key of the tag on a control-plane instance that counts the attempts to move etcd leadership
+// off it. apply/controlplane writes and reads its value.
+const TagLeadershipTransfer = "quorate.dev/leadership-transfer"
+
 // Members are the instances that count for a group: neither gone, nor waiting in its warm pool.
 func Members(group Ref, instances []Instance) []Instance {
 	return slices.DeleteFunc(slices.Clone(instances), func(m Instance) bool { return m.Group != group || m.Gone() || m.Warm() })

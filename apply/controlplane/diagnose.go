@@ -28,6 +28,9 @@ func (r *Run) diagnose(ctx context.Context, s Status, n Node) (repair.Node, erro
 	facts := repair.Node{
 		Group: r.FactsOf(n.wanted, live), Zone: n.Zone, Others: s.versionsBeside(n), Missing: s.lacks(n), Witnesses: n.witnesses,
 	}
+	if r.transferState(n).Failure.Code != "" {
+		facts.Rolls = false // the rollout has given up on this node, so it is repaired like any other
+	}
 	for _, i := range live.counted() {
 		instance := s.facts.Instances[i.ID].Instance
 		instance.ID = i.ID // of one that does not run no more is known

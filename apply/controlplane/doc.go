@@ -7,7 +7,7 @@
 //     judges the answers of AWS, and package health asks the members of etcd.
 //  3. gate.go: [Status.MayGo] lets one node go when every other one has recovered and quorum agrees.
 //  4. replace.go: how a node is replaced, move by move. rollout, a pure function, decides which move is next. moves.go
-//     makes the moves, and backup.go takes the snapshots.
+//     makes the moves, backup.go takes the snapshots, and leadership.go transfers etcd leadership.
 //  5. repair.go: what is done about a node that is broken. repair, a pure function, decides what that is. diagnose.go
 //     gathers its facts, and witness.go asks who else knows how an instance is.
 //  6. halt.go: when nothing may roll, and how a roll goes back. release.go: nodes that stay after all, or are gone.

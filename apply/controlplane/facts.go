@@ -54,6 +54,8 @@ type Instance struct {
 	Leaving time.Time
 	// Timed reports that the instance has the tag that says how long it took to become ready.
 	Timed bool
+	// Transfers are the attempts to move etcd leadership off it.
+	Transfers TransferAttempts
 }
 
 // A Volume is one of EBS.
@@ -107,6 +109,7 @@ func (s Status) examine(n *Node) {
 		return
 	}
 	n.Instance, n.Address, n.Launched, n.Leaving, n.timed = id, instance.Address, instance.Launched, instance.Leaving, instance.Timed
+	n.transfers = instance.Transfers
 	if live[0].Lifecycle != "InService" || live[0].Health != "Healthy" {
 		n.unmet = append(n.unmet, condition.Of(condition.InstanceNotInService, "instance", id, "state", live[0].Lifecycle, "health", live[0].Health))
 	}

@@ -3,10 +3,8 @@ package controlplane
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/condition"
@@ -27,12 +25,6 @@ type Instances interface {
 	CompleteHook(ctx context.Context, group, hook, instance string) error
 }
 
-// Leadership moves between members of etcd; [health.Prober] moves it.
-type Leadership interface {
-	// HandOver moves leadership away from the member, if it has it, to a healthy one that has caught up.
-	HandOver(ctx context.Context, cluster health.Cluster, member string) error
-}
-
 // make makes one move, and notes what it changed.
 func (p *replacement) make(ctx context.Context, verb rollout.Verb) error {
 	switch verb {
@@ -51,9 +43,9 @@ func (p *replacement) make(ctx context.Context, verb rollout.Verb) error {
 		return p.deregister(ctx)
 	case rollout.Drain:
 		return p.drain(ctx)
-	case rollout.HandOver:
+	case rollout.TransferLeadership:
 		p.facts.HandedOver = true
-		return p.handOver(ctx)
+		return p.transferLeadership(ctx)
 	case rollout.CheckAgain:
 		// Draining takes minutes, in which another instance may have failed.
 		p.facts.Sure = true
@@ -65,7 +57,11 @@ func (p *replacement) make(ctx context.Context, verb rollout.Verb) error {
 		if err := p.release(ctx, p.mine); err != nil {
 			return err
 		}
-		return condition.Wait(condition.Of(condition.GivenBack, "instance", p.facts.ID, "zone", p.facts.Zone, "why", p.facts.Closed))
+		why := p.facts.Closed
+		if p.facts.LeaderStuck() {
+			why = p.facts.Transfer.Failure
+		}
+		return condition.Wait(condition.Of(condition.GivenBack, "instance", p.facts.ID, "zone", p.facts.Zone, "why", why))
 	}
 	return fmt.Errorf("a control-plane node knows no %s", verb)
 }
@@ -119,20 +115,6 @@ func (p *replacement) drain(ctx context.Context) (err error) {
 	p.blocked, err = p.Nodes.Drain(ctx, p.mine.joined, p.Rolling[p.group.Ref()])
 	p.facts.Node.Drained, p.facts.Node.Left = true, p.blocked.Sentence()
 	return err
-}
-
-// handOver moves leadership of both kinds of etcd away from the node's members.
-func (p *replacement) handOver(ctx context.Context) error {
-	for _, m := range p.mine.Members {
-		i := slices.IndexFunc(p.status.asked, func(c health.Cluster) bool { return c.Name == m.Etcd })
-		if i < 0 || len(p.status.asked[i].Members) == 1 {
-			continue
-		}
-		if err := p.Leadership.HandOver(ctx, p.status.asked[i], m.Name); err != nil {
-			return condition.Wait(condition.Of(condition.HandOverFailed, "etcd", m.Etcd, "why", err))
-		}
-	}
-	return nil
 }
 
 func (p *replacement) terminate(ctx context.Context) error {

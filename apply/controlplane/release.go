@@ -57,7 +57,7 @@ func (r *Run) ReleaseAllBut(ctx context.Context, s Status, working topology.Ref)
 // FinishReplacements sees to both ends of a replacement: the successor that has just become ready, and the instance that
 // waits to end.
 func (r *Run) FinishReplacements(ctx context.Context, s Status) error {
-	return errors.Join(r.noteReady(ctx, s), r.letGo(ctx, s))
+	return errors.Join(r.noteReady(ctx, s), r.letGo(ctx, s), r.clearTransferAttempts(ctx, s))
 }
 
 // learnsFrom is how long after its launch an instance that is seen to be ready tells how long that took: later on, no reconcile

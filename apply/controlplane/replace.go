@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
@@ -55,7 +56,7 @@ func (r *Run) Replace(ctx context.Context, s Status, group topology.AutoScalingG
 		switch {
 		case err == nil:
 			err = p.goOn(ctx)
-		case p.facts.Leaving:
+		case p.facts.Leaving && !slices.Contains(r.broken, group.Ref()): // a repair goes on, and may take several reconciles
 			err = errors.Join(r.release(ctx, p.mine), err)
 		}
 	}
@@ -133,7 +134,7 @@ func (p *replacement) judge(s Status) {
 	p.facts.OtherBroken = s.otherBroken(p.group.Ref())
 	p.facts.Unhealthy, p.facts.Repair = len(p.mine.Faults) > 0, p.broken != nil
 	p.facts.Downtime = s.alone(p.mine)
-	p.facts.Leads = len(p.mine.Leads()) > 0
+	p.facts.Leads, p.facts.Transfer = len(p.mine.Leads()) > 0, p.transferState(p.mine)
 	p.facts.Balancers = p.mine.Balancers
 	if p.mine.Instance == "" {
 		return
@@ -170,6 +171,9 @@ func (p *replacement) checkAgain(ctx context.Context) error {
 func (p *replacement) wait(reason condition.Condition) error {
 	if reason.Code == "" {
 		return nil
+	}
+	if p.facts.LeaderStuck() {
+		return condition.Fail(reason)
 	}
 	if v := p.result.Verdict; p.broken == nil && v.Answer == quorum.Refuse && !p.facts.Open && reason.Same(v.Reason) {
 		return condition.Fail(reason.Prefix("refused: "))

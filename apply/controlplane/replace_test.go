@@ -162,13 +162,11 @@ func TestAnInstanceIsNotTerminatedWhileItIsInUse(t *testing.T) {
 		trouble
 		waits condition.Code
 	}{
-		"a budget blocks a pod":           {trouble{pods: budget}, condition.InstanceDraining},
-		"a pod is shutting down":          {trouble{pods: kube.Progress{Leaving: []string{"shop/web-1"}}}, condition.InstanceDraining},
-		"connections are open":            {draining(TargetDraining), condition.ConnectionsDraining},
-		"they outlast a failed check":     {draining(TargetUnhealthyDraining), condition.ConnectionsDraining},
-		"it is registered again":          {draining(TargetHealthy), condition.ConnectionsDraining},
-		"leadership cannot be moved":      {trouble{fails: []string{"HandOver"}}, condition.HandOverFailed},
-		"it is elected again immediately": {trouble{etcd: func(r *health.Report) { r.Leader = "a" }}, condition.LeadershipReturned},
+		"a budget blocks a pod":       {trouble{pods: budget}, condition.InstanceDraining},
+		"a pod is shutting down":      {trouble{pods: kube.Progress{Leaving: []string{"shop/web-1"}}}, condition.InstanceDraining},
+		"connections are open":        {draining(TargetDraining), condition.ConnectionsDraining},
+		"they outlast a failed check": {draining(TargetUnhealthyDraining), condition.ConnectionsDraining},
+		"it is registered again":      {draining(TargetHealthy), condition.ConnectionsDraining},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, "2")

@@ -30,6 +30,8 @@ type scene struct {
 	// hooks are the completed lifecycle hooks, and detached the requests to detach a volume.
 	hooks    []string
 	detached []repair.Advice
+	// failedTransfers are the numbers of the attempts to transfer leadership that failed.
+	failedTransfers []int
 }
 
 // The zero trouble is none.
@@ -259,11 +261,12 @@ func (s *scene) Drain(ctx context.Context, n kube.Node, pace topology.RollingUpd
 	return s.pods, errors.Join(err, s.failure("Drain"))
 }
 
-func (s *scene) HandOver(ctx context.Context, c health.Cluster, member string) error {
-	if err := s.failure("HandOver"); err != nil {
+func (s *scene) TransferLeadership(ctx context.Context, c health.Cluster, member string, attempt int) error {
+	if err := s.failure("TransferLeadership"); err != nil && member == s.leader {
+		s.failedTransfers = append(s.failedTransfers, attempt)
 		return err
 	}
-	return s.world.HandOver(ctx, c, member)
+	return s.world.TransferLeadership(ctx, c, member, attempt)
 }
 
 func (s *scene) KeepBootFiles(_ context.Context, group topology.Ref, version string) error {

@@ -73,6 +73,8 @@ type Node struct {
 	witnesses []repair.Witness
 	// timed reports that it is written on the instance how long it took to become ready.
 	timed bool
+	// transfers are the attempts to move etcd leadership off the instance, for whichever manifests.
+	transfers TransferAttempts
 }
 
 // A Member is the place of one etcd member on a control-plane node, and how the member is.

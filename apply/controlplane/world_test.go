@@ -26,10 +26,12 @@ type world struct {
 	now   time.Time
 	sites map[string]*site
 	// works are the template versions whose instances come up.
-	works   map[string]bool
-	leader  string
-	backups map[string]time.Time
-	made    int
+	works  map[string]bool
+	leader string
+	// keepsLeading prevents the election that follows when the leader is down.
+	keepsLeading bool
+	backups      map[string]time.Time
+	made         int
 	// left is how many more changes this process makes before it is killed; negative for one that lives on.
 	left   int
 	ended  []string
@@ -50,6 +52,7 @@ type instance struct {
 	launched       time.Time
 	dead, out      bool
 	leaving, timed string // tags
+	transfers      string
 	drained        bool
 }
 
@@ -124,7 +127,7 @@ func (w *world) judge(letter string) {
 // run is that of the next reconcile, a minute later, with a plan that leads to the version.
 func (w *world) run(version string, change ...func(*Run)) *Run {
 	w.now = w.now.Add(time.Minute)
-	if !w.up(w.leader) { // etcd elects another
+	if !w.up(w.leader) && !w.keepsLeading { // etcd elects another
 		if i := slices.IndexFunc(letters, w.up); i >= 0 {
 			w.leader = letters[i]
 		}
@@ -191,7 +194,7 @@ func (w *world) Facts(context.Context, []string, []topology.Ref, []topology.Ref)
 		f.Groups[groupIn(l).Name], _ = w.Group(context.Background(), groupIn(l).Name)
 		i := Instance{
 			Instance: repair.Instance{ID: s.id, Version: s.version, Launched: s.launched}, Zone: "1" + l,
-			Address: netip.AddrFrom4([4]byte{10, 0, 0, l[0]}), Timed: s.timed != "",
+			Address: netip.AddrFrom4([4]byte{10, 0, 0, l[0]}), Timed: s.timed != "", Transfers: ParseTransferAttempts(s.transfers),
 		}
 		i.Leaving, _ = time.Parse(time.RFC3339, s.leaving)
 		f.Instances[s.id] = i
@@ -270,7 +273,7 @@ func (w *world) Release(_ context.Context, node kube.Node) error {
 	return w.do(func() { w.sites[letterOf(node.Name)].drained = false })
 }
 
-func (w *world) HandOver(_ context.Context, _ health.Cluster, member string) error {
+func (w *world) TransferLeadership(_ context.Context, _ health.Cluster, member string, _ int) error {
 	return w.do(func() {
 		if i := slices.IndexFunc(letters, func(l string) bool { return l != member && w.up(l) }); member == w.leader && i >= 0 {
 			w.leader = letters[i]
@@ -305,17 +308,13 @@ func (w *world) StepBack(_ context.Context, group, version string) error {
 func (w *world) ImageOf(context.Context, topology.Ref, string) (string, error) { return "", nil }
 
 func (w *world) TagInstance(_ context.Context, id, key, value string) error {
-	return w.do(func() {
-		if key == topology.TagLeaving {
-			w.sites[letterOf(id)].leaving = value
-		} else {
-			w.sites[letterOf(id)].timed = value
-		}
-	})
+	s := w.sites[letterOf(id)]
+	tags := map[string]*string{topology.TagLeaving: &s.leaving, topology.TagReadyAfter: &s.timed, topology.TagLeadershipTransfer: &s.transfers}
+	return w.do(func() { *tags[key] = value })
 }
 
-func (w *world) UntagInstance(_ context.Context, id, _ string) error {
-	return w.do(func() { w.sites[letterOf(id)].leaving = "" })
+func (w *world) UntagInstance(ctx context.Context, id, key string) error {
+	return w.TagInstance(ctx, id, key, "")
 }
 
 func (w *world) Deregister(_ context.Context, _ topology.Ref, id string) error {

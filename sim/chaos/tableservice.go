@@ -170,8 +170,8 @@ func (t *table) Observe(_ context.Context, clusters []health.Cluster) []health.R
 	return reports
 }
 
-// HandOver moves leadership to another member.
-func (t *table) HandOver(_ context.Context, c health.Cluster, member string) error {
+// TransferLeadership moves leadership to another member.
+func (t *table) TransferLeadership(_ context.Context, c health.Cluster, member string, _ int) error {
 	t.watch.Asked("service")
 	if between := t.between; between != nil {
 		t.between = nil

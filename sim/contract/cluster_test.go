@@ -131,7 +131,7 @@ func (wellEtcd) Observe(_ context.Context, clusters []health.Cluster) []health.R
 	return reports
 }
 
-func (wellEtcd) HandOver(context.Context, health.Cluster, string) error { return nil }
+func (wellEtcd) TransferLeadership(context.Context, health.Cluster, string, int) error { return nil }
 
 // revoke removes by hand the rules that let TCP traffic to a port into a group.
 func (c *cluster) revoke(group string, port int) {

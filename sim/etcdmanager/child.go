@@ -1,6 +1,7 @@
 package etcdmanager
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,9 +11,11 @@ import (
 	"os"
 	"path/filepath"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/storage/wal"
+	"google.golang.org/grpc"
 )
 
 // childVariable in the environment makes this program the process of one member.
@@ -87,6 +90,7 @@ func (s settings) embedded() (*embed.Config, error) {
 	}
 	c.LogLevel, c.LogOutputs = "fatal", []string{"stderr"}
 	c.UnsafeNoFsync = !s.Fsync
+	c.GRPCAdditionalServerOptions = []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.blockTransfers)}
 	if s.Heartbeat > 0 {
 		c.TickMs = uint(s.Heartbeat.Milliseconds())
 	}
@@ -106,6 +110,17 @@ func (s settings) embedded() (*embed.Config, error) {
 	c.ListenPeerUrls = []url.URL{{Scheme: "https", Host: s.ListenPeer.String()}}
 	c.ListenClientUrls = []url.URL{{Scheme: "https", Host: s.ListenClient.String()}}
 	return c, nil
+}
+
+// blockTransfers implements [Config.BlockTransfers].
+func (s settings) blockTransfers(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+	if info.FullMethod == etcdserverpb.Maintenance_MoveLeader_FullMethodName {
+		if _, err := os.Stat(s.BlockTransfers); err == nil {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+	}
+	return handle(ctx, request)
 }
 
 // tlsInfo asks whoever connects for a certificate.

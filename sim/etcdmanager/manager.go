@@ -42,6 +42,9 @@ type Config struct {
 	// environment beside ours.
 	Program string
 	Environ []string
+	// BlockTransfers is the path of a file. While it exists, requests to transfer leadership time out, as they do when the
+	// transferee cannot campaign.
+	BlockTransfers string
 }
 
 // shortest is the least that an interval becomes, however fast time passes: two cores run everything.

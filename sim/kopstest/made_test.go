@@ -45,7 +45,7 @@ func (nobody) Observe(_ context.Context, clusters []health.Cluster) (reports []h
 	return reports
 }
 
-func (nobody) HandOver(context.Context, health.Cluster, string) error { return nil }
+func (nobody) TransferLeadership(context.Context, health.Cluster, string, int) error { return nil }
 
 // reconciles let Quorate work on the cluster of a manifest that kops wrote, once with each call. It reports whether there
 // was nothing left to change.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -34,6 +35,9 @@ type Faults struct {
 	Stale  metav1.Duration  `json:"stale"` // how old reads are, at AWS's own pace
 	// Faults are those of nodes, pods and addons. Their JSON keys are at the same level as the others.
 	kopsnode.Faults
+
+	// BlockTransfers makes every transfer of etcd leadership time out.
+	BlockTransfers bool `json:"blockTransfers,omitempty"`
 }
 
 // check refuses what could never take effect.
@@ -95,6 +99,8 @@ type switchboard struct {
 	region *awssim.Region
 	nodes  *kopsnode.Nodes
 	zones  []string
+	// blockTransfers is the path of [kopsnode.Config.BlockTransfers].
+	blockTransfers string
 
 	mu  sync.Mutex
 	now Faults
@@ -107,6 +113,9 @@ func (s *switchboard) set(f Faults) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if err := switchFile(s.blockTransfers, f.BlockTransfers); err != nil {
+		return err
+	}
 	s.now = f
 	s.nodes.SetFaults(f.Faults)
 	s.region.SetIntercept(f.intercept)
@@ -131,6 +140,14 @@ func (s *switchboard) set(f Faults) error {
 		}
 	}
 	return nil
+}
+
+// switchFile creates or removes an empty file.
+func switchFile(name string, on bool) error {
+	if on {
+		return os.WriteFile(name, nil, 0o600)
+	}
+	return os.RemoveAll(name)
 }
 
 // ServeHTTP shows the faults, and sets them to the ones of a PUT: what it leaves out is healed.

@@ -57,6 +57,8 @@ type Running struct {
 	URL, Proxy string
 
 	cleanups []func()
+	// blockTransfers is the file that switches [Faults.BlockTransfers] on for the etcd members, which are other processes.
+	blockTransfers string
 }
 
 // Run serves until ctx ends, and says on out where.
@@ -110,7 +112,8 @@ func (s Simulation) createRegion(r *Running) (err error) {
 		}
 		r.cleanups = append(r.cleanups, release)
 	}
-	if r.Nodes, err = kopsnode.New(kopsnode.Config{Network: r.Network, Speed: s.Speed}); err != nil {
+	r.blockTransfers = filepath.Join(s.Dir, "block-transfers")
+	if r.Nodes, err = kopsnode.New(kopsnode.Config{Network: r.Network, Speed: s.Speed, BlockTransfers: r.blockTransfers}); err != nil {
 		return err
 	}
 	r.Region = awssim.New(awssim.Config{
@@ -173,7 +176,7 @@ func byName(region *awssim.Region, nodes *kopsnode.Nodes, instances simnet.Netwo
 
 // serve answers AWS's calls, and beside them the simulator's own paths and what instances download.
 func (s Simulation) serve(r *Running) error {
-	switches := &switchboard{region: r.Region, nodes: r.Nodes, zones: s.Zones}
+	switches := &switchboard{region: r.Region, nodes: r.Nodes, zones: s.Zones, blockTransfers: r.blockTransfers}
 	if err := switches.set(s.Faults); err != nil {
 		return err
 	}

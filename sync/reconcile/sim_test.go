@@ -315,8 +315,8 @@ func (g *sim) Observe(_ context.Context, clusters []health.Cluster) []health.Rep
 	return seen
 }
 
-// HandOver moves leadership to the first other member that is up.
-func (g *sim) HandOver(_ context.Context, c health.Cluster, member string) error {
+// TransferLeadership moves leadership to the first other member that is up.
+func (g *sim) TransferLeadership(_ context.Context, c health.Cluster, member string, _ int) error {
 	g.mu.Lock()
 	between := g.between
 	g.between = nil

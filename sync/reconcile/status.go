@@ -38,6 +38,8 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 			return commitstatus.Failure, commitstatus.Describe(r.whyBlocked().Prefix("refused: "))
 		}
 		return commitstatus.Pending, commitstatus.Describe(r.whyBlocked().Prefix("waiting: "))
+	case state == apply.Failed && why.Code == condition.EtcdLeaderStuck:
+		return commitstatus.Failure, commitstatus.Describe(why)
 	case state == apply.Failed:
 		return commitstatus.Error, commitstatus.Describe(why)
 	case state == apply.Waiting && r.NeedsAction():

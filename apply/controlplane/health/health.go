@@ -1,7 +1,7 @@
 // Package health answers one question: how is each member of these etcd clusters, seen from outside?
 //
 // Start with [Prober.Observe]. It asks every member twice, a moment apart. judge, a pure function, turns the answers
-// into what apply/controlplane/quorum decides about. [Prober.HandOver] moves leadership away from a member whose
+// into what apply/controlplane/quorum decides about. [Prober.TransferLeadership] moves leadership away from a member whose
 // instance is about to go. Who is a member is etcd-manager's to decide, and is never changed here.
 //
 // A member is healthy only if all of this holds in both rounds: it answers; it is a voter of the cluster that a

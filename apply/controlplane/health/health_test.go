@@ -319,7 +319,7 @@ func TestLeadershipIsHandedOver(t *testing.T) {
 	expect(t, p, r.Cluster, every(quorum.Healthy))
 	old := r.leader()
 	began := time.Now()
-	if err := p.HandOver(t.Context(), r.Cluster, old); err != nil {
+	if err := p.TransferLeadership(t.Context(), r.Cluster, old, 0); err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("handing over took %v", time.Since(began))
@@ -330,11 +330,11 @@ func TestLeadershipIsHandedOver(t *testing.T) {
 		}
 		return nil
 	})
-	if err := p.HandOver(t.Context(), r.Cluster, old); err != nil || r.leader() != now {
+	if err := p.TransferLeadership(t.Context(), r.Cluster, old, 0); err != nil || r.leader() != now {
 		t.Errorf("handing over from a follower: %v, the leader was %s and is %s", err, now, r.leader())
 	}
 	r.stop("a", "b")
-	if err := p.HandOver(t.Context(), r.Cluster, "c"); err == nil {
+	if err := p.TransferLeadership(t.Context(), r.Cluster, "c", 0); err == nil {
 		t.Error("handed over without a majority")
 	}
 }
@@ -349,7 +349,7 @@ func TestHandingOverAMemberWithoutAnInstanceIsRefused(t *testing.T) {
 			r.Members[i].Address = netip.AddrPort{}
 		}
 	}
-	if err := prober().HandOver(t.Context(), r.Cluster, leader); err == nil || !strings.Contains(err.Error(), "has no address") {
+	if err := prober().TransferLeadership(t.Context(), r.Cluster, leader, 0); err == nil || !strings.Contains(err.Error(), "has no address") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -393,7 +393,7 @@ func TestAProcessThatIsStoppedAfterItAskedTheGuardMovesNoLeader(t *testing.T) {
 		}
 		return nil
 	}
-	if err := p.HandOver(t.Context(), r.Cluster, r.leader()); err == nil || !resumed.Load() {
+	if err := p.TransferLeadership(t.Context(), r.Cluster, r.leader(), 0); err == nil || !resumed.Load() {
 		t.Errorf("the guard was asked: %t; error: %v", resumed.Load(), err)
 	}
 }

@@ -181,24 +181,21 @@ func TestAMemberWithAnotherNameIsNotTakenForTheWantedOne(t *testing.T) {
 	}
 }
 
-func TestWhoTakesOver(t *testing.T) {
+func TestWhoCanTakeOverLeadership(t *testing.T) {
 	for _, tc := range []struct {
 		name string
 		in   round
 		want string
-		err  error
 	}{
-		{"the first of equals", fine(500), "b", nil},
-		{"the furthest", fine(500).with("c", func(a *answer) { a.applied = 501 }), "c", nil},
-		{"not the silent one", fine(500).with("b", silent), "c", nil},
-		{"not the one far behind", fine(500).with("b", func(a *answer) { a.applied = 1 }), "c", nil},
-		{"not one that disagrees", fine(500).with("b", func(a *answer) { a.leader = 0xb }), "c", nil},
-		{"nobody is fit", fine(500).with("b", func(a *answer) { a.applied = 1 }).with("c", func(a *answer) { a.applied = 1 }), "", errNoSuccessor},
+		{"both, in an order that progress does not change", fine(500).with("c", func(a *answer) { a.applied = 501 }), "b c"},
+		{"not the silent one", fine(500).with("b", silent), "c"},
+		{"not the one far behind", fine(500).with("b", func(a *answer) { a.applied = 1 }), "c"},
+		{"not one that disagrees", fine(500).with("b", func(a *answer) { a.leader = 0xb }), "c"},
+		{"nobody is fit", fine(500).with("b", func(a *answer) { a.applied = 1 }).with("c", func(a *answer) { a.applied = 1 }), ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			got, err := successor(wanted(), "a", agreed(tc.in), tc.in)
-			if got != tc.want || !errors.Is(err, tc.err) {
-				t.Errorf("got %q, %v; want %q, %v", got, err, tc.want, tc.err)
+			if got := strings.Join(transferees(wanted(), "a", agreed(tc.in), tc.in), " "); got != tc.want {
+				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})
 	}

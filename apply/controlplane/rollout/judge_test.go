@@ -107,7 +107,7 @@ func (p *plane) reconcile(i int) error {
 			if m.pods = max(0, m.pods-1-p.rng.IntN(2)); m.pods > 0 {
 				f.Node.Left = "a pod"
 			}
-		case HandOver:
+		case TransferLeadership:
 			f.HandedOver = true
 			p.lead(i)
 			p.moment() // that takes its time

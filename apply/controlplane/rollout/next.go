@@ -26,6 +26,8 @@ type Replacement struct {
 	Downtime bool
 	// Leads is set while a member on the instance leads its etcd cluster.
 	Leads bool
+	// Transfer is what earlier attempts to move that leadership away allow.
+	Transfer Transfer
 	// Backups are one for each etcd cluster.
 	Backups []Backup
 	// Leaving means that the instance bears the mark of one that is being taken out of service.
@@ -35,6 +37,12 @@ type Replacement struct {
 
 	// What this reconcile did already: none of it outlives the reconcile.
 	Settled, HandedOver, Sure, Ended bool
+}
+
+// A Transfer is the state of moving etcd leadership off an instance. The zero value allows an attempt now.
+type Transfer struct {
+	// Backoff is set while the next attempt is not due, and Failure when no attempt is left.
+	Backoff, Failure condition.Condition
 }
 
 // A Backup is the newest snapshot of one etcd cluster.
@@ -96,8 +104,8 @@ const (
 	Deregister Verb = "deregister"
 	// Drain takes one step in moving pods away.
 	Drain Verb = "drain"
-	// HandOver moves leadership of etcd away.
-	HandOver Verb = "hand over"
+	// TransferLeadership moves leadership of etcd away.
+	TransferLeadership Verb = "transfer leadership"
 	// CheckAgain observes anew, and asks the gate right before the end.
 	CheckAgain Verb = "check again"
 	// Terminate ends the instance; its group makes another.
@@ -119,8 +127,10 @@ func (r Replacement) Next() Move {
 	switch {
 	case r.Ended:
 		return Move{Wait: condition.Of(condition.InstanceReplaced, "instance", r.ID, "zone", r.Zone)}
-	case r.Leaving && r.stranded():
+	case r.Leaving && (r.stranded() || r.LeaderStuck()):
 		return Move{Verb: Release}
+	case r.LeaderStuck():
+		return Move{Wait: r.Transfer.Failure}
 	case r.ID != "" && r.canBackUp():
 		return Move{Verb: TakeBackup} // early: it costs no time while another zone boots
 	case !r.Open:
@@ -153,15 +163,31 @@ func (r Replacement) takeOut() Move {
 	if wait := r.unfinished(); wait.Code != "" {
 		return Move{Wait: wait}
 	}
+	return r.finish()
+}
+
+// finish moves leadership away from an instance that is out of service, and terminates it. A broken one is terminated even if
+// it cannot be relieved of leadership: an election costs less than a node that is never repaired.
+func (r Replacement) finish() Move {
+	if r.Transfer.Failure.Code != "" && r.Repair {
+		r.HandedOver, r.Leads = true, false
+	}
 	switch {
+	case r.Transfer.Backoff.Code != "" && !r.HandedOver:
+		return Move{Wait: r.Transfer.Backoff}
 	case !r.HandedOver:
-		return Move{Verb: HandOver}
+		return Move{Verb: TransferLeadership}
 	case !r.Sure:
 		return Move{Verb: CheckAgain}
 	case r.Leads && !r.Downtime:
 		return Move{Wait: condition.Of(condition.LeadershipReturned, "instance", r.ID, "zone", r.Zone)}
 	}
 	return Move{Verb: Terminate}
+}
+
+// LeaderStuck reports that a rollout gives up on the instance, because etcd leadership cannot be moved off it.
+func (r Replacement) LeaderStuck() bool {
+	return r.ID != "" && r.Transfer.Failure.Code != "" && !r.Repair
 }
 
 // stranded reports that an instance on its way out is needed again: another control-plane node is broken, which is
