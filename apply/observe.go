@@ -102,6 +102,7 @@ func instanceOf(i ec2types.Instance) controlplane.Instance {
 	}
 	instance.Leaving, _ = time.Parse(time.RFC3339, awsapi.TagOf(i.Tags, topology.TagLeaving))
 	instance.Transfers = controlplane.ParseTransferAttempts(awsapi.TagOf(i.Tags, topology.TagLeadershipTransfer))
+	instance.EtcdVersions = awsapi.TagOf(i.Tags, topology.TagEtcdVersions)
 	instance.Address, _ = netip.ParseAddr(aws.ToString(i.PrivateIpAddress))
 	return instance
 }

@@ -160,6 +160,8 @@ func (r Report) first(s State) condition.Condition {
 		case o.State != s || !o.Behind.IsZero():
 		case o.Zone != "":
 			return o.Reason.On(o.Ref) // which names the zone
+		case o.Reason.Code == condition.CommitUnconfirmed, o.Reason.Code == condition.CommitSuperseded:
+			return o.Reason // it is about the commit, whichever step came first
 		default:
 			return o.Reason.On(o.Ref).Prefix(o.Ref.String() + ": ")
 		}

@@ -77,7 +77,7 @@ func describeChange(c diff.Change) string {
 }
 
 // checkEtcdChange keeps the state store and the etcd volumes as they are while the control plane cannot take new members
-// or a new version. Once those are written, the commit can no longer be reverted.
+// or a new version, or an irreversible step is not confirmed. Once those are written, the commit can no longer be reverted.
 func (r *run) checkEtcdChange(ctx context.Context, c diff.Change) error {
 	if c.Ref.Kind != topology.KindStoreFile && c.Ref.Kind != topology.KindVolume || !r.hasControlPlane() {
 		return nil
@@ -86,6 +86,9 @@ func (r *run) checkEtcdChange(ctx context.Context, c diff.Change) error {
 		r.etcdChangeErr = r.checkVersionChange()
 		if r.etcdChangeErr == nil && slices.ContainsFunc(r.in.Plan.Changes, disruption.AddsEtcdMembers) {
 			r.etcdChangeErr = r.control.CheckGrowth(ctx)
+		}
+		if r.etcdChangeErr == nil {
+			r.etcdChangeErr = r.control.PrepareIrreversible(ctx)
 		}
 	})
 	return r.etcdChangeErr

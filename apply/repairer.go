@@ -81,11 +81,15 @@ func (g autoScalingGroups) LastLaunch(ctx context.Context, group string) (repair
 		return repair.Launch{}, err
 	}
 	var last repair.Launch
-	for _, a := range out.Activities { // the newest first
+	for i, a := range out.Activities { // the newest first
+		if i == launchesRead-1 {
+			last.Succeeded = aws.ToTime(a.StartTime) // any launch that was not read may have
+		}
 		if !strings.HasPrefix(aws.ToString(a.Description), "Launching") {
 			continue
 		}
 		if a.StatusCode != asgtypes.ScalingActivityStatusCodeFailed {
+			last.Succeeded = aws.ToTime(a.StartTime)
 			break
 		}
 		last.Failure = cmp.Or(last.Failure, aws.ToString(a.StatusMessage))

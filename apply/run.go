@@ -109,6 +109,8 @@ type Input struct {
 	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun; see desired.Policy.
 	Digest string
 	Paused condition.Condition
+	// ConfirmCommit is called before an irreversible step begins; see [controlplane.Input]. It may be called from several goroutines.
+	ConfirmCommit func(context.Context) error
 	// Progress, if set, is told each outcome as it comes; it may be called from
 	// several goroutines.
 	Progress func(Outcome)
@@ -251,6 +253,7 @@ func (a *Applier) begin(in Input) *run {
 		Observer:   a.observer(a.etcd, a.nodes, in.Rolling, r.known),
 		Input: controlplane.Input{
 			Plan: in.Plan, Want: in.Want, Have: in.Have, Marks: in.Marks, Planned: in.Status, Digest: in.Digest, Paused: in.Paused,
+			ConfirmCommit: in.ConfirmCommit,
 		},
 	}
 	return r

@@ -4,6 +4,8 @@ package condition
 var (
 	BranchRewritten       = code("BranchRewritten", Operator, "the branch was force-pushed: it no longer holds {commit}, its former head", "Commits that were applied may be missing from the history.", "protect the branch")
 	ClusterNotPlanned     = code("ClusterNotPlanned", Author, "no plan: its manifests are not valid; {do}", "The comment on the pull request lists the problems.", "run quorate validate")
+	CommitSuperseded      = code("CommitSuperseded", Service, "an irreversible step does not begin, because the branch has moved on to commit {commit}", "The newer commit may withdraw the step. It decides once it is accepted; if it is refused, its status says why.", "")
+	CommitUnconfirmed     = code("CommitUnconfirmed", Operator, "an irreversible step waits until the Git remote confirms commit {commit}: {why}", "A newer commit may have withdrawn the step. A step that has begun is finished, and repairs go on.", "restore access to the Git host")
 	CommitUnreadable      = code("CommitUnreadable", Operator, "Quorate cannot read the commit: {why}", "Git could not give the files of the commit, or they exceed a limit.", "correct this and push again")
 	CommitUnsigned        = code("CommitUnsigned", Author, "commit {commit} is not signed; {do}", "quorate.yaml requires a signature on every commit. A signed commit on top does not help.", "sign it and force-push")
 	DeletionUnfinished    = code("DeletionUnfinished", Author, "its manifest is gone before its deletion was finished: {resources} resources and {instances} instances are still there; {do}", "Quorate deletes nothing without a manifest.", "put the folder back to finish it")

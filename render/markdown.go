@@ -20,7 +20,11 @@ func Markdown(w io.Writer, p Plan) error {
 		b.WriteString("\n| # | effect | resource | change | why |\n| --- | --- | --- | --- | --- |\n")
 	}
 	for i, l := range p.Lines {
-		fmt.Fprintf(b, "| %d | %s | `%s` | %s | %s |\n", i+1, l.Change.Effect, Code(l.Change.Ref.String()), fieldCells(l.Change.Fields), cell(l.reason()))
+		why := cell(l.reason())
+		if l.Irreversible {
+			why += "<br>**Cannot be undone:** " + irreversibleNote
+		}
+		fmt.Fprintf(b, "| %d | %s | `%s` | %s | %s |\n", i+1, l.Change.Effect, Code(l.Change.Ref.String()), fieldCells(l.Change.Fields), why)
 	}
 	markdownRollout(b, p.Rollout)
 	for _, k := range p.Kept {

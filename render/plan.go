@@ -87,6 +87,16 @@ type Line struct {
 	After  []topology.Ref
 	Why    string
 	Zone   string
+	// Irreversible is set for a change that cannot be undone.
+	Irreversible bool
+}
+
+// irreversibleNote is said of each such change.
+const irreversibleNote = "no rollback and no revert returns to the old version; a failure must be fixed forward"
+
+// Irreversible reports whether any change cannot be undone.
+func (p Plan) Irreversible() bool {
+	return slices.ContainsFunc(p.Lines, func(l Line) bool { return l.Irreversible })
 }
 
 // reason is the one sentence of a line: why it is done that way, or else why here.
@@ -137,7 +147,8 @@ type jsonChange struct {
 	After  []topology.Ref     `json:"after"`
 	Reason string             `json:"reason"`
 	// Code is that of the reason, where it is a condition.
-	Code condition.Code `json:"code,omitempty"`
+	Code         condition.Code `json:"code,omitempty"`
+	Irreversible bool           `json:"irreversible,omitempty"`
 }
 
 type jsonPlan struct {
@@ -163,7 +174,7 @@ func JSON(w io.Writer, p Plan) error {
 	for _, l := range p.Lines {
 		out.Changes = append(out.Changes, jsonChange{
 			Ref: l.Change.Ref, Effect: l.Change.Effect, Zone: l.Zone,
-			Fields: orEmpty(l.Change.Fields), After: orEmpty(l.After), Reason: l.reason(), Code: l.Change.Reason.Code,
+			Fields: orEmpty(l.Change.Fields), After: orEmpty(l.After), Reason: l.reason(), Code: l.Change.Reason.Code, Irreversible: l.Irreversible,
 		})
 	}
 	if len(p.Rollout.Stages) > 0 || p.Rollout.UpgradeStep != nil {

@@ -40,7 +40,7 @@ func night() Plan {
 			}}, After: []topology.Ref{vpc}, Why: "it needs vpc/ha.example.com"},
 			{Change: diff.Change{Ref: group, Effect: diff.Roll, Fields: []diff.FieldChange{
 				{Path: "template", Have: "67c249e874a8", Want: "f8b7ac9944e6"},
-			}}, After: []topology.Ref{vpc}, Zone: "us-east-1b", Why: "one control-plane zone at a time: us-east-1b comes after us-east-1a"},
+			}}, After: []topology.Ref{vpc}, Zone: "us-east-1b", Why: "one control-plane zone at a time: us-east-1b comes after us-east-1a", Irreversible: true},
 			{Change: diff.Change{Ref: ref(topology.KindSecurityGroup, "bastion"), Effect: diff.Delete, Reason: condition.Of(condition.NoLongerWanted)},
 				After: []topology.Ref{group}, Why: "removals come last"},
 			{Change: diff.Change{Ref: ref(topology.KindIAMRole, "nodes"), Effect: diff.InPlace, Fields: []diff.FieldChange{

@@ -69,6 +69,9 @@ func textLine(b *strings.Builder, l Line, paint Painter) {
 	if e >= diff.Roll && l.reason() != "" {
 		fmt.Fprintf(b, "      %s\n", l.reason())
 	}
+	if l.Irreversible {
+		fmt.Fprintf(b, "      %s\n", paint(diff.Delete, "cannot be undone: "+irreversibleNote))
+	}
 }
 
 // longest is where a value is cut in text output; JSON has it whole.

@@ -3,6 +3,7 @@ package sync
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -72,6 +73,24 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 // EvaluateRules applies quorate.yaml.
 func (r *repository) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
 	return r.promotion.Decide(ctx, req)
+}
+
+// ConfirmCommit asks the Git remote whether the commit is still the head. If it is not, the repository is polled at once.
+func (r *repository) ConfirmCommit(ctx context.Context, commit string) error {
+	head, err := r.git.Peek(ctx)
+	if err != nil {
+		return &condition.WaitError{Reason: condition.Of(condition.CommitUnconfirmed, "commit", fmt.Sprintf("%.10s", commit), "why", err), Idle: true}
+	}
+	if head == commit {
+		return nil
+	}
+	reason := condition.Of(condition.CommitSuperseded, "commit", fmt.Sprintf("%.10s", head))
+	if c := r.controller.Load(); c != nil && c.isRefused(head) {
+		reason = reason.By(condition.Author).Suffix(", which is refused; see its status")
+	} else {
+		r.schedule.Wake("")
+	}
+	return &condition.WaitError{Reason: reason, Idle: true}
 }
 
 // RecordStart opens the audit record of a reconcile.

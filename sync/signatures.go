@@ -46,6 +46,13 @@ func (s *controller) verifyCommit(ctx context.Context, head gitrepo.Commit) (git
 	return gitrepo.Commit{Hash: a.Commit}, a.Commit != "" && s.head.Hash == ""
 }
 
+// isRefused reports whether the commit is a head that is not applied because of its signatures.
+func (s *controller) isRefused(commit string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.refused == commit
+}
+
 // rewrittenHead is the commit that the branch no longer contains; empty if there is none. What was applied last is
 // compared too, for the process may have ended between the fetch and the telling.
 func (s *controller) rewrittenHead(head gitrepo.Commit) string {

@@ -74,6 +74,10 @@ const TagLeaving = "quorate.dev/leaving"
 // off it. apply/controlplane writes and reads its value.
 const TagLeadershipTransfer = "quorate.dev/leadership-transfer"
 
+// TagEtcdVersions is the key of the tag on a control-plane instance that was running when the version of etcd was changed in
+// the state store. Its value is the versions from before.
+const TagEtcdVersions = "quorate.dev/etcd-versions"
+
 // Members are the instances that count for a group: neither gone, nor waiting in its warm pool.
 func Members(group Ref, instances []Instance) []Instance {
 	return slices.DeleteFunc(slices.Clone(instances), func(m Instance) bool { return m.Group != group || m.Gone() || m.Warm() })

@@ -11,6 +11,7 @@
 //  5. repair.go: what is done about a node that is broken. repair, a pure function, decides what that is. diagnose.go
 //     gathers its facts, and witness.go asks who else knows how an instance is.
 //  6. halt.go: when nothing may roll, and how a roll goes back. release.go: nodes that stay after all, or are gone.
+//     irreversible.go: steps that cannot be rolled back.
 //
 // A [Run] is all that one reconcile does here. It changes AWS only through a [Writer], which package apply implements;
 // this package uses no type of the AWS SDK. Worker groups are in package apply too: it asks here when they may roll,

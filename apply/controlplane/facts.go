@@ -56,6 +56,8 @@ type Instance struct {
 	Timed bool
 	// Transfers are the attempts to move etcd leadership off it.
 	Transfers TransferAttempts
+	// EtcdVersions is the value of [topology.TagEtcdVersions]; empty without the tag.
+	EtcdVersions string
 }
 
 // A Volume is one of EBS.

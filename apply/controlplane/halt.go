@@ -26,8 +26,8 @@ type Groups interface {
 	ImageOf(ctx context.Context, template topology.Ref, version string) (string, error)
 }
 
-// Begin comes before everything that a roll does to a group. It returns an error while the cluster is halted or paused.
-// Otherwise it writes down which template version the group used until now.
+// Begin comes before everything that a roll does to a group. It returns an error while the cluster is halted or paused, or
+// an irreversible rollout is not confirmed. Otherwise it writes down which template version the group used until now.
 func (r *Run) Begin(ctx context.Context, group topology.AutoScalingGroup) error {
 	if err := r.MayRoll(); err != nil {
 		return err
@@ -40,13 +40,10 @@ func (r *Run) Begin(ctx context.Context, group topology.AutoScalingGroup) error 
 	if r.waitsForPause(group, marks) {
 		return r.Pausing()
 	}
-	if marks.From.Set() || !live.Templated || !r.Plan.Change(group.Ref()).MovesPin() && group.Role != topology.ControlPlane {
+	if !live.Templated || !r.Plan.Change(group.Ref()).MovesPin() && (marks.From.Set() || group.Role != topology.ControlPlane) {
 		return nil
 	}
-	if err := r.Writer.KeepBootFiles(ctx, group.Ref(), live.Pinned); err != nil {
-		return err
-	}
-	return r.Writer.Mark(ctx, group.Name, topology.TagRolledFrom, repair.Mark{At: r.Now(), Version: live.Pinned, Limit: r.Rolling[group.Ref()].ReadyWithin})
+	return r.recordRollout(ctx, group, live.Pinned, marks.From)
 }
 
 // MayRoll is an error while nothing rolls in this run. A halt of a group that could not be checked counts by what the plan

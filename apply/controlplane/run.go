@@ -50,6 +50,9 @@ type Input struct {
 	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun.
 	Digest string
 	Paused condition.Condition
+	// ConfirmCommit returns a [*condition.WaitError] unless the manifests are known to be the newest. It is called before an
+	// irreversible step begins. Nil needs no confirmation.
+	ConfirmCommit func(context.Context) error
 }
 
 // Writer is all that is changed in AWS from here. Nothing of it asks whether it may: that was done.

@@ -32,6 +32,8 @@ type scene struct {
 	detached []repair.Advice
 	// failedTransfers are the numbers of the attempts to transfer leadership that failed.
 	failedTransfers []int
+	// adjust, if set, changes each run.
+	adjust func(*Run)
 }
 
 // The zero trouble is none.
@@ -72,6 +74,9 @@ func (s *scene) wire(r *Run) {
 	r.Digest, r.Rolling = s.digest, map[topology.Ref]topology.RollingUpdate{}
 	for _, l := range letters {
 		r.Rolling[groupIn(l)] = s.pace
+	}
+	if s.adjust != nil {
+		s.adjust(r)
 	}
 }
 

@@ -52,6 +52,7 @@ type instance struct {
 	launched       time.Time
 	dead, out      bool
 	leaving, timed string // tags
+	etcdVersions   string
 	transfers      string
 	drained        bool
 }
@@ -195,6 +196,7 @@ func (w *world) Facts(context.Context, []string, []topology.Ref, []topology.Ref)
 		i := Instance{
 			Instance: repair.Instance{ID: s.id, Version: s.version, Launched: s.launched}, Zone: "1" + l,
 			Address: netip.AddrFrom4([4]byte{10, 0, 0, l[0]}), Timed: s.timed != "", Transfers: ParseTransferAttempts(s.transfers),
+			EtcdVersions: s.etcdVersions,
 		}
 		i.Leaving, _ = time.Parse(time.RFC3339, s.leaving)
 		f.Instances[s.id] = i
@@ -309,7 +311,9 @@ func (w *world) ImageOf(context.Context, topology.Ref, string) (string, error) {
 
 func (w *world) TagInstance(_ context.Context, id, key, value string) error {
 	s := w.sites[letterOf(id)]
-	tags := map[string]*string{topology.TagLeaving: &s.leaving, topology.TagReadyAfter: &s.timed, topology.TagLeadershipTransfer: &s.transfers}
+	tags := map[string]*string{
+		topology.TagLeaving: &s.leaving, topology.TagReadyAfter: &s.timed, topology.TagLeadershipTransfer: &s.transfers, topology.TagEtcdVersions: &s.etcdVersions,
+	}
 	return w.do(func() { *tags[key] = value })
 }
 

@@ -73,7 +73,7 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/kube", "apply/order", "condition", "desired", "desired/rendering", "diff", "internal/prices", "internal/printable",
+			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/disruption", "apply/kube", "apply/order", "condition", "desired", "desired/rendering", "diff", "internal/prices", "internal/printable",
 			"preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -288,7 +289,7 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		out.Leftovers = append(out.Leftovers, render.Leftover{Kind: l.Kind, ID: l.ID, Name: l.Name, Created: l.Created, Reason: l.Reason, InTheWay: l.InTheWay})
 	}
 	for _, s := range p.Steps {
-		out.Lines = append(out.Lines, render.Line{Change: s.Change, After: s.After, Why: s.Why, Zone: s.Zone})
+		out.Lines = append(out.Lines, render.Line{Change: s.Change, After: s.After, Why: s.Why, Zone: s.Zone, Irreversible: disruption.IsIrreversible(s.Change)})
 	}
 	for _, c := range p.Plan.Forbidden() {
 		out.Lines = append(out.Lines, render.Line{Change: c})

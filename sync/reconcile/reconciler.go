@@ -187,6 +187,7 @@ func (w work) apply(ctx context.Context, r *Result) {
 	if r.BlockedByRules() {
 		in.Paused = r.Hold
 	}
+	in.ConfirmCommit = func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }
 	in.Progress = func(o apply.Outcome) { w.cfg.OnStep(w.Cluster.Name, o) }
 	r.Report = w.applier.Run(ctx, in)
 	w.recordDrift(ctx, r)

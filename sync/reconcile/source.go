@@ -13,6 +13,9 @@ type Source interface {
 	// EvaluateRules decides whether a plan may be carried out now. It is called in every reconcile that has one, so that a
 	// rollout stops when its maintenance window closes.
 	EvaluateRules(ctx context.Context, r promotion.Request) promotion.Decision
+	// ConfirmCommit is called before a step that cannot be undone. It returns a [*condition.WaitError] unless the commit is
+	// known to be the newest.
+	ConfirmCommit(ctx context.Context, commit string) error
 	// RecordStart durably records what a reconcile is about to do. After an error the plan is not carried out.
 	RecordStart(r Result, commit string) error
 	// AuditedIdentity is the cluster's identity in the audit log; zero if there is none.
@@ -28,6 +31,9 @@ type Operator struct{}
 func (Operator) EvaluateRules(context.Context, promotion.Request) promotion.Decision {
 	return promotion.Decision{Verdict: rules.Verdict{Answer: rules.Proceed}}
 }
+
+// ConfirmCommit always confirms: the operator has just asked for these manifests.
+func (Operator) ConfirmCommit(context.Context, string) error { return nil }
 
 // RecordStart does nothing: there is no repository to hold an audit log.
 func (Operator) RecordStart(Result, string) error { return nil }

@@ -24,7 +24,7 @@ func (g Group) image(id string) string {
 
 // HaltMark is what is written down before anything else is done about a halt.
 func (g Group) HaltMark(a Advice, image string) Mark {
-	return Mark{Digest: g.Digest, At: g.Now, Instance: a.Instance, Version: g.Pinned, Good: g.Marks.From.Version, Image: image}
+	return g.withoutRollback(Mark{Digest: g.Digest, At: g.Now, Instance: a.Instance, Version: g.Pinned, Good: g.Marks.From.Version, Image: image})
 }
 
 // EndMark is written before an instance is ended, so that its successor is not ended too.
@@ -67,7 +67,7 @@ func (n Node) halted() Advice {
 	good := n.Marks.Halt.Good
 	switch {
 	case good == "":
-		return n.Group.haltAdvice(n.Zone, n.andOthers("it stays on that version, for no version is known to have worked"))
+		return n.Group.haltAdvice(n.Zone, n.andOthers("it stays on that version, for there is none to roll back to"))
 	case len(n.Missing) > 0 && (instance.Version == good || instance.ID == "" || n.Now.Sub(instance.Launched) < n.Limit):
 		a := n.Group.haltAdvice(n.Zone, fmt.Sprintf("it goes back to version %s: %s", good, n.Missing[0]))
 		if n.Now.Sub(instance.Launched) < n.Limit || instance.ID == "" {
@@ -91,7 +91,7 @@ func (n Node) andOthers(state string) string {
 // haltAdvice is the advice for a roll that only an author can resume.
 func (g Group) haltAdvice(where, state string) Advice {
 	reason := condition.Of(condition.RollHalted, "story", g.story(where), "state", state)
-	return Advice{Verb: Wait, Reason: reason.Begun(g.Marks.Halt.At)}
+	return Advice{Verb: Wait, Reason: g.withFixForward(reason).Begun(g.Marks.Halt.At)}
 }
 
 func (g Group) story(where string) string {

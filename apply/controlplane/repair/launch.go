@@ -16,6 +16,8 @@ type Launch struct {
 	Failure string
 	// Since is the first of the failures in a row, as far back as was read.
 	Since time.Time
+	// Succeeded is the latest moment at which a launch may have begun that did not fail; zero if there was none.
+	Succeeded time.Time
 }
 
 // Made is what a group's instances are made of, in the words of the manifest.

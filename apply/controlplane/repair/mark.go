@@ -41,6 +41,9 @@ type Mark struct {
 	Limit time.Duration
 	// Doubt is set while it is unknown whether the instance is broken.
 	Doubt bool
+	// Irreversible is set on the mark of a rollout that cannot be rolled back once it has launched an instance, and on that
+	// of a halt that is not rolled back for that reason.
+	Irreversible bool
 }
 
 // Set reports whether there is such a mark.
@@ -59,6 +62,9 @@ func (m Mark) String() string {
 	}
 	if m.Doubt {
 		words = append(words, "doubt=true")
+	}
+	if m.Irreversible {
+		words = append(words, "irreversible=true")
 	}
 	return strings.Join(words, " ")
 }
@@ -80,6 +86,8 @@ func parse(value string) Mark {
 			m.Limit, _ = time.ParseDuration(text)
 		case key == "doubt":
 			m.Doubt = text == "true"
+		case key == "irreversible":
+			m.Irreversible = text == "true"
 		}
 	}
 	return m

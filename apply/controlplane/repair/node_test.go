@@ -158,7 +158,7 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 		{"a group that stepped back gets time for any instance", master(time.Minute, rolledFrom6, haltedAt7, pinned6, alone), Wait, "", "it goes back to version 6: member b", condition.AWS},
 		{"one word does not end the bad instance", master(time.Hour, rolledFrom6, haltedAt7, pinned6, alone), Wait, "", "until a second witness is against it", condition.Author},
 		{"then people are told", master(time.Hour, rolledFrom6, haltedAt7, pinned6, instanceOf6, back), Wait, "", "halted: b did not recover within 15 min with template version 7 (image ami-7); it runs version 6 again, c runs version 4; nothing else is touched: commit a fix, or set quorate.dev/resume", condition.Author},
-		{"a group that never had a good one stays", master(time.Hour, haltedAt7, neverGood, back), Wait, "", "no version is known to have worked", condition.Author},
+		{"a group that never had a good one stays", master(time.Hour, haltedAt7, neverGood, back), Wait, "", "there is none to roll back to", condition.Author},
 		{"a volume is let go of all the same", master(6*time.Minute, haltedAt7, pinned6, instanceOf6, held("terminated", "attached")), Detach, "vol-1", "it is detached", condition.Service},
 
 		{"marks go when the instance has recovered", master(time.Hour, back, rolledFrom6), Forget, "", "", ""},

@@ -59,7 +59,7 @@ func (w Workers) halted() Advice {
 		return Advice{}
 	}
 	if h.Good == "" {
-		return w.haltAdvice(w.where(), "some of its instances stay on that version, for no version is known to have worked")
+		return w.haltAdvice(w.where(), "some of its instances stay on that version, for there is none to roll back to")
 	}
 	if w.Pinned != h.Good {
 		return w.stepBack(w.where())

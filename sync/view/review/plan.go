@@ -162,7 +162,11 @@ func described(c change, p reconcile.Planned) row {
 
 // summary is the status of a plan that may be carried out.
 func summary(r row, p reconcile.Planned) string {
-	parts := []string{r.risk.String() + ": " + p.Render().Summary()}
+	shown := p.Render()
+	parts := []string{r.risk.String() + ": " + shown.Summary()}
+	if shown.Irreversible() {
+		parts = append(parts, "cannot be undone")
+	}
 	if r.seconds > 0 {
 		parts = append(parts, duration(r.seconds))
 	}

@@ -1,0 +1,85 @@
+package controlplane
+
+import (
+	"context"
+	"slices"
+
+	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// PrepareIrreversible comes before the state store is written. If the plan has an irreversible step that has not begun, it has
+// the commit confirmed, and returns the error of [Input.ConfirmCommit].
+//
+// A new version of etcd is in the store before the first node is replaced, so later plans do not show it. The instances
+// are tagged with the versions that they were launched for, and that makes their replacement irreversible.
+func (r *Run) PrepareIrreversible(ctx context.Context) error {
+	changesEtcd := slices.ContainsFunc(r.Plan.Changes, disruption.ChangesEtcdVersion)
+	movesPin := func(c diff.Change) bool { return disruption.IsIrreversible(c) && c.MovesPin() }
+	if !changesEtcd && !slices.ContainsFunc(r.Plan.Changes, movesPin) {
+		return nil
+	}
+	if err := r.confirmCommit(ctx); err != nil || !changesEtcd {
+		return err
+	}
+	s, err := r.initialStatus(ctx)
+	for _, n := range s.Nodes {
+		if err == nil && n.Instance != "" && s.facts.Instances[n.Instance].EtcdVersions == "" {
+			err = r.Writer.TagInstance(ctx, n.Instance, topology.TagEtcdVersions, disruption.EtcdVersions(r.Have))
+		}
+	}
+	return err
+}
+
+func (r *Run) confirmCommit(ctx context.Context) error {
+	if r.ConfirmCommit == nil {
+		return nil
+	}
+	return r.ConfirmCommit(ctx)
+}
+
+// initialStatus is the control plane before the first step, or now if that could not be observed.
+func (r *Run) initialStatus(ctx context.Context) (Status, error) {
+	if r.seen != nil {
+		return *r.seen, nil
+	}
+	return r.Check(ctx)
+}
+
+// isIrreversible reports whether the rollout of a group cannot be undone once it has launched an instance.
+func (r *Run) isIrreversible(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
+	if irreversible := disruption.IsIrreversible(r.Plan.Change(group.Ref())); irreversible || group.Role != topology.ControlPlane {
+		return irreversible, nil
+	}
+	if slices.ContainsFunc(r.Plan.Changes, disruption.ChangesEtcdVersion) {
+		return true, nil
+	}
+	s, err := r.initialStatus(ctx)
+	launchedFor := s.facts.Instances[s.node(group.Ref()).Instance].EtcdVersions
+	return launchedFor != "" && launchedFor != disruption.EtcdVersions(r.Want), err
+}
+
+// recordRollout writes the rolled-from mark of a group whose rollout begins: the template version to roll back to, and
+// whether that is possible. from is the mark that the group has, from a rollout that has not ended.
+func (r *Run) recordRollout(ctx context.Context, group topology.AutoScalingGroup, pinned string, from repair.Mark) error {
+	irreversible, err := r.isIrreversible(ctx, group)
+	if err == nil && irreversible {
+		err = r.confirmCommit(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	switch {
+	case !from.Set(), from.Version == pinned && (irreversible || from.Irreversible): // the earlier rollout left nothing behind
+		if err := r.Writer.KeepBootFiles(ctx, group.Ref(), pinned); err != nil {
+			return err
+		}
+		from = repair.Mark{At: r.Now(), Version: pinned, Limit: r.Rolling[group.Ref()].ReadyWithin}
+	case !irreversible || from.Irreversible:
+		return nil
+	}
+	from.Irreversible = irreversible
+	return r.Writer.Mark(ctx, group.Name, topology.TagRolledFrom, from)
+}
