@@ -128,6 +128,14 @@ func (o *observation) marks() map[topology.Ref]topology.Tags {
 	return marks
 }
 
+func (o *observation) desiredCapacities() map[topology.Ref]int {
+	desired := map[topology.Ref]int{}
+	for _, g := range o.groups.found {
+		desired[topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(g.AutoScalingGroupName)}] = int(aws.ToInt32(g.DesiredCapacity))
+	}
+	return desired
+}
+
 // markUnpropagated changes the value of tags that stay on the group, because every tag
 // is meant to reach the instances.
 func markUnpropagated(tags topology.Tags, list []asgtypes.TagDescription) topology.Tags {

@@ -84,6 +84,8 @@ type Facts struct {
 	API APIEndpoint
 	// Marks are the tags of groups by which the service remembers what it did about them.
 	Marks map[topology.Ref]topology.Tags
+	// Desired is the desired capacity of each Auto Scaling group.
+	Desired map[topology.Ref]int
 }
 
 // Lack is something that a manifest relies on and that Quorate never makes: it must be there, or be free to take.
@@ -158,7 +160,7 @@ func (o *observation) state() (State, error) {
 
 // facts are read off the answers when all resources have their names.
 func (o *observation) facts() Facts {
-	f := Facts{Architectures: map[string]string{}, RootSizes: map[string]int{}, FreeAddresses: map[topology.Ref]int{}, NetworkLoadBalancers: len(o.loadBalancers.found), API: o.apiEndpoint(), Marks: o.marks()}
+	f := Facts{Architectures: map[string]string{}, RootSizes: map[string]int{}, FreeAddresses: map[topology.Ref]int{}, NetworkLoadBalancers: len(o.loadBalancers.found), API: o.apiEndpoint(), Marks: o.marks(), Desired: o.desiredCapacities()}
 	for name, image := range o.images.known() {
 		f.Architectures[name], f.RootSizes[name] = string(image.Architecture), rootSize(image)
 	}

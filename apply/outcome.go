@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -75,6 +76,8 @@ type Report struct {
 	// Settling tells what is made but not working yet: instances that boot, etcd
 	// members that have not caught up. Empty means the cluster is as it should be.
 	Settling []condition.Condition
+	// Health compares nodes, pods and checks with the cluster before its latest rollout.
+	Health validation.Summary
 }
 
 // State of the whole: the worst of its outcomes, and waiting while anything settles.

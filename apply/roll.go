@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
@@ -45,6 +46,9 @@ func (r *run) roll(ctx context.Context, s order.Step, out *Outcome) error {
 	if paused := r.applier.checkPause.Allow(ctx, disruption.Start); paused != nil && r.control.MayRoll() == nil {
 		return cmp.Or(r.rollWorkers(ctx, group, out), paused) // only nodes that are half drained go on
 	}
+	if unhealthy := r.mayPin(s.Change); unhealthy != nil && r.control.MayRoll() == nil {
+		return cmp.Or(r.rollWorkers(ctx, group, out), unhealthy) // likewise
+	}
 	if err := r.control.Begin(ctx, group); err != nil {
 		return err
 	}
@@ -56,6 +60,20 @@ func (r *run) roll(ctx context.Context, s order.Step, out *Outcome) error {
 		return err
 	}
 	return r.rollWorkers(ctx, group, out)
+}
+
+// mayPin keeps a group on its template until one of its instances may be replaced. What is wrong before that is not the
+// template's fault, and must not roll it back.
+func (r *run) mayPin(c diff.Change) (wait error) {
+	if !c.MovesPin() || repair.Read(r.in.Marks[c.Ref], "").From.Set() || len(surplusOf(c)) > 0 {
+		return nil
+	}
+	for _, m := range c.Old {
+		if wait = waitIdle(r.validator.MayReplace(c.Ref, m.ID, false)); wait == nil {
+			break
+		}
+	}
+	return wait
 }
 
 // workersMayGo is an error while a roll is halted or the control plane has not recovered. The order is not enough: a plan has no

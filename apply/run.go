@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -27,6 +28,7 @@ type Applier struct {
 	groups    autoScalingGroups
 	etcd      Etcd
 	nodes     Nodes
+	records   Records
 	takeovers takeovers
 	retirer   retirer
 	boot      bootFiles
@@ -52,6 +54,8 @@ type Config struct {
 	// Nodes is the cluster's Kubernetes API. Without it instances are replaced without being drained
 	// first, and count as ready when AWS says so.
 	Nodes Nodes
+	// Records is required with Nodes. Without it no replacement begins.
+	Records Records
 	// Keys makes what is in the secrets of the state store. Without it none can be made.
 	Keys Keys
 	// Now is the time; nil means AWS's clock.
@@ -77,6 +81,7 @@ func New(c Config) *Applier {
 		groups:    newGroupWriter(e),
 		etcd:      c.Etcd,
 		nodes:     c.Nodes,
+		records:   c.Records,
 		takeovers: takeovers{api: c.Clients.ELB, classics: c.Clients.ClassicELB, now: c.Now},
 		retirer:   retirer{c.Clients.EC2, c.Cluster, c.Now},
 		boot:      bootFiles{newStateStore(c.Clients.S3), c.Cluster},
@@ -96,6 +101,10 @@ type Input struct {
 	// Bindings and Instances are as observed when the plan was made.
 	Bindings  topology.Bindings
 	Instances []topology.Instance
+	// Desired is the desired capacity of each group, likewise.
+	Desired map[topology.Ref]int
+	// Checks are those of the cluster's environment.
+	Checks validation.Checks
 	// Marks are the tags by which the service remembers what it did about a group; see topology.MarkTags.
 	Marks map[topology.Ref]topology.Tags
 	// Status is how the control plane was seen when the steps were put in order; nil if it was not observed. It is believed
@@ -114,6 +123,9 @@ type Input struct {
 	// Progress, if set, is told each outcome as it comes; it may be called from
 	// several goroutines.
 	Progress func(Outcome)
+
+	// recovers is set by [Applier.Recover].
+	recovers bool
 }
 
 // Run carries the plan as far as it goes now. When ctx ends, no further step begins;
@@ -137,6 +149,7 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 		return r.end(ctx)
 	}
 	a.keys.expect(in.Plan)
+	r.validate(ctx, true)
 	report := Report{Repairs: slices.Concat(r.liftHalts(ctx), r.reboot(ctx), r.repair(ctx))}
 	report.Halted, report.Superseded = r.control.Halted(), r.in.Digest != in.Digest
 	if seen := r.control.Seen(); seen != nil {
@@ -153,13 +166,16 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 			report.Settling = waits
 		}
 	}
+	if ctx.Err() == nil {
+		r.conclude(ctx, &report)
+	}
 	return report
 }
 
 // Recover makes no step of any plan. It repairs the cluster, and brings a rollout that was started to a safe point, as if
 // the manifests wanted what AWS has. Of the input it needs only what was observed, and the approved settings.
 func (a *Applier) Recover(ctx context.Context, in Input) Report {
-	in.Plan, in.Steps = diff.Plan{}, nil
+	in.Plan, in.Steps, in.recovers = diff.Plan{}, nil, true
 	report := a.Run(ctx, in.onlyBegun())
 	byItself := func(c condition.Condition) bool { return !c.Who.Person() || !c.Until.IsZero() }
 	report.Recovering = report.Acted() || slices.ContainsFunc(report.Waits(), byItself)
@@ -175,8 +191,8 @@ func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change)
 	return report
 }
 
-// begun reports that a group has the mark of a roll or repair, or that a node is half drained. A group of workers has no
-// mark once its template is proven.
+// begun reports that a group has the mark of a roll or repair, or that a node is half drained. A roll of workers that
+// keeps their template has no mark.
 func (a *Applier) begun(ctx context.Context, in Input) bool {
 	for _, tags := range in.Marks {
 		if len(repair.Read(tags, "").Old) > 0 {
@@ -234,8 +250,10 @@ type run struct {
 	applier *Applier
 	in      Input
 	control *controlplane.Run
-	// nodes are those by which the workers were judged.
-	nodes map[string]kube.Node
+	// nodes are as they were before the first step, or nodesErr says why they are unknown. Both are nil without Kubernetes.
+	nodes     map[string]kube.Node
+	nodesErr  error
+	validator *validator
 
 	// etcdChange checks once for all steps whether etcd may get new members or a new version.
 	etcdChange    sync.Once
@@ -247,9 +265,10 @@ type run struct {
 
 // begin makes a run that can change nothing of the control plane yet.
 func (a *Applier) begin(in Input) *run {
-	r := &run{applier: a, in: in, ids: in.Bindings.Clone()}
+	r := &run{applier: a, in: in, ids: in.Bindings.Clone(), validator: &validator{records: a.records}}
 	r.control = &controlplane.Run{
 		CheckPause: a.checkPause,
+		Validator:  r.validator,
 		Observer:   a.observer(a.etcd, a.nodes, in.Rolling, r.known),
 		Input: controlplane.Input{
 			Plan: in.Plan, Want: in.Want, Have: in.Have, Marks: in.Marks, Planned: in.Status, Digest: in.Digest, Paused: in.Paused,

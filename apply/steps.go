@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -204,7 +205,7 @@ func (r *run) mayBegin(ctx context.Context, c diff.Change) error {
 		if err := r.workersMayGo(ctx); err != nil {
 			return err
 		}
-		return r.applier.checkPause.Allow(ctx, disruption.Start)
+		return cmp.Or(waitIdle(r.validator.MayReplace(c.Ref, "", false)), r.applier.checkPause.Allow(ctx, disruption.Start))
 	case c.Effect == diff.InPlace && disruption.NeedsGate(c):
 		return r.control.BeginChange(ctx, c.Ref, describeChange(c))
 	}

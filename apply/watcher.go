@@ -3,10 +3,12 @@ package apply
 import (
 	"context"
 	"iter"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -26,9 +28,11 @@ type WatchConfig struct {
 	Cluster string
 	// Etcd is nil for who cannot reach the members; all of them are unknown then.
 	Etcd controlplane.Etcd
-	// Nodes is the cluster's Kubernetes API, of which only the list of nodes is asked; nil without
+	// Nodes is the cluster's Kubernetes API, which is only read; nil without
 	// access to it.
 	Nodes Nodes
+	// Records are only read.
+	Records Records
 	// Rolling is the pace of each group; the gate lets an only control-plane node go if that allows downtime.
 	Rolling map[topology.Ref]topology.RollingUpdate
 	// Now is the time; nil means AWS's clock.
@@ -41,7 +45,7 @@ func NewWatcher(c WatchConfig) Watcher {
 		c.Now = awsapi.Now
 	}
 	e := env{clients: c.Clients, cluster: c.Cluster, now: c.Now}
-	return Watcher{rolling: c.Rolling, etcd: c.Etcd, reader: &Applier{env: e, nodes: c.Nodes, groups: newGroupWriter(e)}}
+	return Watcher{rolling: c.Rolling, etcd: c.Etcd, reader: &Applier{env: e, nodes: c.Nodes, records: c.Records, groups: newGroupWriter(e)}}
 }
 
 // Observe checks the control plane: by four describing calls, and one for each load balancer in front of it; and it asks every
@@ -55,16 +59,27 @@ func (w Watcher) Observe(ctx context.Context, want topology.Topology, ids topolo
 // be found out about one group is an advice to wait, with the reason. The input is that of the run, of a plan that does not end
 // the cluster.
 func (w Watcher) Advise(ctx context.Context, in Input) (controlplane.Status, []repair.Advice, error) {
+	in.recovers = true // it has no checks, and begins no rollout
 	r := w.reader.begin(in)
 	r.control.Etcd = w.etcd
 	if !r.hasControlPlane() {
 		return controlplane.Status{At: r.now()}, nil, nil
 	}
+	var validating sync.WaitGroup
+	validating.Go(func() { r.validate(ctx, false) })
 	seen, err := r.control.Check(ctx)
-	if err != nil {
+	if validating.Wait(); err != nil {
 		return controlplane.Status{}, nil, err
 	}
-	return seen, append(advised(r.control.Judge(ctx, seen)), advised(r.judgeWorkers(ctx, seen.Ready()))...), nil
+	advice := append(advised(r.control.Judge(ctx, seen)), advised(r.judgeWorkers(ctx, seen.Ready()))...)
+	if t := r.validator.tracker; t != nil && len(advice) == 0 && seen.Ready() {
+		for _, wait := range t.Waits() {
+			if wait.Code != condition.GroupShort && wait.Code != condition.Validating { // the first is told anyway, and the second is no fault
+				advice = append(advice, repair.Advice{Verb: repair.Wait, Reason: wait})
+			}
+		}
+	}
+	return seen, advice, nil
 }
 
 // advised leaves out what is not worth reporting, as [controlplane.Run.Follow] does. The start of what has not been

@@ -44,20 +44,28 @@ func (r *run) releaseStranded(ctx context.Context, report Report) []controlplane
 	return append(controlplane.NotReleased(r.control.ReleaseAllBut(ctx, *report.Status, topology.Ref{})), r.uncordon(ctx, report.Repairs)...)
 }
 
-// uncordon gives back the nodes that Quorate began to drain and that the plan no longer ends: the commit was taken back.
+// uncordon returns the nodes to service that Quorate began to drain and that stay: the commit was reverted, or the rollout halted.
 func (r *run) uncordon(ctx context.Context, repairs []controlplane.Repair) (failed []controlplane.Repair) {
 	for _, m := range r.in.Instances {
 		node, serves := r.nodes[m.ID], m.InService() || !m.Detached.IsZero() && !m.Gone()
-		if node.Draining.IsZero() && !node.SetAside || !serves || r.isOld(m) {
+		if node.Draining.IsZero() && !node.SetAside || !serves || r.isOld(m) && (!r.control.Halted() || m.Role == topology.ControlPlane) {
 			continue
 		}
-		if slices.ContainsFunc(repairs, func(done controlplane.Repair) bool { return done.Group == cmp.Or(m.Detached, m.Group) }) {
-			continue // a repair drains, too
+		if slices.ContainsFunc(repairs, func(done controlplane.Repair) bool { return r.mayDrain(done, m) }) {
+			continue
 		}
 		r.control.Changed()
-		failed = append(failed, controlplane.NotReleased(r.applier.nodes.Release(ctx, node))...)
+		failed = append(failed, controlplane.NotReleased(r.releaseWorker(ctx, m, node))...)
 	}
-	return failed
+	return append(failed, controlplane.NotReleased(r.untaint(ctx))...)
+}
+
+// mayDrain reports whether a repair may be why the instance is being drained. A rollback does not touch the instances of the
+// template that it returns to.
+func (r *run) mayDrain(done controlplane.Repair, m topology.Instance) bool {
+	group, _ := topology.Find[topology.AutoScalingGroup](r.in.Have, m.Group)
+	stays := r.control.Halted() && m.Role != topology.ControlPlane && done.Verb != repair.StepBack && m.Template == group.Template
+	return done.Group == cmp.Or(m.Detached, m.Group) && !stays
 }
 
 // hasControlPlane reports that the cluster is more than about to be made.
@@ -119,7 +127,11 @@ func (r *run) returnWorkers(ctx context.Context, group topology.AutoScalingGroup
 		return true, err
 	}
 	out := Outcome{}
-	err = r.runActions(ctx, group, workers, pace.Next(all), disruption.Repair, &out)
+	phase := disruption.Repair
+	if slices.ContainsFunc(workers, func(w worker) bool { return w.Old && !w.Detached && w.Ready }) {
+		phase = disruption.Start // a pause stops the replacement of nodes that work
+	}
+	err = r.runActions(ctx, group, workers, pace.Next(all), r.unlessPaused(phase), &out)
 	return out.Acted, err
 }
 
@@ -127,9 +139,7 @@ func (r *run) returnWorkers(ctx context.Context, group topology.AutoScalingGroup
 // is paused, no instance of theirs is touched.
 func (r *run) judgeWorkers(ctx context.Context, whole bool) iter.Seq[controlplane.Judgement] {
 	return func(yield func(controlplane.Judgement) bool) {
-		nodes, err := r.applier.nodesToJudgeBy(ctx)
-		whole := whole && err == nil
-		r.nodes = nodes
+		nodes, whole := r.nodes, whole && r.nodesErr == nil
 		for _, group := range topology.Of[topology.AutoScalingGroup](r.in.Want) {
 			have, exists := r.in.Have.Get(group.Ref())
 			if group.Role == topology.ControlPlane || !exists {
@@ -162,7 +172,7 @@ func (a *Applier) nodesToJudgeBy(ctx context.Context) (map[string]kube.Node, err
 func (r *run) workerFacts(ctx context.Context, have topology.Resource, group topology.AutoScalingGroup, nodes map[string]kube.Node, whole bool) (repair.Workers, error) {
 	pinned, _ := have.(topology.AutoScalingGroup)
 	limit := r.in.Rolling[group.Ref()].RecoveryLimit()
-	facts := repair.Workers{Judged: whole, Needed: strength(have, group, r.in.Plan.Change(group.Ref()))}
+	facts := repair.Workers{Judged: whole, LeftToOwner: r.in.Rolling[group.Ref()].SurgeOnly, Needed: strength(have, group, r.in.Plan.Change(group.Ref()))}
 	for _, m := range r.in.Instances {
 		if m.Group == group.Ref() && !m.Warm() || m.Detached == group.Ref() {
 			node, known := nodes[m.ID]
@@ -200,7 +210,7 @@ func (r *run) workerFacts(ctx context.Context, have topology.Resource, group top
 // counts as not joined. An instance that a user took out of service for a while is left alone.
 func asWorker(m topology.Instance, group, pinned topology.AutoScalingGroup, node kube.Node, known, asked bool, limit time.Duration) repair.Worker {
 	w := repair.Worker{
-		ID: m.ID, Launched: m.Launched, New: m.Template == pinned.Template, Detached: m.Detached == group.Ref(), Leaving: m.Gone(),
+		ID: m.ID, Launched: m.Launched, New: m.Template == pinned.Template, Detached: m.Detached == group.Ref(), Leaving: m.Gone(), Draining: !node.Draining.IsZero(),
 		Ready: m.InService(), Joined: !strings.HasPrefix(m.Lifecycle, "Pending"), Why: "is " + m.State + " and " + m.Lifecycle,
 	}
 	if node.Ready {

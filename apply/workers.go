@@ -26,6 +26,12 @@ type Nodes interface {
 	controlplane.Nodes
 	// SetAside gives a node that cannot be drained now back to the scheduler.
 	SetAside(ctx context.Context, node kube.Node) error
+	// Cordon begins a drain without evicting anything, and SetTaint makes the scheduler prefer other nodes, or ends that.
+	Cordon(ctx context.Context, node kube.Node) error
+	SetTaint(ctx context.Context, node kube.Node, tainted bool) error
+	// Pods lists all pods, and InstalledAddons the manifest hashes of kops's addons by name.
+	Pods(ctx context.Context) ([]kube.Pod, error)
+	InstalledAddons(ctx context.Context) (map[string]string, error)
 }
 
 // worker is an instance of a group that rolls, as AWS and Kubernetes see it.
@@ -36,6 +42,8 @@ type worker struct {
 	asked    bool // its drain was taken a step further, with this progress
 	progress kube.Progress
 	observed time.Time // when what is decided about it begins to age
+	// balancers are those of its group, with their ids; none if it is detached.
+	balancers topology.Bindings
 }
 
 // rollWorkers does what is next for one group, and waits for the rest. Instances that are too many go first:
@@ -54,7 +62,35 @@ func (r *run) rollWorkers(ctx context.Context, group topology.AutoScalingGroup, 
 			return err
 		}
 	}
-	return r.runActions(ctx, group, workers, r.begun(pace.Next(all), workers), disruption.Start, out, reasons...)
+	decision := r.begun(pace.Next(all), workers)
+	decision.Wait = r.validator.explain(group.Ref(), decision.Wait)
+	if r.proceeds() && !all.Settings.SurgeOnly && slices.ContainsFunc(workers, func(w worker) bool { return !w.Old && w.Ready }) {
+		if err := r.taintOld(ctx, workers); err != nil { // only once there is a better place for pods
+			return err
+		}
+	}
+	return r.runActions(ctx, group, workers, decision, r.mayReplaceWorker, out, reasons...)
+}
+
+// An admission is asked right before an action on an instance whose drain has not begun. It returns nil or a wait.
+type admission func(ctx context.Context, group topology.Ref, w worker, verb pace.Verb) error
+
+// mayReplaceWorker admits the actions of a roll while the cluster is not paused, and no less healthy than before.
+func (r *run) mayReplaceWorker(ctx context.Context, group topology.Ref, w worker, verb pace.Verb) error {
+	if err := waitIdle(r.validator.MayReplace(group, w.ID, verb == pace.Replace)); err != nil {
+		return err
+	}
+	if err := r.applier.checkPause.Allow(ctx, disruption.Start); err != nil || verb != pace.Replace {
+		return err
+	}
+	return r.validator.RecordDrain(ctx, w.node)
+}
+
+// unlessPaused admits actions that the cluster's health does not hold back: rolling back, and removing capacity on purpose.
+func (r *run) unlessPaused(phase disruption.Phase) admission {
+	return func(ctx context.Context, _ topology.Ref, _ worker, _ pace.Verb) error {
+		return r.applier.checkPause.Allow(ctx, phase)
+	}
 }
 
 // surplusOf are the instances that a change ends for good.
@@ -68,7 +104,7 @@ func (r *run) shrink(ctx context.Context, group topology.AutoScalingGroup, surpl
 	if err != nil {
 		return err
 	}
-	return r.runActions(ctx, group, workers, r.begun(pace.Retire(all), workers), disruption.Start, out)
+	return r.runActions(ctx, group, workers, r.begun(pace.Retire(all), workers), r.unlessPaused(disruption.Start), out)
 }
 
 // disband drains the instances of a group of workers that is to be deleted, and waits until none is left.
@@ -116,12 +152,12 @@ func (r *run) begun(decision pace.Decision, workers []worker) pace.Decision {
 	return goesOn
 }
 
-// runActions does what was decided, and waits for the rest. phase is that of the nodes whose drain has not begun.
-func (r *run) runActions(ctx context.Context, group topology.AutoScalingGroup, workers []worker, decision pace.Decision, phase disruption.Phase, out *Outcome, reasons ...condition.Condition) error {
-	var paused *condition.WaitError
+// runActions does what was decided, and waits for the rest.
+func (r *run) runActions(ctx context.Context, group topology.AutoScalingGroup, workers []worker, decision pace.Decision, admit admission, out *Outcome, reasons ...condition.Condition) error {
+	var blocked *condition.WaitError
 	for _, action := range decision.Actions {
 		w := workers[slices.IndexFunc(workers, func(w worker) bool { return w.ID == action.Instance })]
-		if !w.Draining && (paused != nil || errors.As(r.applier.checkPause.Allow(ctx, phase), &paused)) {
+		if !w.Draining && errors.As(admit(ctx, group.Ref(), w, action.Verb), &blocked) {
 			continue
 		}
 		reason, err := r.act(ctx, group, w, action.Verb)
@@ -131,8 +167,8 @@ func (r *run) runActions(ctx context.Context, group topology.AutoScalingGroup, w
 		out.Acted = true
 		reasons = append(reasons, reason)
 	}
-	if paused != nil {
-		decision.Wait = paused.Reason
+	if blocked != nil {
+		decision.Wait = blocked.Reason
 	}
 	if decision.Wait.Code != "" {
 		reasons = append(reasons, decision.Wait)
@@ -151,11 +187,14 @@ func (r *run) act(ctx context.Context, group topology.AutoScalingGroup, w worker
 	case pace.Detach:
 		return condition.Of(condition.InstanceDetached, "instance", w.ID, "group", group.Ref()), groups.detach(ctx, group, w.ID)
 	case pace.SetAside:
+		if err := r.registerWorker(ctx, w.ID, w.balancers); err != nil {
+			return reason, err
+		}
 		return condition.Of(condition.InstancePostponed, "instance", w.ID, "left", w.progress.Sentence()), nodes.SetAside(ctx, w.node)
 	case pace.Replace, pace.End:
 	}
 	if w.known && !w.asked {
-		progress, err := nodes.Drain(ctx, w.node, r.in.Rolling[group.Ref()])
+		progress, err := r.drainWorker(ctx, group.Ref(), w)
 		if err != nil {
 			return reason, err
 		}
@@ -181,7 +220,7 @@ func (r *run) workers(ctx context.Context, group topology.AutoScalingGroup, old 
 	all, workers, err := r.observeWorkers(ctx, group, old, drains)
 	for _, w := range workers {
 		if err == nil && w.Draining && w.Old && !w.Leaving {
-			drains[w.ID], err = r.applier.nodes.Drain(ctx, w.node, all.Settings)
+			drains[w.ID], err = r.drainWorker(ctx, group.Ref(), w)
 		}
 	}
 	if err != nil || len(drains) == 0 {
@@ -209,9 +248,12 @@ func (r *run) observeWorkers(ctx context.Context, group topology.AutoScalingGrou
 			continue
 		}
 		w := worker{Instance: asSeen(m, group, live, old(m)), observed: observed}
+		if !w.Detached {
+			w.balancers = workerBalancers(live)
+		}
 		if len(nodes) > 0 {
 			w.node, w.known = nodes[m.ID]
-			w.Ready = w.Ready && w.node.Ready
+			w.Ready = w.Ready && w.node.Ready && r.validator.isValidated(m.ID)
 			w.Draining, w.Blocked = !w.node.Draining.IsZero(), w.node.SetAside
 		}
 		if w.progress, w.asked = drains[m.ID]; w.asked {

@@ -65,7 +65,7 @@ func healthy(t *testing.T) Facts {
 	t.Helper()
 	f := Facts{At: moment, Cluster: desired.Cluster{Name: "ha.example.com", Region: "us-east-1", API: "api.ha.example.com"}}
 	var want []topology.Resource
-	f.Kubernetes.Value = Kubernetes{Nodes: map[string]kube.Node{}, System: kube.System{Version: "v1.36.3", Static: map[string][]string{}, Critical: 9}}
+	f.Kubernetes.Value = Kubernetes{Nodes: map[string]kube.Node{}, System: kube.System{Version: "v1.36.3"}}
 	for _, report := range []string{"events", "main"} {
 		f.Control.Value.Status.Etcd = append(f.Control.Value.Status.Etcd, health.Report{Cluster: quorum.Cluster{Name: report}, Leader: "a", Reasons: map[string]string{}, Sizes: map[string]health.Size{}})
 	}
@@ -79,7 +79,9 @@ func healthy(t *testing.T) Facts {
 			f.State.Instances = append(f.State.Instances, topology.Instance{ID: id, Group: ref(group), Role: role, Template: "new", State: "running", Lifecycle: "InService", Healthy: true, Launched: moment.Add(-time.Hour)})
 			f.Kubernetes.Value.Nodes[id] = kube.Node{Name: "node-" + id, Instance: id, Ready: true, Schedulable: true, Version: "v1.36.3"}
 			if role == topology.ControlPlane {
-				f.Kubernetes.Value.System.Static["node-"+id] = kube.Components
+				for _, component := range kube.Components {
+					f.Kubernetes.Value.System.Pods = append(f.Kubernetes.Value.System.Pods, kube.Pod{Node: "node-" + id, Component: component, Critical: true})
+				}
 				f.Serving = append(f.Serving, Serving{Group: ref(group), Instance: id, Certificate: Fact[*x509.Certificate]{Value: serving}})
 			}
 		}
@@ -212,9 +214,9 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		}, "failure kubernetes node-i-1: the node is not ready: its kubelet fell silent"},
 		"a node is cordoned":      {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Schedulable = false }) }, "warning kubernetes node-i-1: the node was cordoned, and not by Quorate"},
 		"a node is being drained": {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Draining = moment.Add(-time.Minute) }) }, "warning kubernetes node-i-1: the node is being drained since 1 min"},
-		"a static pod is missing": {func(f *Facts) { f.Kubernetes.Value.System.Static["node-i-b"] = kube.Components[:2] }, "failure kubernetes node-i-b: the control-plane node has no pod of kube-scheduler"},
+		"a static pod is missing": {func(f *Facts) { f.Kubernetes.Value.System.Pods = slices.Delete(f.Kubernetes.Value.System.Pods, 5, 6) }, "failure kubernetes node-i-b: the control-plane node has no pod of kube-scheduler"},
 		"a pod of the system is unhealthy": {func(f *Facts) {
-			f.Kubernetes.Value.System.Unhealthy = []kube.UnhealthyPod{{Pod: "kube-system/dns", Reason: "it is pending"}}
+			f.Kubernetes.Value.System.Pods = append(f.Kubernetes.Value.System.Pods, kube.Pod{Name: "kube-system/dns", Critical: true, Problem: "is pending"})
 		}, "failure kubernetes kube-system/dns: it is pending"},
 		"a kubelet is newer":                {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "v1.37.0" }) }, "failure kubernetes node-i-1: the kubelet is of version v1.37.0, newer than the API server's v1.36.3"},
 		"a kubelet is four versions behind": {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "v1.32.9" }) }, "failure kubernetes node-i-1: the kubelet is of version v1.32.9, more than 3 minor versions older than the API server's v1.36.3"},

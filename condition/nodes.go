@@ -2,6 +2,12 @@ package condition
 
 // What instances lack, and what their replacement waits for.
 var (
+	CanaryBaking         = code("CanaryBaking", Service, "the first new node of {group} must stay healthy for {time}", "The environment has a bake time in quorate.yaml. It begins again whenever something fails.", "")
+	CheckUnknown         = code("CheckUnknown", Operator, "cannot evaluate {why}", "The rollout waits. It neither goes on nor rolls back without an answer.", "restore access, or add {id} to quorate.dev/ignore-health")
+	HealthPending        = code("HealthPending", Service, "{why}", "A node, pod, addon or check is not healthy. It has until quorate.dev/ready-within, and no other node is replaced meanwhile.", "")
+	HealthRegressed      = code("HealthRegressed", Operator, "halted: {why}", "It was healthy when the rollout began, and has had its time. The rollout goes on by itself once it is healthy again.", "fix it, or set quorate.dev/ignore-health: {id}")
+	HealthUnknown        = code("HealthUnknown", Operator, "the health of nodes and pods is unknown: {why}", "No working node is replaced until Kubernetes answers.", "see whether Quorate's credentials can run kubectl get pods --all-namespaces")
+	Validating           = code("Validating", Service, "{what} has been healthy in {count} of {needed} consecutive checks", "A node is Ready before its pods start, and a pod runs before it crashes.", "")
 	CanaryFirst          = code("CanaryFirst", Service, "the first new instance must be ready before the others are replaced", "It shows whether the new template works.", "")
 	ChangeGated          = code("ChangeGated", Operator, "changing {what} can terminate the control-plane instance in {zone}, and waits for the gate: {why}", "Control-plane settings change in one zone at a time, while all other zones are healthy.", "repair the nodes that quorate check names; if they need this change to recover, make it by hand for one group at a time, for example: aws autoscaling resume-processes --auto-scaling-group-name NAME")
 	ControlPlaneNoAnswer = code("ControlPlaneNoAnswer", Operator, "the control plane cannot be observed: {why}", "Until it can, none of its instances is replaced.", "give access to AWS and to etcd (--keys-from-state and access to Kubernetes, or --proxy), or ask again in a moment")

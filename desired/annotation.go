@@ -43,7 +43,10 @@ var (
 		maxInstanceAge: {isAge, "a time of at least 24 hours: `\"720h\"`",
 			"older instances are replaced, one after another as in every roll"},
 		readyWithin: {isRecoveryTime, "a time of at least five minutes: `\"20m\"`",
-			"how long a new instance may take to become ready before its roll halts; without it 15 minutes, as with kops"},
+			"how long a new instance, or a pod or check that fails, may take to become healthy before its roll halts; without it 15 minutes, as with kops"},
+		parallelGroups: {isGroupCount, "a number: `\"3\"`", "how many worker groups roll at once after the first new node has passed; without it one, as with kops"},
+		ignoreHealth: {isHealthSubjects, "a list: `\"kube-system/DaemonSet/cilium, check/error-rate\"`",
+			"workloads, instances, addons and checks whose failure does not stop a rollout or a promotion ([health](rollout-health.md))"},
 		upgradeStepVersions: {isUpgradeSteps, "versions: `\"1.32.9,1.33.5\"`",
 			"the versions on the way of an upgrade over several minor versions of Kubernetes, instead of the newest patches that Quorate knows"},
 		lost: {isLost, "ids: `\"vol-0a1b2c3d\"`",
@@ -113,7 +116,7 @@ func (m manifest) policy() Policy {
 		DriftSchedule: m.Metadata.Annotations[annotationPrefix+driftSchedule],
 		Network:       m.Metadata.Annotations[annotationPrefix+switchNetwork],
 		KopsVersion:   m.Metadata.Annotations[annotationPrefix+kopsVersion],
-		Lost:          lostIDs(m.Metadata.Annotations[annotationPrefix+lost]),
+		Lost:          splitList(m.Metadata.Annotations[annotationPrefix+lost]),
 		Answer:        answer(m.Cluster),
 	}
 }
@@ -138,14 +141,14 @@ func isOwnNetwork(m manifest, value string) string {
 
 const lost = "lost"
 
-func lostIDs(value string) []string {
+func splitList(value string) []string {
 	return append([]string(nil), strings.FieldsFunc(value, func(c rune) bool { return c == ',' || unicode.IsSpace(c) })...)
 }
 
 var lostID = regexp.MustCompile(`^((vpc|vol)-[0-9a-f]+|[^.]+\.etcd-[^.]+\..+)$`)
 
 func isLost(_ manifest, value string) string {
-	all := lostIDs(value)
+	all := splitList(value)
 	if wrong := slices.IndexFunc(all, func(id string) bool { return !lostID.MatchString(id) }); wrong >= 0 {
 		return strconv.Quote(all[wrong]) + " is neither the id of a VPC or a volume nor the name of an etcd volume; write what the refusal names"
 	}

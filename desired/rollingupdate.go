@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,6 +41,7 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 		missing = topology.Count{N: 1}
 	}
 	ends := cmp.Or(own.DrainAndTerminate, all.DrainAndTerminate)
+	parallel, _ := strconv.Atoi(m.Metadata.Annotations[annotationPrefix+parallelGroups])
 	return topology.RollingUpdate{
 		MaxSurge: surge, MaxUnavailable: missing, SurgeOnly: ends != nil && !*ends,
 		Unmanaged:   g.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
@@ -50,6 +52,8 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 
 		AllowDowntime:  g.Role() == kopsspec.ControlPlane && (m.Metadata.Annotations[annotationPrefix+allowDowntime] == "true" || g.Metadata.Annotations[annotationPrefix+allowDowntime] == "true"),
 		SnapshotMaxAge: m.snapshotMaxAge(g),
+		ParallelGroups: parallel,
+		IgnoreHealth:   splitList(m.Metadata.Annotations[annotationPrefix+ignoreHealth]),
 	}
 }
 
@@ -80,9 +84,33 @@ const (
 	readyWithin     = "ready-within"
 	allowDowntime   = "allow-downtime"
 	snapshotMaxAge  = "snapshot-max-age"
+	parallelGroups  = "parallel-groups"
+	ignoreHealth    = "ignore-health"
 	drainUnmanaged  = "drain-unmanaged"
 	drainForceAfter = "drain-force-after"
 )
+
+func isGroupCount(_ manifest, value string) string {
+	if n, err := strconv.Atoi(value); err != nil || n < 1 {
+		return strconv.Quote(value) + ` is not a number of groups; write one such as "3", or remove the annotation for one group at a time`
+	}
+	return ""
+}
+
+var healthSubject = regexp.MustCompile(`^(i-[0-9a-f]+|(addon|check)/[^/]+|[a-z0-9-]+/[A-Z][A-Za-z0-9]*/[^/]+)$`)
+
+func isHealthSubjects(_ manifest, value string) string {
+	const want = "; write NAMESPACE/KIND/NAME (kube-system/DaemonSet/cilium), addon/NAME, check/NAME or an instance id, as the status names it"
+	for _, id := range splitList(value) {
+		if !healthSubject.MatchString(id) {
+			return strconv.Quote(id) + " is nothing that Quorate checks" + want
+		}
+	}
+	if len(splitList(value)) == 0 {
+		return "it names nothing" + want
+	}
+	return ""
+}
 
 func isMoment(_ manifest, value string) string {
 	if _, err := time.Parse(time.RFC3339, value); err != nil {

@@ -41,6 +41,10 @@ func (p Policy) Between(want, have topology.Topology, instances []topology.Insta
 	slices.SortFunc(plan.Changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
 	plan.noteFollowers(have)
 	p.noteDeferred(&plan, want, have)
+	p.noteLeftToOwner(&plan, want, instances)
+	for _, settings := range p.Rolling {
+		plan.ParallelGroups = max(plan.ParallelGroups, settings.ParallelGroups)
+	}
 	p.noteRollsToCome(&plan, want, instances)
 	return plan
 }
@@ -58,7 +62,9 @@ func (p Policy) changeOf(want, have topology.Resource, found bool, instances []t
 	p.consent(c.Fields)
 	if group, ok := want.(topology.AutoScalingGroup); ok {
 		c.Old = p.outOfDate(group, instances)
-		c.Old = append(c.Old, p.expired(c, instances)...)
+		if c.Old = append(c.Old, p.expired(c, instances)...); p.leavesToOwner(group, c.Old, instances) {
+			c.Old = nil
+		}
 		c.Fields = append(c.Fields, oldField(group, c.Old)...)
 	}
 	c.settle()

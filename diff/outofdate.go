@@ -138,3 +138,28 @@ func (p Policy) noteRollsToCome(plan *Plan, want topology.Topology, instances []
 		}
 	}
 }
+
+// leavesToOwner reports that a group with drainAndTerminate: false has detached as many of its old instances as its surge
+// allows. That can last for weeks, and is what the manifest asks for.
+func (p Policy) leavesToOwner(group topology.AutoScalingGroup, old []OldInstance, instances []topology.Instance) bool {
+	settings := p.Rolling[group.Ref()]
+	surge, _ := settings.Pace(len(topology.Members(group.Ref(), instances)))
+	attached := slices.DeleteFunc(slices.Clone(old), func(m OldInstance) bool { return m.Detached == group.Ref() })
+	warm := slices.ContainsFunc(old, func(m OldInstance) bool { return m.Warm() }) // nothing runs on these, so they are replaced
+	return settings.SurgeOnly && !warm && (len(attached) == 0 || len(old)-len(attached) >= surge)
+}
+
+func (p Policy) noteLeftToOwner(plan *Plan, want topology.Topology, instances []topology.Instance) {
+	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
+		old := p.outOfDate(group, instances)
+		if len(old) == 0 || !p.leavesToOwner(group, old, instances) {
+			continue
+		}
+		var ids []string
+		for _, m := range old {
+			ids = append(ids, m.ID)
+		}
+		plan.LeftToOwner += len(old)
+		plan.note(group.Ref(), "drainAndTerminate is false, so its outdated instances stay until you terminate them: "+printable.Some(ids, 5, ", "))
+	}
+}

@@ -23,6 +23,10 @@ type Plan struct {
 	ends bool
 	// relaxed are the groups whose rolls and repairs may do more from now on; see [Plan.Relax].
 	relaxed []topology.AutoScalingGroup
+	// ParallelGroups is how many worker groups may roll at once; zero is one.
+	ParallelGroups int
+	// LeftToOwner counts the outdated instances that stay because their groups have drainAndTerminate: false.
+	LeftToOwner int
 	// Notes tell what is nothing to change now, and good to know.
 	Notes []Note
 	// UpgradeStep is nil unless the way goes through several minor versions of Kubernetes; the plan is then of this

@@ -32,6 +32,10 @@ type RollingUpdate struct {
 	AllowDowntime bool `json:"allowDowntime,omitzero"`
 	// SnapshotMaxAge is how old a snapshot of etcd may be when a control-plane node goes. Zero is [DefaultSnapshotMaxAge].
 	SnapshotMaxAge time.Duration `json:"snapshotMaxAge,omitzero"`
+	// ParallelGroups is how many worker groups of the cluster may roll at once. Zero is one.
+	ParallelGroups int `json:"parallelGroups,omitzero"`
+	// IgnoreHealth names the workloads, instances, addons and checks of the cluster whose failure stops no rollout.
+	IgnoreHealth []string `json:"ignoreHealth,omitempty"`
 }
 
 // DefaultReadyWithin is how long kops waits for a cluster to validate (--validation-timeout).
@@ -48,7 +52,8 @@ func (u RollingUpdate) Relaxes(earlier RollingUpdate, size int) bool {
 	_, missed := earlier.Pace(size)
 	return u.AllowDowntime && !earlier.AllowDowntime || u.Unmanaged && !earlier.Unmanaged || earlier.SurgeOnly && !u.SurgeOnly ||
 		missing > missed || sooner(u.ForceAfter, earlier.ForceAfter) || sooner(u.MaxAge, earlier.MaxAge) ||
-		u.RecoveryLimit() != earlier.RecoveryLimit() ||
+		u.RecoveryLimit() != earlier.RecoveryLimit() || u.ParallelGroups > max(1, earlier.ParallelGroups) ||
+		slices.ContainsFunc(u.IgnoreHealth, func(id string) bool { return !slices.Contains(earlier.IgnoreHealth, id) }) ||
 		cmp.Or(u.SnapshotMaxAge, DefaultSnapshotMaxAge) > cmp.Or(earlier.SnapshotMaxAge, DefaultSnapshotMaxAge) ||
 		slices.ContainsFunc(u.RollAt, func(at time.Time) bool { return !slices.ContainsFunc(earlier.RollAt, at.Equal) })
 }

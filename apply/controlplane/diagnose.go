@@ -19,6 +19,7 @@ func (r *Run) FactsOf(group topology.AutoScalingGroup, live Group) repair.Group 
 		Ref: group.Ref(), Now: r.Now(), Limit: r.Rolling[group.Ref()].RecoveryLimit(), Digest: r.Digest, Marks: marks,
 		Made:    repair.Made{InstanceType: template.InstanceType, Image: template.Image, InstanceGroup: group.Tags[topology.TagGroup]},
 		Desired: live.Desired, Deleting: live.Deleting, Suspended: live.Suspended, Pinned: live.Pinned, Rolls: r.rolls(group, marks),
+		Health: r.Validator.Health(group.Ref()),
 	}
 }
 

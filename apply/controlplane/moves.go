@@ -112,6 +112,10 @@ func (p *replacement) deregister(ctx context.Context) error {
 }
 
 func (p *replacement) drain(ctx context.Context) (err error) {
+	if p.broken == nil {
+		// The node is out of service, and must reach a safe point whatever the store does. After an error no other follows.
+		_ = p.Validator.RecordDrain(ctx, p.mine.joined)
+	}
 	p.blocked, err = p.Nodes.Drain(ctx, p.mine.joined, p.Rolling[p.group.Ref()])
 	p.facts.Node.Drained, p.facts.Node.Left = true, p.blocked.Sentence()
 	return err

@@ -128,7 +128,7 @@ func (p *replacement) judge(s Status) {
 	verdict := s.MayGo(p.group.Ref())
 	p.result.Verdict = &verdict
 	p.facts.Open, p.facts.Closed = verdict.Answer == quorum.Proceed, verdict.Reason
-	if p.broken != nil && p.mine.recovered(p.broken.Marks.Halt.Set()) {
+	if p.broken != nil && p.mine.recovered(p.broken.Marks.Halt.Set()) && !p.broken.FailedValidation() {
 		p.facts.Open, p.facts.Closed = false, condition.Of(condition.NoLongerBroken)
 	}
 	p.facts.OtherBroken = s.otherBroken(p.group.Ref())
@@ -140,6 +140,10 @@ func (p *replacement) judge(s Status) {
 		return
 	}
 	p.facts.Leaving = p.facts.ID != "" && !p.mine.Leaving.IsZero()
+	if begins := p.facts.Open && p.facts.ID != "" && !p.facts.Leaving; begins && !p.facts.Unhealthy && !p.facts.Repair {
+		p.facts.Closed = p.Validator.MayReplace(p.group.Ref(), p.facts.ID, true)
+		p.facts.Open = p.facts.Closed.Code == ""
+	}
 	p.facts.Node = rollout.Node{
 		Asked: p.Nodes != nil, Error: s.silent, Ready: p.mine.joined.Ready,
 		Drained: p.facts.Node.Drained, Left: p.facts.Node.Left,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -23,6 +24,8 @@ type Run struct {
 	Leadership Leadership
 	// CheckPause is called before each new disruption. If it is nil, none starts.
 	CheckPause disruption.PauseCheck
+	// Validator compares nodes, pods and checks with the cluster before the rollout.
+	Validator Validator
 
 	// seen is the control plane before the first step, and changed that something was done since.
 	seen    *Status
@@ -53,6 +56,15 @@ type Input struct {
 	// ConfirmCommit returns a [*condition.WaitError] unless the manifests are known to be the newest. It is called before an
 	// irreversible step begins. Nil needs no confirmation.
 	ConfirmCommit func(context.Context) error
+}
+
+// A Validator knows what has got worse since the rollout began; see apply/validation.
+type Validator interface {
+	// MayReplace returns the zero condition if the replacement of a working instance may begin.
+	MayReplace(group topology.Ref, instance string, drains bool) condition.Condition
+	// RecordDrain is called before each step of a drain.
+	RecordDrain(ctx context.Context, node kube.Node) error
+	Health(group topology.Ref) repair.Health
 }
 
 // Writer is all that is changed in AWS from here. Nothing of it asks whether it may: that was done.

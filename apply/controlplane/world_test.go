@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
@@ -134,9 +135,10 @@ func (w *world) run(version string, change ...func(*Run)) *Run {
 		}
 	}
 	r := &Run{
-		Observer: Observer{Cluster: "c.example.com", Reader: w, Etcd: w, Nodes: w, Now: func() time.Time { return w.now }},
-		Input:    Input{Want: w.want, Have: w.want, Digest: "d", Marks: map[topology.Ref]topology.Tags{}},
-		Writer:   w, Leadership: w, CheckPause: func(context.Context) error { return nil },
+		Validator: noWorkloads{},
+		Observer:  Observer{Cluster: "c.example.com", Reader: w, Etcd: w, Nodes: w, Now: func() time.Time { return w.now }},
+		Input:     Input{Want: w.want, Have: w.want, Digest: "d", Marks: map[topology.Ref]topology.Tags{}},
+		Writer:    w, Leadership: w, CheckPause: func(context.Context) error { return nil },
 	}
 	for _, l := range letters {
 		s := w.sites[l]
@@ -356,3 +358,10 @@ func (w *world) BackUp(_ context.Context, of Member, _ Volume) error {
 	return w.do(func() { w.backups[of.Etcd] = w.now })
 }
 func (w *world) Prune(context.Context, Backups, string) error { return nil }
+
+// noWorkloads is the validator of a cluster whose pods are all healthy.
+type noWorkloads struct{}
+
+func (noWorkloads) MayReplace(topology.Ref, string, bool) (wait condition.Condition) { return wait }
+func (noWorkloads) RecordDrain(context.Context, kube.Node) error                     { return nil }
+func (noWorkloads) Health(topology.Ref) repair.Health                                { return repair.Health{} }

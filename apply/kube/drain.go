@@ -26,14 +26,18 @@ type Progress struct {
 	Leaving []string
 	// Blocked are pods that may not go now.
 	Blocked []Blocked
+	// Balancer names a load balancer that the instance must leave before any pod is evicted. The caller of Drain sets it.
+	Balancer string
 }
 
 // Empty reports that nothing is left that has to go.
-func (p Progress) Empty() bool { return len(p.Leaving)+len(p.Blocked) == 0 }
+func (p Progress) Empty() bool { return len(p.Leaving)+len(p.Blocked) == 0 && p.Balancer == "" }
 
 // Sentence says what a node waits for; it is empty if that is nothing.
 func (p Progress) Sentence() string {
 	switch {
+	case p.Balancer != "":
+		return "connections from " + p.Balancer + " are draining"
 	case len(p.Blocked) > 0:
 		return printable.Some(p.Blocked, 1, "; ")
 	case len(p.Leaving) > 1:
@@ -108,6 +112,9 @@ func (c Cluster) helper(ctx context.Context) *drain.Helper {
 	}
 }
 
+// Cordon is the first part of [Cluster.Drain]. It evicts nothing.
+func (c Cluster) Cordon(ctx context.Context, node Node) error { return c.mark(ctx, &node) }
+
 // mark writes what tells others that the node is going, unless it is written already. The time is
 // written once: it is when draining began.
 func (c Cluster) mark(ctx context.Context, node *Node) error {
@@ -118,7 +125,10 @@ func (c Cluster) mark(ctx context.Context, node *Node) error {
 		node.Draining = c.now().UTC().Truncate(time.Second)
 	}
 	annotations := map[string]any{drainingSince: node.Draining.Format(time.RFC3339), scaleDownDisabled: "true"}
-	if err := c.patch(ctx, node.Name, annotations, "", true); err != nil {
+	if node.preset != "" {
+		annotations[drainingPreset] = node.preset
+	}
+	if err := c.patch(ctx, *node, annotations, "", true); err != nil {
 		return fmt.Errorf("cordon node %s: %w", node.Name, err)
 	}
 	node.Schedulable = false
@@ -131,7 +141,7 @@ func (c Cluster) SetAside(ctx context.Context, node Node) error {
 	return c.giveBack(ctx, node, c.now().UTC().Format(time.RFC3339))
 }
 
-// Release takes back what [Cluster.Drain] wrote on a node that is to stay, even if a user had written the same before.
+// Release takes back what [Cluster.Drain] wrote on a node that is to stay. A cordon that was there before the drain stays.
 func (c Cluster) Release(ctx context.Context, node Node) error {
 	if node.Draining.IsZero() && !node.SetAside {
 		return nil // a cordon that Quorate did not set stays
@@ -140,26 +150,30 @@ func (c Cluster) Release(ctx context.Context, node Node) error {
 }
 
 func (c Cluster) giveBack(ctx context.Context, node Node, setAside any) error {
-	annotations := map[string]any{drainingSince: nil, scaleDownDisabled: nil, drainingSetAside: setAside}
-	if err := c.patch(ctx, node.Name, annotations, nil, false); err != nil {
+	annotations := map[string]any{drainingSince: nil, drainingPreset: nil, drainingSetAside: setAside}
+	if !node.hadBeforeDrain(scaleDownDisabled) {
+		annotations[scaleDownDisabled] = nil
+	}
+	if err := c.patch(ctx, node, annotations, nil, node.hadBeforeDrain(unschedulable)); err != nil {
 		return fmt.Errorf("uncordon node %s: %w", node.Name, err)
 	}
 	return nil
 }
 
-func (c Cluster) patch(ctx context.Context, name string, annotations map[string]any, excluded any, cordoned bool) error {
+func (c Cluster) patch(ctx context.Context, node Node, annotations map[string]any, excluded any, cordoned bool) error {
+	labels := map[string]any{}
+	if !node.hadBeforeDrain(corev1.LabelNodeExcludeBalancers) {
+		labels[corev1.LabelNodeExcludeBalancers] = excluded
+	}
 	body, err := json.Marshal(map[string]any{
-		"metadata": map[string]any{
-			"annotations": annotations,
-			"labels":      map[string]any{corev1.LabelNodeExcludeBalancers: excluded},
-		},
-		"spec": map[string]any{"unschedulable": cordoned},
+		"metadata": map[string]any{"annotations": annotations, "labels": labels},
+		"spec":     map[string]any{"unschedulable": cordoned},
 	})
 	if err != nil {
 		return err
 	}
-	return c.change(ctx, "the change of node "+name, func(ctx context.Context) error {
-		_, err := c.api.CoreV1().Nodes().Patch(ctx, name, types.MergePatchType, body, metav1.PatchOptions{})
+	return c.change(ctx, "the change of node "+node.Name, func(ctx context.Context) error {
+		_, err := c.api.CoreV1().Nodes().Patch(ctx, node.Name, types.MergePatchType, body, metav1.PatchOptions{})
 		return err
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http/httptrace"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -64,7 +65,7 @@ type Node struct {
 	Name string
 	// Instance is the EC2 instance id, the last part of the node's provider id.
 	Instance string
-	// Ready is true only if the kubelet says so; a kubelet that fell silent is not ready.
+	// Ready is true only if the kubelet says so, and the node's network is not reported as unavailable.
 	Ready bool
 	// Since is when it became ready, or stopped being so; zero if its kubelet never reported.
 	Since time.Time
@@ -80,12 +81,18 @@ type Node struct {
 	SetAside bool
 	// Marked asks for replacement, by kops's annotation.
 	Marked bool
+	// Tainted is set while the node has the taint of [Cluster.SetTaint].
+	Tainted bool
+
+	// preset lists the parts of a cordon that others had set before the drain, separated by commas.
+	preset string
 }
 
-// annotations of nodes. The first two are ours; the next is the cluster autoscaler's; the last is kops's.
+// annotations of nodes. The first three are ours; the next is the cluster autoscaler's; the last is kops's.
 const (
 	drainingSince     = "quorate.dev/draining-since"
 	drainingSetAside  = "quorate.dev/drain-set-aside"
+	drainingPreset    = "quorate.dev/set-before-drain"
 	scaleDownDisabled = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
 	needsUpdate       = "kops.k8s.io/needs-update"
 )
@@ -131,10 +138,43 @@ func nodeOf(n corev1.Node) Node {
 			node.Reason, node.Since = notReady(condition), condition.LastTransitionTime.Time
 		}
 	}
+	if node.Ready && slices.ContainsFunc(n.Status.Conditions, isNetworkUnavailable) {
+		node.Ready, node.Reason = false, "its network is unavailable"
+	}
+	node.Tainted = slices.ContainsFunc(n.Spec.Taints, isUpdateTaint)
 	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSince])
 	node.SetAside = n.Annotations[drainingSetAside] != ""
 	_, node.Marked = n.Annotations[needsUpdate]
+	if node.preset = n.Annotations[drainingPreset]; node.Draining.IsZero() {
+		node.preset = cordonParts(n)
+	}
 	return node
+}
+
+func isNetworkUnavailable(c corev1.NodeCondition) bool {
+	return c.Type == corev1.NodeNetworkUnavailable && c.Status == corev1.ConditionTrue
+}
+
+// unschedulable names the part of a cordon that is in the node's spec. The other two are named by their keys.
+const unschedulable = "unschedulable"
+
+// cordonParts lists the parts of a cordon that the node has.
+func cordonParts(n corev1.Node) string {
+	var parts []string
+	if n.Spec.Unschedulable {
+		parts = append(parts, unschedulable)
+	}
+	if _, set := n.Labels[corev1.LabelNodeExcludeBalancers]; set {
+		parts = append(parts, corev1.LabelNodeExcludeBalancers)
+	}
+	if n.Annotations[scaleDownDisabled] == "true" {
+		parts = append(parts, scaleDownDisabled)
+	}
+	return strings.Join(parts, ",")
+}
+
+func (n Node) hadBeforeDrain(part string) bool {
+	return slices.Contains(strings.Split(n.preset, ","), part)
 }
 
 func notReady(c corev1.NodeCondition) string {

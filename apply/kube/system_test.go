@@ -2,6 +2,7 @@ package kube_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/sim/kubetest"
@@ -40,20 +42,24 @@ func TestKubernetesTellsHowItsOwnPodsAre(t *testing.T) {
 	})
 	cluster := kube.New(k8s.Client, nil)
 	var got kube.System
-	k8s.Await(t, "all but one of the pods run", func(ctx context.Context) (bool, error) {
+	find := func(name string) kube.Pod {
+		return got.Pods[slices.IndexFunc(got.Pods, func(p kube.Pod) bool { return p.Name == "kube-system/"+name })]
+	}
+	k8s.Await(t, "the pods run or are found to have no node", func(ctx context.Context) (bool, error) {
 		var err error
 		got, err = cluster.System(ctx)
-		return err == nil && len(got.Unhealthy) == 1 && got.Unhealthy[0].Reason != "it is pending", err
+		return err == nil && find("coredns").Ready && find("kube-apiserver-one").Ready && find("homeless").Problem != "is pending", err
 	})
-	if diff := cmp.Diff(map[string][]string{"one": kube.Components[:2]}, got.Static); diff != "" {
-		t.Errorf("static pods (-want +got):\n%s", diff)
+	want := kube.Pod{Name: "kube-system/kube-apiserver-one", Node: "one", Workload: "kube-system/Pod/kube-apiserver-one", Component: "kube-apiserver", Critical: true, Ready: true}
+	if diff := cmp.Diff(want, find("kube-apiserver-one")); diff != "" {
+		t.Errorf("pod (-want +got):\n%s", diff)
 	}
-	if !strings.HasPrefix(got.Version, "v") || got.Critical != 4 { // built from source, it does not know which
-		t.Errorf("version %s, %d critical pods", got.Version, got.Critical)
+	if !strings.HasPrefix(got.Version, "v") || find("indifferent").Critical { // built from source, it does not know which
+		t.Errorf("version %s, pods %+v", got.Version, got.Pods)
 	}
-	const why = "it is pending: 0/1 nodes are available: 1 node(s) didn't match Pod's node affinity/selector."
-	if s := got.Unhealthy[0]; s.Pod != "kube-system/homeless" || !strings.HasPrefix(s.Reason, why) {
-		t.Errorf("unhealthy: %+v", got.Unhealthy)
+	const why = "is pending: 0/1 nodes are available: 1 node(s) didn't match Pod's node affinity/selector."
+	if p := find("homeless"); !strings.HasPrefix(p.Problem, why) {
+		t.Errorf("unscheduled: %+v", p)
 	}
 
 	coredns, err := pods.Get(t.Context(), "coredns", metav1.GetOptions{})
@@ -61,14 +67,51 @@ func TestKubernetesTellsHowItsOwnPodsAre(t *testing.T) {
 		t.Fatal(err)
 	}
 	coredns.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionFalse}}
-	coredns.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "main", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}}}
+	coredns.Status.ContainerStatuses = []corev1.ContainerStatus{{
+		Name: "main", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}},
+		RestartCount: 4, LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{FinishedAt: metav1.Now()}},
+	}}
 	if _, err := pods.UpdateStatus(t.Context(), coredns, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if got, err = cluster.System(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Contains(got.Unhealthy, kube.UnhealthyPod{Pod: "kube-system/coredns", Node: "one", Reason: "it is not ready: main (CrashLoopBackOff)"}) {
-		t.Errorf("unhealthy: %+v", got.Unhealthy)
+	if p := find("coredns"); p.Problem != "is not ready: main (CrashLoopBackOff)" || p.State != "CrashLoopBackOff" || !p.Restarting {
+		t.Errorf("crashing: %+v", p)
+	}
+}
+
+func TestKubernetesKeepsAUsersCordonAndTaints(t *testing.T) {
+	k8s := kubetest.Start(t)
+	k8s.Join(t, "one", "us-east-1a", "i-1", map[string]string{corev1.LabelNodeExcludeBalancers: "true"})
+	nodes, cluster := k8s.Client.CoreV1().Nodes(), kube.New(k8s.Client, nil)
+	before, err := nodes.Patch(t.Context(), "one", types.MergePatchType, []byte(`{"spec":{"unschedulable":true,"taints":[{"key":"gpu","effect":"NoSchedule"}]}}`), metav1.PatchOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	step := func(change func(kube.Node) error) kube.Node {
+		t.Helper()
+		all, err := cluster.Nodes(t.Context())
+		if err = errors.Join(err, change(all["i-1"])); err != nil {
+			t.Fatal(err)
+		}
+		if all, err = cluster.Nodes(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		return all["i-1"]
+	}
+	step(func(n kube.Node) error { return cluster.SetTaint(t.Context(), n, true) })
+	if n := step(func(n kube.Node) error { return cluster.Cordon(t.Context(), n) }); !n.Tainted || n.Draining.IsZero() {
+		t.Errorf("the node is not tainted and draining: %+v", n)
+	}
+	step(func(n kube.Node) error { return cluster.Release(t.Context(), n) })
+	step(func(n kube.Node) error { return cluster.SetTaint(t.Context(), n, false) })
+	after, err := nodes.Get(t.Context(), "one", metav1.GetOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff([]any{before.Spec, before.Labels, before.Annotations}, []any{after.Spec, after.Labels, after.Annotations}); diff != "" {
+		t.Errorf("the node (-before +after):\n%s", diff)
 	}
 }

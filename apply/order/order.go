@@ -6,7 +6,7 @@
 //   - Instances come after everything around them. What is attached to an Auto Scaling group comes after the group, and
 //     before any instance is replaced.
 //   - Control-plane zones stand one behind the other. So a reviewer sees on the pull request what the gate asks again
-//     at run time. Workers follow, and with them the files from which Karpenter makes its nodes.
+//     at run time. Worker groups follow, one at a time unless the cluster allows more, and with them the files from which Karpenter makes its nodes.
 //   - Added worker capacity and empty groups do not wait for the control plane; see [Step.Early].
 //   - Removals come last, in the opposite order.
 //
@@ -63,7 +63,7 @@ func Steps(plan diff.Plan, now Status) []Step {
 	steps = append(steps, behind(in.groups, steps, "instances start only when everything around them is in place")...)
 	steps = append(steps, byNeed(in.attached, steps)...)
 	// Instances need not wait for names: a broken one may be what a name waits for.
-	steps = slices.Concat(steps, moving(in.moves, steps), rolling(in.rolls, steps, now))
+	steps = slices.Concat(steps, moving(in.moves, steps), rolling(in.rolls, steps, now, max(1, plan.ParallelGroups)))
 	steps = append(steps, behind(in.late, steps, "instances that do not know of the hook would wait at it in vain")...)
 	steps = append(steps, behind(in.checks, steps, "old instances may fail the new health check")...)
 	for i, s := range steps {

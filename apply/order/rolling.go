@@ -10,16 +10,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Status is what is known of the control plane when its instances are put in order, by
+// A Status is what is known of the groups when their instances are put in order, by
 // Auto Scaling group. A group that is missing is one of which nothing is known.
 type Status map[topology.Ref]Node
 
-// A Node is the instance of one control-plane group.
+// A Node is the instance of one control-plane group. Of any other group, only Begun and Unfinished are read.
 type Node struct {
 	// Unhealthy says what it lacks; empty if it does its work.
 	Unhealthy string
 	// Begun instances are out of service already, to be replaced.
 	Begun bool
+	// Unfinished is set from the start of a group's roll until its new instances have been validated.
+	Unfinished bool
 	// Leads are the etcd clusters whose leader it carries, sorted.
 	Leads []string
 }
@@ -33,10 +35,12 @@ func (m Node) turn() int {
 		return 0
 	case m.Begun:
 		return 1
-	case len(m.Leads) == 0:
+	case m.Unfinished:
 		return 2
+	case len(m.Leads) == 0:
+		return 3
 	}
-	return 3
+	return 4
 }
 
 // because says why a control-plane node stands where it stands; empty if only its zone decided.
@@ -44,7 +48,7 @@ func (m Node) because() string {
 	switch {
 	case m.Unhealthy != "":
 		return "it is unhealthy: " + m.Unhealthy
-	case m.Begun:
+	case m.Begun, m.Unfinished:
 		return "its replacement has begun"
 	case len(m.Leads) > 0:
 		return "it leads etcd " + strings.Join(m.Leads, " and ")
@@ -65,7 +69,7 @@ var followers = map[topology.Role]string{
 
 // rolling chains the control-plane groups, and puts the other groups behind the last of
 // them, role by role.
-func rolling(rolls []diff.Change, earlier []Step, now Status) []Step {
+func rolling(rolls []diff.Change, earlier []Step, now Status, parallel int) []Step {
 	byRole := map[topology.Role][]diff.Change{}
 	for _, c := range rolls {
 		role := cmp.Or(roleOf(c), topology.Worker) // the role of its instances may be unknown, or they are Karpenter's
@@ -81,11 +85,29 @@ func rolling(rolls []diff.Change, earlier []Step, now Status) []Step {
 		if len(steps) > 0 {
 			why = followers[role] + " follow " + before
 		}
-		next := behind(byRole[role], earlier, why)
+		slices.SortStableFunc(byRole[role], func(a, b diff.Change) int { return cmp.Compare(now[a.Ref].turn(), now[b.Ref].turn()) })
+		next := inLanes(behind(byRole[role], earlier, why), parallel)
 		if len(next) > 0 {
 			earlier, before = next, followers[role]
 		}
 		steps = append(steps, next...)
+	}
+	return steps
+}
+
+// inLanes lets so many steps run at once: each further one stands behind one of those before it.
+func inLanes(steps []Step, lanes int) []Step {
+	limit := "one group at a time"
+	if lanes > 1 {
+		limit = fmt.Sprintf("%d groups at a time (quorate.dev/parallel-groups)", lanes)
+	}
+	for i := 1; i < len(steps); i++ {
+		if s := &steps[i]; i < lanes {
+			s.Why = fmt.Sprintf("%s: in parallel with %s, after its first new node has passed", limit, steps[0].Change.Ref)
+		} else {
+			before := steps[i-lanes].Change.Ref
+			s.After, s.Why = []topology.Ref{before}, fmt.Sprintf("%s: it comes after %s", limit, before)
+		}
 	}
 	return steps
 }

@@ -76,15 +76,32 @@ func TestRolesFollowEachOther(t *testing.T) {
 	if got, want := rolled(steps), []string{master("a").Name, "api", "nodes-1", "nodes-2", "bastions"}; !slices.Equal(got, want) {
 		t.Fatalf("%v, want %v", got, want)
 	}
-	for i, after := range [][]topology.Ref{nil, {master("a").Ref()}, {api.Ref()}, {api.Ref()}, {one.Ref(), two.Ref()}} {
+	for i, after := range [][]topology.Ref{nil, {master("a").Ref()}, {api.Ref()}, {one.Ref()}, {two.Ref()}} {
 		if !slices.Equal(steps[i].After, after) {
 			t.Errorf("%s comes after %v, want %v", steps[i].Change.Ref, steps[i].After, after)
 		}
 	}
-	for i, why := range []string{"nothing has to change first", "API servers follow the control plane", "workers follow API servers", "workers follow API servers", "bastions follow workers"} {
+	for i, why := range []string{"nothing has to change first", "API servers follow the control plane", "workers follow API servers", "one group at a time: it comes after autoscaling-group/nodes-1", "bastions follow workers"} {
 		if steps[i].Why != why {
 			t.Errorf("%s: %q, want %q", steps[i].Change.Ref, steps[i].Why, why)
 		}
+	}
+}
+
+func TestWorkerGroupsShareTheBudgetAndAGroupThatHasBegunStaysFirst(t *testing.T) {
+	plan := diff.Plan{ParallelGroups: 2}
+	for _, name := range []string{"a", "b", "c", "d"} {
+		plan.Changes = append(plan.Changes, change(diff.Roll, topology.AutoScalingGroup{Name: name, Role: topology.Worker}))
+	}
+	var got []string
+	for _, s := range Steps(plan, Status{plan.Changes[2].Ref: {Unfinished: true}}) {
+		got = append(got, s.Change.Ref.Name)
+		for _, ref := range s.After {
+			got[len(got)-1] += " after " + ref.Name
+		}
+	}
+	if want := []string{"c", "a", "b after c", "d after a"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
 	}
 }
 

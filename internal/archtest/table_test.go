@@ -35,7 +35,7 @@ var table = map[string]row{
 	},
 
 	"apply": {
-		[]string{"apply/controlplane/...", "apply/disruption", "apply/kube", "apply/order", "apply/pace", "condition", "diff", "internal/awsapi", "internal/kopskeys", "internal/printable", "topology"},
+		[]string{"apply/controlplane/...", "apply/disruption", "apply/kube", "apply/order", "apply/pace", "apply/validation", "condition", "diff", "internal/awsapi", "internal/kopskeys", "internal/printable", "topology"},
 		"apply runs a plan, so it reads diff; every other stage stays unknown to it. Of the keysets that it writes it publishes the half that is no secret",
 	},
 	"apply/controlplane": {
@@ -46,6 +46,7 @@ var table = map[string]row{
 	"apply/kube":                 {[]string{"condition", "internal/printable", "topology"}, "it knows Kubernetes and no AWS: which instance a node is, is all that they share"},
 	"apply/disruption":           {[]string{"condition", "diff", "internal/awsapi", "topology"}, "it classifies changes and issues permits; the checks behind a permit are its callers'"},
 	"apply/order":                {[]string{"apply/disruption", "diff", "internal/printable", "topology"}, pureStage},
+	"apply/validation":           {[]string{"apply/kube", "condition", "internal/printable", "topology"}, pureStage},
 	"apply/pace":                 {[]string{"condition", "topology"}, pureStage},
 	"apply/controlplane/repair":  {[]string{"condition", "internal/printable", "topology"}, pureStage},
 	"apply/controlplane/rollout": {[]string{"condition"}, pureStage},
@@ -57,7 +58,7 @@ var table = map[string]row{
 	},
 	"sync/access": {
 		[]string{
-			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/kube", "checkup", "condition", "desired", "desired/rendering", "explain",
+			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/rendering", "explain",
 			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "preflight", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
@@ -73,7 +74,7 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/disruption", "apply/kube", "apply/order", "condition", "desired", "desired/rendering", "diff", "internal/prices", "internal/printable",
+			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/disruption", "apply/kube", "apply/order", "condition", "desired", "desired/rendering", "diff", "internal/prices", "internal/printable",
 			"preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
@@ -131,7 +132,7 @@ var table = map[string]row{
 
 	"checkup": {
 		[]string{
-			"actual", "actual/vitals", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/kube", "apply/order",
+			"actual", "actual/vitals", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/kube", "apply/order", "apply/validation",
 			"condition", "desired", "diff", "internal/printable", "sync/reconcile", "topology",
 		},
 		"it judges facts of all stages in one place; who asks for them is handed in",

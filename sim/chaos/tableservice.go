@@ -207,6 +207,28 @@ func (t *table) Drain(_ context.Context, node kube.Node, _ topology.RollingUpdat
 	return kube.Progress{}, nil
 }
 
+// Cordon is all that Drain does here.
+func (t *table) Cordon(ctx context.Context, node kube.Node) error {
+	_, err := t.Drain(ctx, node, topology.RollingUpdate{})
+	return err
+}
+
+// SetTaint has no effect: nothing is scheduled.
+func (t *table) SetTaint(context.Context, kube.Node, bool) error { return nil }
+
+// Pods are the static ones of a control-plane node, on every node.
+func (t *table) Pods(context.Context) (pods []kube.Pod, _ error) {
+	for id := range t.observed() {
+		for _, component := range kube.Components {
+			pods = append(pods, kube.Pod{Node: id, Component: component, Ready: true})
+		}
+	}
+	return pods, nil
+}
+
+// InstalledAddons are none: models have no state store.
+func (t *table) InstalledAddons(context.Context) (map[string]string, error) { return nil, nil }
+
 // SetAside and Release give a node back to the scheduler.
 func (t *table) SetAside(ctx context.Context, node kube.Node) error { return t.Release(ctx, node) }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/checkup"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -77,7 +78,7 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 	}
 	c.lease.Store(held)
 	return apply.New(apply.Config{
-		Clients: c.writer, Cluster: cluster.Name, Commit: commit, Etcd: p.etcd(c), Nodes: c.nodes, Keys: keys, Now: p.cfg.Environment.Now,
+		Clients: c.writer, Cluster: cluster.Name, Commit: commit, Etcd: p.etcd(c), Nodes: c.nodes, Records: records{p, cluster}, Keys: keys, Now: p.cfg.Environment.Now,
 		CheckPause: func(ctx context.Context) error { return p.checkPause(ctx, cluster) },
 	}), nil
 }
@@ -85,6 +86,34 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 // keyMaker is kops for instances that boot from the state store; [bootfiles.Furnisher] is one.
 type keyMaker interface {
 	Keys(desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error)
+}
+
+// rolloutDocument is the record of the latest rollout, in the cluster's folder of Quorate's state.
+const rolloutDocument = "rollout.json"
+
+// records is [apply.Records].
+type records struct {
+	provider *Provider
+	cluster  desired.Cluster
+}
+
+func (r records) Load(ctx context.Context) (record validation.Record, err error) {
+	store, err := r.provider.ClusterStore(ctx, r.cluster)
+	if err == nil {
+		record, _, err = state.Get[validation.Record](ctx, store, rolloutDocument)
+	}
+	return record, err
+}
+
+func (r records) Save(ctx context.Context, record validation.Record) error {
+	store, err := r.provider.ClusterStore(ctx, r.cluster)
+	if err != nil {
+		return err
+	}
+	return state.Update(ctx, store, rolloutDocument, func(stored *validation.Record) error {
+		*stored = record // only the holder of the lease writes it
+		return nil
+	})
 }
 
 // checkPause is [apply.Config.CheckPause].
@@ -135,7 +164,7 @@ func (p *Provider) etcd(c connection) apply.Etcd {
 
 // watcher observes the control plane, and can change nothing.
 func (p *Provider) watcher(c connection, cluster desired.Cluster) apply.Watcher {
-	return apply.NewWatcher(apply.WatchConfig{Clients: c.reader, Cluster: cluster.Name, Etcd: p.etcd(c), Nodes: c.nodes, Rolling: cluster.Rolling, Now: p.cfg.Environment.Now})
+	return apply.NewWatcher(apply.WatchConfig{Clients: c.reader, Cluster: cluster.Name, Etcd: p.etcd(c), Nodes: c.nodes, Records: records{p, cluster}, Rolling: cluster.Rolling, Now: p.cfg.Environment.Now})
 }
 
 // Sources are what check, status and explain read. None of them can change anything.

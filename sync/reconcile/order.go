@@ -3,10 +3,13 @@ package reconcile
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -15,14 +18,14 @@ type Status func(ctx context.Context, c desired.Cluster, ids topology.Bindings) 
 
 // order puts the steps of a plan in their order. Only a plan that can disrupt control-plane nodes costs a check of them:
 // any other has the same order whatever they are like.
-func (p Planner) order(ctx context.Context, planned *Planned) {
+func (p Planner) order(ctx context.Context, planned *Planned, known nodes) {
 	controlPlane := 0
 	for _, c := range planned.Plan.Changes {
 		if order.NeedsStatus(c) {
 			controlPlane++
 		}
 	}
-	var now order.Status
+	now := order.Status{}
 	if controlPlane > 0 {
 		seen, doubt := p.status(ctx, *planned)
 		if doubt == "" {
@@ -30,6 +33,15 @@ func (p Planner) order(ctx context.Context, planned *Planned) {
 		} else if controlPlane > 1 {
 			planned.Warnings = append(planned.Warnings, "control-plane nodes are ordered by zone, and not unhealthy ones first and leaders last: "+doubt)
 		}
+	}
+	// A group that is half-way stays first, whatever else a later commit adds.
+	for _, c := range planned.Plan.Changes {
+		place := now[c.Ref]
+		place.Unfinished = repair.Read(planned.State.Facts.Marks[c.Ref], "").From.Set()
+		place.Begun = place.Begun || slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool {
+			return m.Role != topology.ControlPlane && (!m.Detached.IsZero() || !known.known[m.ID].Draining.IsZero())
+		})
+		now[c.Ref] = place
 	}
 	planned.Steps = order.Steps(planned.Plan, now)
 }

@@ -139,7 +139,7 @@ func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned
 	if err := p.preflight(ctx, planned); err != nil {
 		return err
 	}
-	p.order(ctx, planned)
+	p.order(ctx, planned, known)
 	planned.Rollout = rollout(*planned)
 	if len(p.Prices.Regions) > 0 {
 		planned.Cost = p.Prices.Compare(c.Region, planned.leadsTo(), planned.State.Topology, kept(planned.Plan), planned.State.Instances)

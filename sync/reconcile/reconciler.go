@@ -206,7 +206,7 @@ func onlyPlanned(p Planned) *promotion.Decision {
 func (p Planned) Input(c desired.Cluster) apply.Input {
 	return apply.Input{
 		Plan: p.Plan, Steps: p.Steps, Want: p.Cluster.Topology, Have: p.State.Topology,
-		Bindings: p.State.Bindings, Instances: p.State.Instances, Rolling: p.Cluster.Rolling, Approved: p.accepted.Rolling,
+		Bindings: p.State.Bindings, Instances: p.State.Instances, Desired: p.State.Facts.Desired, Rolling: p.Cluster.Rolling, Approved: p.accepted.Rolling,
 		Marks: p.State.Facts.Marks, Status: p.Status, Observed: p.At, Digest: c.Digest, Paused: p.pause(),
 	}
 }

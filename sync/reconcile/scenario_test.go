@@ -302,6 +302,33 @@ func (g *sim) Drain(_ context.Context, node kube.Node, pace topology.RollingUpda
 	return kube.Progress{}, nil
 }
 
+func (g *sim) Cordon(ctx context.Context, node kube.Node) error {
+	_, err := g.Drain(ctx, node, topology.RollingUpdate{})
+	return err
+}
+
+// SetTaint has no effect: nothing is scheduled.
+func (g *sim) SetTaint(context.Context, kube.Node, bool) error { return nil }
+
+// Pods are the static ones of a control-plane node, on every node, and those of the test.
+func (g *sim) Pods(context.Context) (pods []kube.Pod, _ error) {
+	g.mu.Lock()
+	ids := slices.Sorted(maps.Keys(g.booted))
+	g.mu.Unlock()
+	for _, id := range ids {
+		for _, component := range kube.Components {
+			pods = append(pods, kube.Pod{Node: id, Component: component, Ready: true})
+		}
+	}
+	if g.pods != nil {
+		pods = append(pods, g.pods()...)
+	}
+	return pods, nil
+}
+
+// InstalledAddons are none: the instances boot from no state store.
+func (g *sim) InstalledAddons(context.Context) (map[string]string, error) { return nil, nil }
+
 // SetAside and Release give a node back to the scheduler.
 func (g *sim) SetAside(ctx context.Context, node kube.Node) error { return g.Release(ctx, node) }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/simnet"
 	"github.com/quorate/quorate/topology"
@@ -32,6 +33,8 @@ type sim struct {
 	software time.Duration
 	// join, if set, is how instances that are no bastions join Kubernetes; die is called when they end.
 	join func(host awssim.Guest, role topology.Role) (die func())
+	// pods, if set, lists the workloads.
+	pods func() []kube.Pod
 
 	mu       gosync.Mutex
 	held     chan struct{}         // if set, instances that boot come no further until it is closed

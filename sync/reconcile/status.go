@@ -47,7 +47,22 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 	case state == apply.Waiting, r.deletionPaused():
 		return commitstatus.Pending, r.waiting(waited)
 	}
-	return r.Planned.done()
+	state, text := r.Planned.done()
+	if state == commitstatus.Success {
+		text += r.caveats()
+	}
+	return state, text
+}
+
+// caveats are what a success does not cover.
+func (r Result) caveats() (text string) {
+	if n := r.Planned.Plan.LeftToOwner; n > 0 {
+		text += "; " + printable.Count(n, "outdated instance") + " left to you (drainAndTerminate: false)"
+	}
+	if warnings := r.Report.Health.Warnings; len(warnings) > 0 {
+		text += "; was already failing: " + printable.Some(warnings, 1, ", ")
+	}
+	return text
 }
 
 // done is the status of a plan of which every step was carried out.

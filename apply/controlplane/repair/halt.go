@@ -46,12 +46,15 @@ func (n Node) stepsBack() Advice {
 		return n.Group.stepBack(n.Zone)
 	}
 	instance := n.instance()
-	if len(n.Instances) != 1 || instance.Version == n.Pinned || len(n.Missing) == 0 || !Failing(n.Witnesses) {
+	if len(n.Instances) != 1 || instance.Version == n.Pinned || !n.FailedValidation() && (len(n.Missing) == 0 || !Failing(n.Witnesses)) {
 		return Advice{}
 	}
 	reason := condition.Of(condition.InstanceStepsBack, "story", n.Group.story(n.Zone), "instance", instance.ID, "group", n.Ref, "version", n.Pinned)
 	return Advice{Verb: End, Instance: instance.ID, Reason: reason.Begun(n.Marks.Halt.At)}
 }
+
+// FailedValidation reports that the group has halted because of nodes, pods or checks, and that its new instances must go.
+func (g Group) FailedValidation() bool { return g.Marks.Halt.Set() && g.Health.RollsBack }
 
 func (g Group) stepBack(where string) Advice {
 	reason := condition.Of(condition.GroupStepsBack, "story", g.story(where), "group", g.Ref, "version", g.Marks.Halt.Good)
@@ -94,7 +97,12 @@ func (g Group) haltAdvice(where, state string) Advice {
 	return Advice{Verb: Wait, Reason: g.withFixForward(reason).Begun(g.Marks.Halt.At)}
 }
 
-func (g Group) story(where string) string {
+// story says why the roll halted. A commit status has room only for the cause.
+func (g Group) story(where string) any {
 	h := g.Marks.Halt
-	return fmt.Sprintf("halted: %s did not recover within %s with template version %s%s", where, printable.Duration(g.limit()), h.Version, g.image(h.Image))
+	story := fmt.Sprintf("halted: %s did not recover within %s with template version %s%s", where, printable.Duration(g.limit()), h.Version, g.image(h.Image))
+	if cause := g.Health.HaltCause; cause.Whole != "" {
+		return condition.Long{Whole: story + ": " + cause.Whole, Short: "halted: " + cause.Short}
+	}
+	return story
 }

@@ -30,7 +30,22 @@ type Group struct {
 	// Launch is checked only when instances are missing.
 	Launch Launch
 	// Rolls reports that a roll that may go on is about to replace its instances anyway.
-	Rolls bool
+	Rolls  bool
+	Health Health
+}
+
+// Health is what nodes, pods and checks say of a group's roll. The zero value is that of a cluster without access to Kubernetes.
+type Health struct {
+	// Unproven is set until the roll has been validated.
+	Unproven bool
+	// Overdue is a problem that has outlasted its limit, and began at Since. Instance is the new one that has it; empty for the
+	// problem of a workload or a check.
+	Overdue, Instance string
+	Since             time.Time
+	// HaltCause is the problem that halted the roll, if one did. RollsBack is set unless it was that of an instance which has
+	// recovered since.
+	HaltCause condition.Long
+	RollsBack bool
 }
 
 // A Node is a control-plane group, and all that is known of it.
@@ -138,7 +153,10 @@ func (n Node) back() Advice {
 	if n.Marks.Halt.Set() {
 		return n.halted()
 	}
-	begun := n.Marks.From.Set() && n.instance().Version != n.Pinned
+	if halt := n.harmful(); !halt.Nothing() {
+		return halt
+	}
+	begun := n.Marks.From.Set() && (n.instance().Version != n.Pinned || n.Health.Unproven)
 	if len(n.Marks.Old) > 0 && !begun && !n.Rolls {
 		return Advice{Verb: Forget}
 	}
@@ -235,9 +253,18 @@ func (n Node) away(instance Instance) condition.Condition {
 func (n Node) badTemplate() Advice {
 	instance := n.instance()
 	if !n.unproven() || instance.Version != n.Pinned || !Failing(n.Witnesses) {
-		return Advice{}
+		return n.harmful()
 	}
 	return n.halt(instance, n.Zone, instance.Launched, n.Missing[0].String())
+}
+
+// harmful halts on the evidence of Kubernetes alone. etcd can be healthy on a node whose controller manager crashes.
+func (n Node) harmful() Advice {
+	instance := n.instance()
+	if !n.unproven() || instance.Version != n.Pinned || n.Health.Overdue == "" || n.Rolls {
+		return Advice{}
+	}
+	return n.halt(instance, n.Zone, n.Health.Since, n.Health.Overdue)
 }
 
 func (n Node) hangs() Advice {

@@ -15,6 +15,8 @@ type Workers struct {
 	Needed int
 	// Judged reports that the whole control plane works: without it, no worker can join.
 	Judged bool
+	// LeftToOwner reports that Quorate does not terminate the group's old instances: drainAndTerminate is false.
+	LeftToOwner bool
 }
 
 // A Worker is one instance of such a group, or one that it detached.
@@ -31,6 +33,7 @@ type Worker struct {
 	Why      string
 	Detached bool
 	Leaving  bool
+	Draining bool
 	// Witnesses other than its node are heard only if it is a [Workers.Suspect].
 	Witnesses []Witness
 }
@@ -65,6 +68,9 @@ func (w Workers) halted() Advice {
 		return w.stepBack(w.where())
 	}
 	strayed := func(m Worker) bool { return !m.Leaving && (!m.New || m.Detached) }
+	if w.Health.Instance != "" && !slices.ContainsFunc(w.Instances, func(m Worker) bool { return strayed(m) && m.Draining }) {
+		return w.haltAdvice(w.where(), "new instances of version "+h.Good+" are not healthy either, so no more are replaced: "+w.Health.Overdue)
+	}
 	if slices.ContainsFunc(w.Instances, strayed) {
 		reason := condition.Of(condition.WorkersStepBack, "story", w.story(w.where()), "version", h.Good)
 		return Advice{Verb: Return, Reason: reason.Begun(h.At)}
@@ -73,10 +79,13 @@ func (w Workers) halted() Advice {
 }
 
 func (w Workers) fails() Advice {
-	if w.Launch.Failure == "" || len(w.attached()) >= max(w.Desired, 1) || w.unproven() && w.proves() {
+	if w.Launch.Failure == "" || len(w.attached()) >= max(w.Desired, 1) {
 		return Advice{}
 	}
-	if !w.Judged { // during an outage, failed launches say nothing about a new template
+	if w.unproven() && w.proves() && !w.canary().Nothing() {
+		return Advice{}
+	}
+	if !w.Judged || w.proves() { // during an outage, or after one has succeeded, failed launches say nothing about a new template
 		w.Marks.From = Mark{}
 	}
 	return w.launchFails(w.where())
@@ -91,8 +100,14 @@ func (w Workers) canary() Advice {
 	if len(attached) == 0 && w.Desired == 0 {
 		return Advice{Verb: Forget} // there is nothing to prove it by
 	}
-	if w.proves() {
+	if w.Health.Overdue != "" && w.Judged {
+		return w.halt(Instance{ID: w.Health.Instance, Version: w.Pinned}, w.where(), w.Health.Since, w.Health.Overdue)
+	}
+	if w.proves() && w.isComplete() {
 		return Advice{Verb: Forget}
+	}
+	if w.proves() {
+		return Advice{}
 	}
 	for _, m := range attached {
 		if m.New && w.Judged && w.Now.Sub(m.Launched) > w.Limit {
@@ -100,6 +115,12 @@ func (w Workers) canary() Advice {
 		}
 	}
 	return Advice{Verb: none}
+}
+
+// isComplete reports that the group need not be able to roll back any more. Harm can show at any node, not only at the first.
+func (w Workers) isComplete() bool {
+	old := func(m Worker) bool { return !m.New && !m.Leaving }
+	return !w.Health.Unproven && (w.LeftToOwner || !slices.ContainsFunc(w.Instances, old))
 }
 
 // proves reports that an instance of the pinned version works.
@@ -118,7 +139,7 @@ func (w Workers) healthy() Advice {
 	if len(attached) < w.Needed || slices.ContainsFunc(attached, func(m Worker) bool { return !m.Joined }) {
 		return Advice{}
 	}
-	if len(w.Marks.Old) > 0 && !w.Rolls {
+	if len(w.Marks.Old) > 0 && !w.Rolls && !w.unproven() {
 		return Advice{Verb: Forget}
 	}
 	return Advice{Verb: none}

@@ -186,7 +186,7 @@ func workerRules(w Workers, a Advice) []rule {
 		{"only an instance of the group is terminated", a.Verb == End && (target.ID == "" || target.Detached || target.Leaving)},
 		{"none is terminated while one boots", a.Verb == End && coming},
 		{"at most three are terminated in a row", a.Verb == End && w.Marks.Ended.Count == 3},
-		{"a canary is not replaced by another", a.Verb == End && trial},
+		{"a canary is not replaced by another", a.Verb == End && trial && !proven},
 		{"no instance is blamed while the control plane is down", a.Instance != "" && !w.Judged},
 		{"only a template on trial halts a roll", a.Verb == Halt && !trial},
 		{"a template with a ready instance halts no roll", a.Verb == Halt && proven},

@@ -98,7 +98,7 @@ func (p progress) after(o Outcome, now time.Time) progress {
 	}
 	if o.Converged {
 		p.Commit = o.Commit
-		if p.Healthy.IsZero() {
+		if p.Healthy.IsZero() && trouble == "" {
 			p.Healthy = now
 		}
 	}

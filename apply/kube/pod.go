@@ -1,0 +1,156 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/kubectl/pkg/util/podutils"
+)
+
+// A Pod is what health checks need to know of one.
+type Pod struct {
+	// Name is NAMESPACE/NAME. Node is empty until the pod is scheduled.
+	Name, Node string
+	// Workload is NAMESPACE/KIND/NAME of what users manage, such as kube-system/Deployment/coredns. For a static pod it is
+	// the same on every node: kube-system/Pod/kube-scheduler.
+	Workload string
+	// Controller is NAMESPACE/KIND/NAME of what replaces the pod on another node if it is evicted. It is empty for pods of
+	// Jobs and DaemonSets, and for static and unmanaged pods.
+	Controller string
+	// PerNode is set for static pods and pods of DaemonSets.
+	PerNode bool
+	// Component is the label k8s-app of a pod in kube-system.
+	Component string
+	// Critical is set for the priority classes system-cluster-critical and system-node-critical.
+	Critical bool
+	// Ready is false for a pod that is terminating.
+	Ready bool
+	// Problem says why the pod does not work, as in "is not ready: dns (CrashLoopBackOff)", and State is the same in one
+	// word. Both are empty if it works, has completed or is terminating.
+	Problem, State string
+	// Restarting is set if a container has restarted several times and did so recently, even if it runs now.
+	Restarting bool
+}
+
+// Components run as static pods on every control-plane node.
+var Components = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
+
+// Pods lists the pods of all namespaces, 500 in a request, sorted by name.
+func (c Cluster) Pods(ctx context.Context) ([]Pod, error) {
+	var pods []Pod
+	options := metav1.ListOptions{Limit: nodePage}
+	for {
+		page, err := c.api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
+		if err != nil {
+			return nil, fmt.Errorf("list pods: %w", err)
+		}
+		for _, pod := range page.Items {
+			pods = append(pods, podOf(pod, c.now()))
+		}
+		if options.Continue = page.Continue; page.Continue == "" {
+			slices.SortFunc(pods, func(a, b Pod) int { return strings.Compare(a.Name, b.Name) })
+			return pods, nil
+		}
+	}
+}
+
+func podOf(pod corev1.Pod, now time.Time) Pod {
+	p := Pod{
+		Name: nameOf(pod), Node: pod.Spec.NodeName, Restarting: isRestarting(pod, now),
+		Critical: pod.Spec.PriorityClassName == "system-cluster-critical" || pod.Spec.PriorityClassName == "system-node-critical",
+		Ready:    pod.DeletionTimestamp == nil && podutils.IsPodReady(&pod),
+	}
+	if pod.Namespace == metav1.NamespaceSystem {
+		p.Component = pod.Labels["k8s-app"]
+	}
+	p.Problem, p.State = diagnosePod(pod)
+	id := func(kind, name string) string { return pod.Namespace + "/" + kind + "/" + name }
+	owner, hash := metav1.GetControllerOf(&pod), pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+	switch {
+	case pod.Annotations[corev1.MirrorPodAnnotationKey] != "":
+		p.Workload, p.PerNode = id("Pod", strings.TrimSuffix(pod.Name, "-"+p.Node)), true
+	case owner == nil:
+		p.Workload = id("Pod", pod.Name)
+	case owner.Kind == "DaemonSet", owner.Kind == "Job":
+		p.Workload, p.PerNode = id(owner.Kind, owner.Name), owner.Kind == "DaemonSet"
+	case owner.Kind == "ReplicaSet" && hash != "":
+		p.Workload, p.Controller = id("Deployment", strings.TrimSuffix(owner.Name, "-"+hash)), id(owner.Kind, owner.Name)
+	default:
+		p.Workload = id(owner.Kind, owner.Name)
+		p.Controller = p.Workload
+	}
+	return p
+}
+
+// backOffReset is how long a container must run before the kubelet forgets that it crashed (Kubernetes documentation,
+// "Pod Lifecycle").
+const backOffReset = 10 * time.Minute
+
+func isRestarting(pod corev1.Pod, now time.Time) bool {
+	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+		last := c.LastTerminationState.Terminated
+		return c.RestartCount >= 3 && last != nil && now.Sub(last.FinishedAt.Time) < backOffReset
+	})
+}
+
+func diagnosePod(pod corev1.Pod) (problem, state string) {
+	if pod.DeletionTimestamp != nil {
+		return "", ""
+	}
+	containers, state := unreadyContainers(pod)
+	switch pod.Status.Phase {
+	case corev1.PodSucceeded:
+		return "", ""
+	case corev1.PodPending:
+		return strings.TrimSuffix("is pending: "+cmp.Or(schedulerMessage(pod), containers), ": "), cmp.Or(state, "Pending")
+	case corev1.PodFailed:
+		if owner := metav1.GetControllerOf(&pod); owner != nil && owner.Kind == "ReplicaSet" {
+			return "", "" // left over from an eviction by the kubelet; another pod has replaced it
+		}
+		return strings.TrimSpace("failed " + pod.Status.Message), "Failed"
+	case corev1.PodRunning:
+		if podutils.IsPodReady(&pod) {
+			return "", ""
+		}
+		return strings.TrimSuffix("is not ready: "+containers, ": "), cmp.Or(state, "not ready")
+	default:
+		return "is in an unknown phase", "Unknown"
+	}
+}
+
+// unreadyContainers lists them with their states. state is the first of these.
+func unreadyContainers(pod corev1.Pod) (list, state string) {
+	var names []string
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		reason := ""
+		if c.State.Waiting != nil {
+			reason = c.State.Waiting.Reason
+		} else if c.State.Terminated != nil {
+			reason = c.State.Terminated.Reason
+		}
+		switch {
+		case c.Ready:
+		case reason == "":
+			names = append(names, c.Name)
+		default:
+			names, state = append(names, c.Name+" ("+reason+")"), cmp.Or(state, reason)
+		}
+	}
+	return strings.Join(names, ", "), state
+}
+
+func schedulerMessage(pod corev1.Pod) string {
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+			return c.Message
+		}
+	}
+	return ""
+}

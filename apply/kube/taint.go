@@ -1,0 +1,49 @@
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// updateTaint has the key that kops rolling-update uses. The value tells that Quorate set it, and may remove it.
+var updateTaint = corev1.Taint{Key: "kops.k8s.io/scheduled-for-update", Value: "quorate", Effect: corev1.TaintEffectPreferNoSchedule}
+
+func isUpdateTaint(t corev1.Taint) bool {
+	return t.MatchTaint(&updateTaint) && t.Value == updateTaint.Value
+}
+
+// SetTaint adds or removes the PreferNoSchedule taint that keeps evicted pods off nodes which are replaced next. If the
+// node changes meanwhile, nothing is written and there is no error: the next reconcile tries again.
+func (c Cluster) SetTaint(ctx context.Context, node Node, tainted bool) error {
+	if node.Tainted == tainted {
+		return nil
+	}
+	current, err := c.api.CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})
+	if err != nil {
+		return gone(err, "get node "+node.Name)
+	}
+	taints := slices.DeleteFunc(current.Spec.Taints, func(t corev1.Taint) bool { return t.MatchTaint(&updateTaint) })
+	if tainted {
+		taints = append(taints, updateTaint)
+	}
+	// A patch replaces the whole list, so it must be based on the version that was read.
+	body, err := json.Marshal(map[string]any{"metadata": map[string]any{"resourceVersion": current.ResourceVersion}, "spec": map[string]any{"taints": taints}})
+	if err != nil {
+		return err
+	}
+	err = c.change(ctx, "the change of node "+node.Name, func(ctx context.Context) error {
+		_, err := c.api.CoreV1().Nodes().Patch(ctx, node.Name, types.MergePatchType, body, metav1.PatchOptions{})
+		return err
+	})
+	if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
+		return fmt.Errorf("taint node %s: %w", node.Name, err)
+	}
+	return nil
+}

@@ -1,0 +1,124 @@
+package validation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Cluster is what AWS and Kubernetes report at one moment.
+type Cluster struct {
+	At        time.Time
+	Instances []topology.Instance
+	// Nodes are by EC2 instance id.
+	Nodes map[string]kube.Node
+	Pods  []kube.Pod
+}
+
+// A Failure is one reason why a cluster is not healthy.
+type Failure struct {
+	// Subject names the instance, node or pod. Message says what is wrong with it, and Remedy how to find out more.
+	Subject, Message, Remedy string
+	// Summary says both in one phrase.
+	Summary condition.Long
+	// Instance is zero for a pod that is not scheduled.
+	Instance topology.Instance
+	// Pod is zero if the node itself has failed.
+	Pod kube.Pod
+}
+
+// Validate returns the failures of nodes, and then those of system-critical pods. The pods of a node that has failed are
+// left out, and so is everything on an instance that is terminating.
+func Validate(c Cluster) []Failure {
+	var failures []Failure
+	for _, m := range c.members() {
+		if failure, failed := c.validateNode(m); failed {
+			failures = append(failures, failure)
+		}
+	}
+	ready := c.readyNodes()
+	for _, pod := range slices.Concat(c.missingPods(), c.Pods) {
+		if m, runs := ready[pod.Node]; pod.Critical && pod.Problem != "" && (runs || pod.Node == "") {
+			failures = append(failures, podFailure(pod, m))
+		}
+	}
+	return failures
+}
+
+// members are the instances that should be nodes.
+func (c Cluster) members() []topology.Instance {
+	return slices.DeleteFunc(slices.Clone(c.Instances), func(m topology.Instance) bool { return m.Role == topology.Bastion || m.Gone() || m.Warm() })
+}
+
+// readyNodes returns their instances by node name.
+func (c Cluster) readyNodes() map[string]topology.Instance {
+	ready := map[string]topology.Instance{}
+	for _, m := range c.members() {
+		if node := c.Nodes[m.ID]; node.Ready {
+			ready[node.Name] = m
+		}
+	}
+	return ready
+}
+
+func (c Cluster) validateNode(m topology.Instance) (Failure, bool) {
+	node, joined := c.Nodes[m.ID]
+	if !joined {
+		summary := "instance " + m.ID + " has no node in Kubernetes"
+		return Failure{
+			Subject: m.ID, Instance: m, Summary: condition.Long{Whole: summary, Short: summary},
+			Message: fmt.Sprintf("the instance of %s has not joined as a node, %s after its launch", cmp.Or(m.Group.Name, m.NodePool), printable.Age(c.At.Sub(m.Launched))),
+			Remedy:  "read its boot log: aws ec2 get-console-output --latest --instance-id " + m.ID,
+		}, true
+	}
+	summary := "node " + node.Name + " is not ready"
+	return Failure{
+		Subject: node.Name, Instance: m, Summary: condition.Long{Whole: summary + ": " + node.Reason, Short: summary},
+		Message: "the node is not ready: " + node.Reason, Remedy: "kubectl describe node " + node.Name,
+	}, !node.Ready
+}
+
+// missing is the state of a static pod that a control-plane node does not have.
+const missing = "missing"
+
+func (c Cluster) missingPods() []kube.Pod {
+	var pods []kube.Pod
+	for _, m := range c.members() {
+		if m.Role != topology.ControlPlane {
+			continue
+		}
+		node := c.Nodes[m.ID].Name
+		for _, component := range kube.Components {
+			if !slices.ContainsFunc(c.Pods, func(p kube.Pod) bool { return p.Node == node && p.Component == component }) && node != "" {
+				pods = append(pods, kube.Pod{
+					Name: "kube-system/" + component, Node: node, Workload: "kube-system/Pod/" + component, Component: component,
+					PerNode: true, Critical: true, Problem: "is missing", State: missing,
+				})
+			}
+		}
+	}
+	return pods
+}
+
+func podFailure(pod kube.Pod, m topology.Instance) Failure {
+	namespace, name, _ := strings.Cut(pod.Name, "/")
+	where := ""
+	if pod.Node != "" && !strings.HasSuffix(name, pod.Node) { // the name of a static pod says it
+		where = " on " + pod.Node
+	}
+	f := Failure{
+		Subject: pod.Name, Message: "it " + pod.Problem, Remedy: "kubectl -n " + namespace + " describe pod " + name, Instance: m, Pod: pod,
+		Summary: condition.Long{Whole: "pod " + pod.Name + where + " " + pod.Problem, Short: name + where + ": " + pod.State},
+	}
+	if pod.State == missing {
+		f.Subject, f.Message, f.Remedy = pod.Node, "the control-plane node has no pod of "+pod.Component, "read the kubelet's log on instance "+m.ID
+	}
+	return f
+}
