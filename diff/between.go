@@ -11,8 +11,15 @@ import (
 // Between plans the way from what AWS has to what is wanted.
 // The instances are checked for one question: which of them are to be replaced, and why.
 func (p Policy) Between(want, have topology.Topology, instances []topology.Instance) Plan {
-	var plan Plan
 	p.want = want
+	plan := p.compare(have, instances)
+	plan.addonRolls = p.predictAddonRolls(plan, have, instances)
+	return plan
+}
+
+func (p Policy) compare(have topology.Topology, instances []topology.Instance) Plan {
+	var plan Plan
+	want := p.want
 	for ref, w := range want.All() {
 		h, found := have.Get(ref)
 		if !found && p.waits(w, have) {

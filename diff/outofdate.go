@@ -66,7 +66,7 @@ func (p Policy) whyOld(group topology.AutoScalingGroup, m topology.Instance) str
 	if p.Marked[m.ID] {
 		return "marked on its node (kops.k8s.io/needs-update)"
 	}
-	return ""
+	return p.markedByAddon[m.ID]
 }
 
 // tooOld judges by the moment of the launch alone. It names moments and no ages: a plan that is made a

@@ -27,6 +27,8 @@ type Plan struct {
 	ParallelGroups int
 	// LeftToOwner counts the outdated instances that stay because their groups have drainAndTerminate: false.
 	LeftToOwner int
+	// addonRolls follow once the addons are updated; see [Plan.WithAddonRolls].
+	addonRolls []Change
 	// Notes tell what is nothing to change now, and good to know.
 	Notes []Note
 	// UpgradeStep is nil unless the way goes through several minor versions of Kubernetes; the plan is then of this

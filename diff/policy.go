@@ -25,6 +25,8 @@ type Policy struct {
 	Deferred map[topology.Ref]string
 
 	want topology.Topology // of the plan that is being made
+	// markedByAddon says by instance id why an addon will mark its node; see predictAddonRolls.
+	markedByAddon map[string]string
 }
 
 const unwantedKept = "it is ours, and the manifest no longer asks for it, but quorate.dev/prune is \"false\"; remove it by hand, or the annotation"

@@ -72,8 +72,9 @@ func (p *Plan) Relax(want topology.Topology, rolling, approved map[topology.Ref]
 // Relaxes reports whether [Plan.Relax] found a group.
 func (p Plan) Relaxes() bool { return len(p.relaxed) > 0 }
 
-// Risks counts the changes by risk, and the relaxed groups that do not roll.
+// Risks counts the changes by risk, with the rollouts that addons will cause, and the relaxed groups that do not roll.
 func (p Plan) Risks() map[Risk]int {
+	p = p.WithAddonRolls()
 	running := p.running()
 	counts := map[Risk]int{}
 	for _, c := range p.Changes {
@@ -93,7 +94,7 @@ func Risks() []Risk {
 }
 
 // RiskOf is the risk of one change of the plan.
-func (p Plan) RiskOf(c Change) Risk { return max(c.risk(p.running()), p.scalesIn(c)) }
+func (p Plan) RiskOf(c Change) Risk { return max(c.risk(p.running()), p.scalesIn(c), p.addonRisk(c)) }
 
 // scalesIn is the risk of a schedule, a scaling policy or a shorter lifetime for a group that exists: AWS may end its instances by them.
 func (p Plan) scalesIn(c Change) Risk {

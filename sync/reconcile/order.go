@@ -20,7 +20,7 @@ type Status func(ctx context.Context, c desired.Cluster, ids topology.Bindings) 
 // any other has the same order whatever they are like.
 func (p Planner) order(ctx context.Context, planned *Planned, known nodes) {
 	controlPlane := 0
-	for _, c := range planned.Plan.Changes {
+	for _, c := range planned.Plan.WithAddonRolls().Changes {
 		if order.NeedsStatus(c) {
 			controlPlane++
 		}
@@ -43,7 +43,17 @@ func (p Planner) order(ctx context.Context, planned *Planned, known nodes) {
 		})
 		now[c.Ref] = place
 	}
-	planned.Steps = order.Steps(planned.Plan, now)
+	planned.Steps, planned.orderedBy = order.Steps(planned.Plan, now), now
+}
+
+// withAddonRolls adds the rollouts that the plan's addon updates will cause. The result is shown, and never applied.
+func (p Planned) withAddonRolls() Planned {
+	if !p.Plan.HasAddonRolls() {
+		return p
+	}
+	p.Plan = p.Plan.WithAddonRolls()
+	p.Steps = order.Steps(p.Plan, p.orderedBy)
+	return p
 }
 
 // status says how the control-plane nodes are, or why that is unknown.

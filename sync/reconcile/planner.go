@@ -77,8 +77,9 @@ type Planned struct {
 	// like, and what a rehearsal of evictions found.
 	Warnings []string
 
-	accepted desired.Settings // the last accepted ones; zero if there are none
-	compared bool             // kops took the manifests, so that State has the state store, too
+	accepted  desired.Settings // the last accepted ones; zero if there are none
+	orderedBy order.Status     // what the order of the steps goes by
+	compared  bool             // kops took the manifests, so that State has the state store, too
 }
 
 // Plan observes AWS and plans. It makes describing calls and dry runs only. Manifests that kops refuses give a plan with
@@ -144,7 +145,7 @@ func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned
 	if len(p.Prices.Regions) > 0 {
 		planned.Cost = p.Prices.Compare(c.Region, planned.leadsTo(), planned.State.Topology, kept(planned.Plan), planned.State.Instances)
 	}
-	planned.Warnings = append(planned.Warnings, p.rehearse(ctx, *planned, known)...)
+	planned.Warnings = append(planned.Warnings, p.rehearse(ctx, planned.withAddonRolls(), known)...)
 	return nil
 }
 
@@ -279,6 +280,7 @@ func ScopeOf(c desired.Cluster) actual.Scope {
 // Render is the plan as users and programs read it: steps in their order, then what
 // is forbidden. The warnings of the manifests stand before the plan's own.
 func (p Planned) Render(problems ...desired.Problem) render.Plan {
+	p = p.withAddonRolls()
 	var warnings []string
 	for _, w := range problems {
 		w.Severity = desired.Error // which adds no word: the plan says "warning" itself

@@ -21,6 +21,7 @@ const unlearned = 5 * time.Minute
 // rollout tells how the instances of a plan are replaced. Without a status of the control plane the members
 // of etcd are counted as the manifest wants them.
 func rollout(p Planned) render.Rollout {
+	p = p.withAddonRolls()
 	seen := p.Status
 	out := render.Rollout{UpgradeStep: p.Plan.UpgradeStep}
 	margins := wantedMargins(p.Cluster.Topology)

@@ -70,6 +70,9 @@ func (p Planned) done() (commitstatus.State, string) {
 	if p.Plan.Empty() && !p.Plan.UpgradeStep.Last() && slices.ContainsFunc(p.State.Instances, func(m topology.Instance) bool { return m.NodePool != "" }) {
 		return commitstatus.Pending, commitstatus.Describe(condition.Of(condition.KarpenterLags).Prefix(p.upgradeStepText() + "waiting: "))
 	}
+	if p.Plan.HasAddonRolls() {
+		return commitstatus.Pending, p.upgradeStepText() + "applying " + p.Render().Summary() + "; nodes are replaced once the addon is updated"
+	}
 	if !p.Plan.Empty() || !p.Plan.UpgradeStep.Last() {
 		return commitstatus.Pending, p.upgradeStepText() + "applied " + p.Render().Summary() + "; checking again"
 	}

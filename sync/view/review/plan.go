@@ -155,7 +155,7 @@ func described(c change, p reconcile.Planned) row {
 	_ = render.Markdown(&body, shown) // a builder takes everything
 	_ = render.Text(&full, shown, render.Plain)
 	return row{
-		name: c.name, path: c.path, steps: len(p.Steps), seconds: p.Rollout.Seconds, margin: margin(p.Rollout), cost: shown.CostChange(),
+		name: c.name, path: c.path, steps: len(shown.Lines) - len(p.Plan.Forbidden()), seconds: p.Rollout.Seconds, margin: margin(p.Rollout), cost: shown.CostChange(),
 		body: body.String(), full: full.String(), plan: p.Plan.Digest(), seen: observed(p),
 	}
 }

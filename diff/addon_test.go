@@ -1,0 +1,84 @@
+package diff
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/topology"
+)
+
+func channelWith(name, id, hash, needs string) topology.StoreFile {
+	const text = "kind: Addons\nspec:\n  addons:\n  - name: %s\n    id: %s\n    manifestHash: %s\n    needsRollingUpdate: %q\n"
+	return topology.StoreFile{Path: topology.Channel, Content: fmt.Sprintf(text, name, id, hash, needs), Ownership: topology.Owned}
+}
+
+// planAddon plans a change of the channel for a cluster with one instance of each role, and one in a warm pool.
+func planAddon(t *testing.T, want topology.StoreFile, controlPlaneTags topology.Tags) Plan {
+	t.Helper()
+	var resources []topology.Resource
+	var instances []topology.Instance
+	for _, role := range []topology.Role{topology.ControlPlane, topology.APIServer, topology.Worker, topology.Bastion} {
+		lt := with(template("t3.medium"), func(lt *topology.LaunchTemplate) { lt.Name = string(role) })
+		g := group(role, lt)
+		m := topology.Instance{ID: string(role), Group: g.Ref(), Role: role, Zone: g.Zones[0], Template: g.Template, State: "running", Lifecycle: "InService"}
+		switch role {
+		case topology.ControlPlane:
+			g.Tags = controlPlaneTags
+		case topology.Worker:
+			instances = append(instances, with(m, func(m *topology.Instance) { m.ID, m.Lifecycle = "warm", "Warmed:Stopped" }))
+		}
+		resources, instances = append(resources, lt, g), append(instances, m)
+	}
+	have := made(t, append(slices.Clone(resources), channelWith("cilium", "v1", "aa", "all"))...)
+	return Policy{}.Between(made(t, append(resources, want)...), have, instances)
+}
+
+func TestWhichNodesAnAddonUpdateReplaces(t *testing.T) {
+	all := []topology.Role{topology.APIServer, topology.ControlPlane, topology.Worker}
+	for name, c := range map[string]struct {
+		channel  topology.StoreFile
+		tags     topology.Tags
+		replaced []topology.Role
+		risk     Risk
+	}{
+		"another manifest":              {channelWith("cilium", "v1", "bb", "all"), nil, all, RiskQuorum},
+		"another id":                    {channelWith("cilium", "v2", "aa", "all"), nil, all, RiskQuorum},
+		"workers":                       {channelWith("cilium", "v1", "bb", "workers"), nil, all[2:], RiskRolling},
+		"control-plane selects no node": {channelWith("cilium", "v1", "bb", "control-plane"), nil, nil, RiskInPlace},
+		"unless it has the old label":   {channelWith("cilium", "v1", "bb", "control-plane"), topology.Tags{nodeRoleTag + "master": ""}, all[1:2], RiskQuorum},
+		"no needsRollingUpdate":         {channelWith("cilium", "v1", "bb", ""), nil, nil, RiskInPlace},
+		"the same version":              {channelWith("cilium", "v1", "aa", "workers"), nil, nil, RiskInPlace},
+		"a first installation":          {channelWith("calico", "v1", "bb", "all"), nil, nil, RiskInPlace},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plan := planAddon(t, c.channel, c.tags)
+			var replaced []topology.Role
+			for _, change := range plan.WithAddonRolls().Changes {
+				for _, m := range change.Old {
+					if replaced = append(replaced, topology.Role(m.ID)); !strings.Contains(m.Why, "addon cilium") {
+						t.Errorf("%s was %s", m.ID, m.Why)
+					}
+				}
+			}
+			if slices.Sort(replaced); !slices.Equal(replaced, c.replaced) || len(plan.Changes) != 1 {
+				t.Errorf("it replaces %v, and applies %d changes now", replaced, len(plan.Changes))
+			}
+			if plan.Risk() != c.risk || plan.RiskOf(plan.Changes[0]) != c.risk {
+				t.Errorf("the plan is %s and the channel %s, want %s", plan.Risk(), plan.RiskOf(plan.Changes[0]), c.risk)
+			}
+		})
+	}
+}
+
+func TestAChannelThatIsNotWrittenCausesNoRollout(t *testing.T) {
+	plan := planAddon(t, channelWith("cilium", "v1", "bb", "all"), nil)
+	if risks := plan.Risks(); risks[RiskQuorum] != 1 || risks[RiskRolling] != 2 {
+		t.Errorf("each class needs its approvals, and the plan has %v", risks)
+	}
+	plan.Changes = nil // as the drift policy does
+	if plan.Risk() != RiskNothing || !plan.WithAddonRolls().Empty() {
+		t.Errorf("the risk is %s", plan.Risk())
+	}
+}
