@@ -283,6 +283,10 @@ e2e-mutants: $(RENDERER) $(GITEA) $(PROMETHEUS) ## The same for the features onl
 takeover: $(RENDERER) ## Kill leaders, and fail if a standby needs over 30 s to take over
 	CI=true go test -C cmd/quorate -count=1 -timeout 20m -run '^TestScript$$/^(a-leader-is-killed-ten-times|one-service-leads-and-others-stand-by)$$' -lease 0 -longest-gap 30s
 
+.PHONY: no-false-halts
+no-false-halts: $(RENDERER) ## Run ROLLOUTS (100) simulated rollouts with an autoscaler, spot interruptions and unrelated failing pods
+	go test -count=1 -timeout 1h -v -run '^TestChurn' ./sync/reconcile -rollouts $(or $(ROLLOUTS),100)
+
 MANIFESTS ?= 60
 
 .PHONY: kops-many

@@ -19,7 +19,7 @@ func (s State) Urgency() int {
 }
 
 // unseen are the codes that say no more than that something could not be observed.
-var unseen = []Code{ControlPlaneNoAnswer, DrainUnseen, DrainsUnseen, EtcdMemberUnknown, KubernetesSilent, LeaseUnseen}
+var unseen = []Code{ControlPlaneNoAnswer, DrainUnseen, DrainsUnseen, EtcdMemberUnknown, HealthUnknown, KubernetesSilent, LeaseUnseen}
 
 // Unseen reports that it could not be observed, which is neither healthy nor unhealthy.
 func (c Condition) Unseen() bool { return slices.Contains(unseen, c.Code) }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the programs that the tests need and this host lacks. `make test` runs it first.
-# System packages come from apt. Go and moto go into bin/deps, which the Makefile puts on the PATH.
+# System packages come from apt. Go, Prometheus and moto go into bin/deps, which the Makefile puts on the PATH.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -48,6 +48,15 @@ if (cd / && go version) | grep -qE ' go1\.(1?[0-9]|20)[. ]'; then
 	hash -r
 fi
 go version || die "this Go cannot run the version that go.mod asks for; unset GOTOOLCHAIN, or install a newer Go"
+
+# A script tests rollout checks against the real server. Installing the package would also start it as a system service.
+if ! has prometheus; then
+	has apt-get || die "install Prometheus, and run it again"
+	echo "unpacking Debian's prometheus into bin/deps"
+	(cd "$deps" && { apt-get download -qq prometheus 2>/dev/null || { as_root apt-get update -qq && apt-get download -qq prometheus; }; })
+	dpkg-deb --fsys-tarfile "$deps"/prometheus_*.deb | tar -x -C "$deps/bin" --strip-components 3 ./usr/bin/prometheus
+	rm "$deps"/prometheus_*.deb
+fi
 
 # The contract tests compare the simulator with moto.
 if ! has moto_server; then

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
@@ -91,6 +92,15 @@ func (r *repository) ConfirmCommit(ctx context.Context, commit string) error {
 		r.schedule.Wake("")
 	}
 	return &condition.WaitError{Reason: reason, Idle: true}
+}
+
+// HealthChecks are those in quorate.yaml at the head of the branch.
+func (r *repository) HealthChecks(c desired.Cluster) (rules.HealthChecks, error) {
+	book := r.promotion.Current()
+	if why := book.Broken(); why.Code != "" {
+		return rules.HealthChecks{}, errors.New(why.Cause())
+	}
+	return book.Rules.Of(c.File).Health, nil
 }
 
 // RecordStart opens the audit record of a reconcile.

@@ -201,10 +201,12 @@ func (t *Tracker) Finish() {
 	t.Record = Record{Digest: t.Record.Digest, Baseline: t.Record.Baseline}
 }
 
-// A Summary is how a cluster compares with its baseline. The zero value is a healthy cluster.
+// A Summary is how a cluster compares with its baseline.
 type Summary struct {
-	// Problem is the worst thing that has got worse, or why that is unknown; empty if there is none.
-	Problem string
+	// Observed is false if Kubernetes was not asked, or did not answer.
+	Observed bool
+	// Problem is the worst thing that has got worse, or why that is unknown; zero if there is none.
+	Problem condition.Condition
 	// Transient is set if the problem may end by itself: nothing has crashed, and no check is failing.
 	Transient bool
 	// Warnings name what was failing before the rollout, and still is.
@@ -214,14 +216,14 @@ type Summary struct {
 // Summarize leaves out instances that are booting.
 func (t *Tracker) Summarize() Summary {
 	if t.in.Err != nil {
-		return Summary{Problem: t.unknown().Cause(), Transient: true}
+		return Summary{Problem: t.unknown(), Transient: true}
 	}
-	s := Summary{Warnings: t.warnings}
+	s := Summary{Observed: true, Warnings: t.warnings}
 	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
 		p, m := t.problems[id], t.instances[id]
 		booting := p.Starting && m.ID != "" && !t.Record.Baseline.Instances[id] && t.in.At.Sub(m.Launched) < t.groupOf(m).Limit
-		if transient := p.Starting || p.Unknown; !booting && (s.Problem == "" || s.Transient && !transient) {
-			s.Problem, s.Transient = p.Text, transient
+		if transient := p.Starting || p.Unknown; !booting && (s.Problem.Code == "" || s.Transient && !transient) {
+			s.Problem, s.Transient = condition.Of(condition.Degraded, "why", p.Long(), "id", p.IgnoreAs), transient
 		}
 	}
 	return s

@@ -54,7 +54,7 @@ type Group struct {
 type Checks struct {
 	// Bake is how long everything must stay healthy after the first node of a role has been replaced.
 	Bake time.Duration
-	// Evaluate queries CloudWatch and Prometheus. It is nil if there are no checks.
+	// Evaluate queries CloudWatch and Prometheus. It may be nil.
 	Evaluate func(context.Context) []CheckResult
 }
 

@@ -59,7 +59,7 @@ var table = map[string]row{
 	"sync/access": {
 		[]string{
 			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/rendering", "explain",
-			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "preflight", "sync/reconcile/...", "sync/state", "topology",
+			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "preflight", "sync/approval/rules", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
 	},
@@ -74,7 +74,7 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/disruption", "apply/kube", "apply/order", "condition", "desired", "desired/rendering", "diff", "internal/prices", "internal/printable",
+			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/disruption", "apply/kube", "apply/order", "apply/validation", "condition", "desired", "desired/rendering", "diff", "internal/prices", "internal/printable",
 			"preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",

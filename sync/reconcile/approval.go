@@ -65,7 +65,7 @@ func (r Result) trouble() (why string, transient bool) {
 	case r.BlockedByRules() && r.Report.State() != apply.Failed:
 		return "it has drifted: " + r.Decision.Reason.String(), false
 	case r.Converged():
-		return r.Report.Health.Problem, r.Report.Health.Transient
+		return r.Report.Health.Problem.Cause(), r.Report.Health.Transient
 	case r.Report.State() == apply.Done:
 		return "it had drifted, and is put right", false
 	}

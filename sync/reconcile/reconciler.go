@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/approval/promotion"
@@ -23,6 +24,8 @@ type Backend interface {
 	Applier(ctx context.Context, c desired.Cluster, commit string, l *lease.Lease) (Applier, error)
 	// ClusterStore is the cluster's folder of Quorate's state.
 	ClusterStore(ctx context.Context, c desired.Cluster) (*state.Store, error)
+	// EvaluateChecks queries CloudWatch and Prometheus.
+	EvaluateChecks(ctx context.Context, c desired.Cluster, checks []rules.Check) []validation.CheckResult
 	// Events says who changed the cluster's resources.
 	Events(ctx context.Context, c desired.Cluster) (drift.Events, error)
 }
@@ -188,9 +191,21 @@ func (w work) apply(ctx context.Context, r *Result) {
 		in.Paused = r.Hold
 	}
 	in.ConfirmCommit = func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }
+	in.Checks = w.healthChecks()
 	in.Progress = func(o apply.Outcome) { w.cfg.OnStep(w.Cluster.Name, o) }
 	r.Report = w.applier.Run(ctx, in)
 	w.recordDrift(ctx, r)
+}
+
+// healthChecks has one unknown check while the rules are invalid, so that a typo does not end a bake.
+func (w work) healthChecks() validation.Checks {
+	h, err := w.Source.HealthChecks(w.Cluster)
+	return validation.Checks{Bake: h.Bake, Evaluate: func(ctx context.Context) []validation.CheckResult {
+		if err != nil {
+			return []validation.CheckResult{{Name: rules.File, Message: err.Error()}}
+		}
+		return w.cfg.Backend.EvaluateChecks(ctx, w.Cluster, h.Checks)
+	}}
 }
 
 // onlyPlanned keeps a plan from being carried out; nil if there is nothing that could be.

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/reconcile/identity"
@@ -16,6 +17,8 @@ type Source interface {
 	// ConfirmCommit is called before a step that cannot be undone. It returns a [*condition.WaitError] unless the commit is
 	// known to be the newest.
 	ConfirmCommit(ctx context.Context, commit string) error
+	// HealthChecks are those of the cluster's environment. The error says that the rules are invalid.
+	HealthChecks(c desired.Cluster) (rules.HealthChecks, error)
 	// RecordStart durably records what a reconcile is about to do. After an error the plan is not carried out.
 	RecordStart(r Result, commit string) error
 	// AuditedIdentity is the cluster's identity in the audit log; zero if there is none.
@@ -34,6 +37,9 @@ func (Operator) EvaluateRules(context.Context, promotion.Request) promotion.Deci
 
 // ConfirmCommit always confirms: the operator has just asked for these manifests.
 func (Operator) ConfirmCommit(context.Context, string) error { return nil }
+
+// HealthChecks are none: quorate apply does not read quorate.yaml.
+func (Operator) HealthChecks(desired.Cluster) (none rules.HealthChecks, _ error) { return none, nil }
 
 // RecordStart does nothing: there is no repository to hold an audit log.
 func (Operator) RecordStart(Result, string) error { return nil }

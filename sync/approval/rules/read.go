@@ -72,6 +72,7 @@ func (r *reader) environment(at string, e environmentDocument, earlier []Environ
 	}
 	zone := r.zone(at+".timeZone", e)
 	out := Environment{Name: e.Name, Paths: e.Paths, After: e.After, Soak: r.soak(at+".soak", e), Overrun: r.overrun(at+".overrun", e.Overrun), AtOnce: r.bound(at+".atOnce", e.AtOnce), Destroy: r.percent(at+".destroy", e.Destroy)}
+	out.Health = r.healthChecks(at, e)
 	for i, w := range e.Windows {
 		out.Windows = append(out.Windows, r.window(fmt.Sprintf("%s.windows[%d]", at, i), w, zone))
 	}

@@ -45,6 +45,7 @@ type Environment struct {
 	// percent; zero is no bound. Deleting a whole cluster by its annotation is not bound.
 	Destroy int
 	AtOnce  int
+	Health  HealthChecks
 }
 
 // Overrun is what becomes of a change when its window closes.

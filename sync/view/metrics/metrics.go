@@ -26,6 +26,7 @@ type Metrics struct {
 	steps            *prometheus.CounterVec
 	waits            *prometheus.CounterVec
 	healthKnown      *prometheus.GaugeVec
+	healthy          *prometheus.GaugeVec
 	margin           *prometheus.GaugeVec
 	unhealthy        *prometheus.GaugeVec
 	backup           *prometheus.GaugeVec
@@ -60,6 +61,7 @@ func New(version string) *Metrics {
 		steps:            counter("steps_total", "Steps that began, by their effect in the plan and their outcome: done, waiting, failed or refused.", "effect", "outcome"),
 		waits:            counter("waits_total", "What reconciles had to wait for, by the code of the reason.", "reason"),
 		healthKnown:      gauge("health_known", "1 if the last reconcile observed etcd. If it is 0, the cluster has no series for quorum and members.", "cluster"),
+		healthy:          gauge("healthy", "1 if no node, system pod or check is worse than before the latest rollout. There is no series while that is unknown.", "cluster"),
 		margin:           gauge("quorum_margin", "Healthy voters beyond a majority: 1 in a healthy cluster of three, 0 if no more may be lost, negative without quorum.", "cluster", "etcd"),
 		unhealthy:        gauge("etcd_unhealthy_members", "Voters that are not seen healthy.", "cluster", "etcd"),
 		backup:           gauge("backup_timestamp_seconds", "When the newest backup or snapshot of an etcd cluster was taken; 0 if there is none.", "cluster", "etcd"),
@@ -73,11 +75,11 @@ func New(version string) *Metrics {
 	build := gauge("build_info", "Always 1, with the version of quorate.", "version")
 	build.WithLabelValues(version).Set(1)
 	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_statuses_spooled", Help: "Commit statuses that wait to be posted."}, m.spooled)
-	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.trouble, m.steps, m.waits, m.healthKnown, m.margin, m.unhealthy, m.backup, m.certificate,
+	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.trouble, m.steps, m.waits, m.healthKnown, m.healthy, m.margin, m.unhealthy, m.backup, m.certificate,
 		m.calls, m.throttles, m.drift, m.notices, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.of = []*prometheus.MetricVec{
-		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.trouble.MetricVec, m.healthKnown.MetricVec, m.margin.MetricVec,
+		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.trouble.MetricVec, m.healthKnown.MetricVec, m.healthy.MetricVec, m.margin.MetricVec,
 		m.unhealthy.MetricVec, m.backup.MetricVec, m.certificate.MetricVec, m.drift.MetricVec,
 	}
 	return m

@@ -60,6 +60,11 @@ func (m *Metrics) Reconciler(cluster string, r reconcile.Result, took time.Durat
 // recordHealth drops the series of etcd that this reconcile could not refresh: an old value would read as healthy.
 func (m *Metrics) recordHealth(cluster string, r reconcile.Result) {
 	m.healthKnown.WithLabelValues(cluster).Set(number(len(r.Report.Etcd) > 0))
+	if health := r.Report.Health; health.Observed {
+		m.healthy.WithLabelValues(cluster).Set(number(health.Problem.Code == ""))
+	} else {
+		m.healthy.DeleteLabelValues(cluster)
+	}
 	if len(r.Report.Etcd) == 0 {
 		m.margin.DeletePartialMatch(prometheus.Labels{"cluster": cluster})
 		m.unhealthy.DeletePartialMatch(prometheus.Labels{"cluster": cluster})

@@ -164,6 +164,9 @@ func reasons(r reconcile.Result) []condition.Condition {
 		all = append(all, c.Reason.On(c.Ref).Prefix(c.Ref.String()+": "))
 	}
 	all = slices.Concat(all, r.Report.Waits(), r.Blockers())
+	if r.Converged() {
+		all = append(all, r.Report.Health.Problem)
+	}
 	var told []condition.Condition
 	for _, c := range all {
 		if c.Code != "" && !slices.ContainsFunc(told, c.Same) {

@@ -1,0 +1,291 @@
+package validation
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+var groupA, groupB = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a"}, topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "b"}
+
+// A rollout replaces the workers of two groups. Each node runs a pod of the critical DaemonSet agent.
+type rollout struct {
+	*testing.T
+	*Tracker
+	in     Input
+	stored []byte
+}
+
+func newRollout(t *testing.T) *rollout {
+	r := &rollout{T: t, stored: []byte("{}"), in: Input{
+		Cluster: Cluster{At: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Nodes: map[string]kube.Node{}},
+		Old:     map[string]bool{}, Digest: "first", Proceeds: true, Changes: true,
+	}}
+	for _, ref := range []topology.Ref{groupA, groupB} {
+		r.in.Groups = append(r.in.Groups, Group{Ref: ref, Role: topology.Worker, Template: "old", Min: 2, Desired: 2, Limit: 10 * time.Minute, Replaces: true})
+		for _, id := range []string{"i-" + ref.Name + "1", "i-" + ref.Name + "2"} {
+			r.launch(ref, id, "old")
+			r.in.Old[id] = true
+		}
+	}
+	return r
+}
+
+func (r *rollout) launch(group topology.Ref, id, template string) {
+	r.in.Instances = append(r.in.Instances, topology.Instance{ID: id, Group: group, Role: topology.Worker, Template: template, State: "running", Launched: r.in.At})
+	r.in.Nodes[id] = kube.Node{Name: id, Instance: id, Ready: true}
+	r.in.Pods = append(r.in.Pods, kube.Pod{Name: "kube-system/agent-" + id, Node: id, Workload: "kube-system/DaemonSet/agent", PerNode: true, Critical: true, Ready: true})
+}
+
+// pin begins the roll of group a, and launches its first new instance.
+func (r *rollout) pin() {
+	r.in.Groups[0].Template, r.in.Groups[0].Begun = "new", true
+	r.launch(groupA, "i-new", "new")
+}
+
+// replace drains and terminates an instance. The pods of Deployments move to i-new.
+func (r *rollout) replace(id string) {
+	r.RecordDrain(id)
+	r.save()
+	r.in.Instances = slices.DeleteFunc(slices.Clone(r.in.Instances), func(m topology.Instance) bool { return m.ID == id })
+	for i, pod := range r.in.Pods {
+		if pod.Node == id && !pod.PerNode {
+			r.in.Pods[i].Node = "i-new"
+		}
+	}
+}
+
+func (r *rollout) deploy(name, node string, critical bool) {
+	app, _, _ := strings.Cut(name, "-")
+	r.in.Pods = append(r.in.Pods, kube.Pod{Name: "shop/" + name, Node: node, Workload: "shop/Deployment/" + app, Controller: "shop/ReplicaSet/" + app, Critical: critical, Ready: true})
+}
+
+// set gives a state to the pods whose names contain the text; none makes them ready.
+func (r *rollout) set(state string, names ...string) {
+	for i, pod := range r.in.Pods {
+		if slices.ContainsFunc(names, func(name string) bool { return strings.Contains(pod.Name, name) }) {
+			r.in.Pods[i].Ready, r.in.Pods[i].State, r.in.Pods[i].Problem = state == "", state, state
+		}
+	}
+}
+
+func (r *rollout) save() {
+	var err error
+	if r.stored, err = json.Marshal(r.Record); err != nil {
+		r.Fatal(err)
+	}
+}
+
+// reconcile observes once a minute, as a process that has only the stored record.
+func (r *rollout) reconcile(times int) {
+	for range times {
+		var record Record
+		if err := json.Unmarshal(r.stored, &record); err != nil {
+			r.Fatal(err)
+		}
+		r.in.At = r.in.At.Add(time.Minute)
+		r.Tracker = Observe(record, r.in)
+		r.save()
+	}
+}
+
+func (r *rollout) wantWait(group topology.Ref, id string, want condition.Code) {
+	r.Helper()
+	if got := r.MayReplace(group, id, true); got.Code != want {
+		r.Errorf("%s waits for %q (%s), want %q", id, got.Code, got, want)
+	}
+}
+
+func (r *rollout) wantCause(want string) {
+	r.Helper()
+	if got := r.Overdue(groupA).Short; got != want {
+		r.Errorf("group a rolls back for %q, want %q", got, want)
+	}
+}
+
+const crash = "CrashLoopBackOff"
+
+func TestANewNodeCountsAfterThreeHealthyObservationsInARow(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.pin()
+	r.reconcile(2)
+	r.set(crash, "agent-i-new")
+	r.reconcile(1)
+	r.set("", "agent-i-new")
+	if r.reconcile(2); r.IsValidated("i-new") {
+		t.Error("validated after two")
+	}
+	if r.reconcile(1); !r.IsValidated("i-new") {
+		t.Error("not validated after three")
+	}
+}
+
+func TestOnlyWhatGotWorseRollsBack(t *testing.T) {
+	for name, c := range map[string]struct {
+		before []string
+		cause  string
+	}{
+		"it worked everywhere":             {nil, "agent-i-new: " + crash},
+		"it failed on one node":            {[]string{"agent-i-a1"}, "agent-i-new: " + crash},
+		"it failed in the other group":     {[]string{"agent-i-b"}, "agent-i-new: " + crash},
+		"it failed on all of this group's": {[]string{"agent-i-a"}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout(t)
+			r.set(crash, c.before...)
+			r.reconcile(1)
+			r.wantWait(groupA, "i-a1", "")
+			r.pin()
+			r.set(crash, "agent-i-new")
+			r.reconcile(10)
+			r.wantCause("")
+			r.reconcile(1)
+			r.wantCause(c.cause)
+		})
+	}
+}
+
+func TestACrashLoopThatIsReadyAtTheStartIsInTheBaseline(t *testing.T) {
+	r := newRollout(t)
+	r.deploy("dns-1", "i-b1", true)
+	r.in.Pods[len(r.in.Pods)-1].Restarting = true
+	r.reconcile(1)
+	r.set(crash, "dns")
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a1", "")
+}
+
+func TestOneBadNodeAmongGoodOnesBlocksAndDoesNotRollBack(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.pin()
+	r.launch(groupA, "i-good", "new")
+	r.launch(groupA, "i-fine", "new")
+	r.set(crash, "agent-i-new")
+	r.reconcile(12)
+	r.wantCause("")
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
+	r.in.Ignore = []string{"i-new"}
+	r.reconcile(3)
+	r.wantWait(groupA, "i-a1", "")
+}
+
+func TestTheNextNodeWaitsForEvictedPodsAndTheBake(t *testing.T) {
+	r := newRollout(t)
+	r.in.Bake = 5 * time.Minute
+	r.deploy("web-1", "i-a1", false)
+	r.deploy("other-1", "i-b1", false)
+	r.reconcile(1)
+	r.wantWait(groupB, "i-b1", condition.CanaryFirst)
+	r.pin()
+	r.reconcile(3)
+	r.replace("i-a1")
+	r.set(crash, "web", "other")
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a2", condition.HealthPending)
+	r.set("", "web")
+	r.reconcile(3)
+	r.wantWait(groupA, "i-a2", condition.CanaryBaking)
+	r.in.Checks = []CheckResult{{Name: "errors", State: Failing}}
+	r.reconcile(1)
+	r.in.Checks = nil
+	r.reconcile(7)
+	r.wantWait(groupB, "i-b1", condition.CanaryBaking) // it began again
+	r.reconcile(1)
+	r.wantWait(groupB, "i-b1", "")
+}
+
+func TestAnUnknownCheckWaitsAndAFailingOneRollsBack(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.pin()
+	r.in.Checks = []CheckResult{{Name: "errors", Message: "no answer"}}
+	r.reconcile(30)
+	r.wantWait(groupA, "i-a1", condition.CheckUnknown)
+	r.in.Checks = []CheckResult{{Name: "errors", State: Failing, Message: "too many"}}
+	r.reconcile(11)
+	r.wantCause("")
+	r.reconcile(1)
+	r.wantCause("check errors: too many")
+}
+
+func TestDamageNeverJoinsTheBaselineAndAFixMayUndoIt(t *testing.T) {
+	r := newRollout(t)
+	r.deploy("dns-1", "i-b1", true)
+	r.reconcile(1)
+	r.pin()
+	r.reconcile(3)
+	r.set(crash, "dns")
+	r.reconcile(12)
+	r.wantCause("dns-1 on i-b1: " + crash)
+
+	r.in.Digest, r.in.Old["i-new"], r.in.Groups[0].Template = "second", true, "fixed"
+	r.reconcile(20)
+	r.wantCause("")
+	r.wantWait(groupA, "i-new", "")
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
+}
+
+func TestAnAddonMustBeAppliedAndHealthyBeforeAnyNodeIsReplaced(t *testing.T) {
+	r := newRollout(t)
+	r.in.WantedAddons, r.in.StoredAddons, r.in.InstalledAddons = map[string]string{"cni": "2"}, map[string]string{"cni": "1"}, map[string]string{"cni": "1"}
+	r.reconcile(1)
+	r.in.StoredAddons = r.in.WantedAddons
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a1", condition.HealthPending)
+	r.in.InstalledAddons = r.in.WantedAddons
+	r.set(crash, "agent")
+	r.reconcile(12)
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
+	r.set("", "agent")
+	r.reconcile(3)
+	r.wantWait(groupA, "i-a1", "")
+}
+
+func TestOneWorkerThatIsNotReadyDoesNotBlockButTwoDo(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.in.Nodes["i-b1"] = kube.Node{Name: "i-b1"}
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a1", "")
+	r.in.Nodes["i-b2"] = kube.Node{Name: "i-b2"}
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a1", condition.HealthPending)
+}
+
+func TestAnOutageOfKubernetesBlocksAndDoesNotCountAgainstWorkers(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.pin()
+	r.set("Pending", "agent-i-new")
+	r.in.Err = errors.New("connection refused")
+	r.reconcile(30)
+	r.wantWait(groupA, "i-a1", condition.HealthUnknown)
+	r.in.Err = nil
+	r.reconcile(1)
+	r.wantCause("")
+}
+
+func TestTheBaselineOutlivesTheRolloutForSoak(t *testing.T) {
+	r := newRollout(t)
+	r.set(crash, "agent-i-a1")
+	r.reconcile(1)
+	r.Finish()
+	r.save()
+	r.in.Changes = false
+	if r.reconcile(1); r.Summarize().Problem.Code != "" || len(r.Summarize().Warnings) != 1 {
+		t.Errorf("before: %+v", r.Summarize())
+	}
+	r.set(crash, "agent-i-b1")
+	if r.reconcile(1); r.Summarize().Problem.Code != condition.Degraded || r.Summarize().Transient {
+		t.Errorf("after: %+v", r.Summarize())
+	}
+}

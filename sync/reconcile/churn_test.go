@@ -1,0 +1,120 @@
+package reconcile_test
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+
+	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/examples"
+)
+
+var rollouts = flag.Int("rollouts", 3, "how many rollouts TestChurnHaltsNoRollout runs")
+
+// churn is the everyday life of a cluster: none of it is the rollout's fault.
+type churn struct {
+	*scenario
+	random *rand.Rand
+	// nodeOf and readyAt are by pod name, and failsUntil by node for its pod of the DaemonSet.
+	nodeOf     map[string]string
+	readyAt    map[string]time.Time
+	failsUntil map[string]time.Time
+	counts     map[string]int
+}
+
+// workloads are critical or not, and have a pod that never works or not.
+var churnWorkloads = []struct {
+	name             string
+	replicas         int
+	critical, broken bool
+}{{"coredns", 2, true, false}, {"metrics", 2, true, true}, {"web", 5, false, false}, {"batch", 3, false, true}}
+
+func TestChurnHaltsNoRollout(t *testing.T) {
+	t.Parallel()
+	c := &churn{scenario: newScenario(t, string(examples.HA)), nodeOf: map[string]string{}, readyAt: map[string]time.Time{}, failsUntil: map[string]time.Time{}, counts: map[string]int{}}
+	c.sim.pods = c.listPods
+	types := []string{"t3.medium", "m5.large", "t3.large"}
+	for seed := 1; seed <= *rollouts; seed++ {
+		c.random, c.said = rand.New(rand.NewPCG(uint64(seed), 0)), nil
+		pace := []string{"{maxSurge: 1}", "{maxSurge: 0}", "{maxSurge: 2, maxUnavailable: 1}"}[c.random.IntN(3)]
+		controlPlane, nodes, _ := strings.Cut(string(examples.HA), "  role: Node\n")
+		controlPlane = strings.ReplaceAll(controlPlane, "t3.medium", types[seed/3%3])
+		nodes = strings.Replace(nodes, "t3.medium", types[seed%3], 1)
+		c.commits(controlPlane+"  role: Node\n  rollingUpdate: "+pace+"\n"+nodes, fmt.Sprint("rollout-", seed))
+		c.until(fmt.Sprint("rollout ", seed), 8*time.Hour, func() bool {
+			if c.last.Report.Halted || c.heard("did not recover") {
+				t.Fatalf("rollout %d halted:\n%s", seed, strings.Join(c.said, "\n"))
+			}
+			c.disturb()
+			return c.well()
+		})
+		if len(c.last.Report.Health.Warnings) == 0 {
+			t.Errorf("rollout %d does not warn of the critical pod that was broken before", seed)
+		}
+	}
+	c.wantQuorum()
+	t.Logf("%d rollouts without a halt: %v", *rollouts, c.counts)
+}
+
+// disturb is called once a simulated minute.
+func (c *churn) disturb() {
+	nodes := c.workerNodes()
+	node := nodes[c.random.IntN(len(nodes))]
+	switch c.random.IntN(30) {
+	case 0, 1:
+		c.counts["scalings"]++
+		_, err := c.AutoScaling.SetDesiredCapacity(c.Context(), &autoscaling.SetDesiredCapacityInput{AutoScalingGroupName: aws.String(workers), DesiredCapacity: aws.Int32(3 + c.random.Int32N(4))})
+		c.must(err)
+	case 2:
+		if len(nodes) > 1 {
+			c.counts["spot interruptions"]++
+			c.terminate(node)
+		}
+	case 3:
+		c.counts["passing failures of a critical pod"]++
+		c.failsUntil[node] = c.clock.Now().Add(time.Duration(1+c.random.IntN(5)) * time.Minute)
+	}
+}
+
+func (c *churn) workerNodes() []string {
+	c.sim.mu.Lock()
+	defer c.sim.mu.Unlock()
+	return slices.Sorted(maps.Keys(c.sim.workers))
+}
+
+// listPods also plays the scheduler: a pod leaves a node that is drained or gone, and needs up to three minutes on another.
+func (c *churn) listPods() (pods []kube.Pod) {
+	now, nodes := c.clock.Now(), c.workerNodes()
+	for _, node := range nodes {
+		pods = append(pods, churnPod(kube.Pod{Name: "kube-system/agent-" + node, Node: node, Workload: "kube-system/DaemonSet/agent", PerNode: true, Critical: true}, now.Before(c.failsUntil[node])))
+	}
+	c.sim.mu.Lock()
+	nodes = slices.DeleteFunc(nodes, func(node string) bool { return !c.sim.draining[node].IsZero() })
+	c.sim.mu.Unlock()
+	for _, w := range churnWorkloads {
+		for i := range w.replicas {
+			name := fmt.Sprintf("default/%s-%d", w.name, i)
+			if !slices.Contains(nodes, c.nodeOf[name]) && len(nodes) > 0 {
+				c.nodeOf[name], c.readyAt[name] = nodes[c.random.IntN(len(nodes))], now.Add(time.Duration(c.random.IntN(4))*time.Minute)
+			}
+			pod := kube.Pod{Name: name, Node: c.nodeOf[name], Workload: "default/Deployment/" + w.name, Controller: "default/ReplicaSet/" + w.name, Critical: w.critical}
+			pods = append(pods, churnPod(pod, w.broken && i == 0 || now.Before(c.readyAt[name])))
+		}
+	}
+	return pods
+}
+
+func churnPod(pod kube.Pod, failing bool) kube.Pod {
+	if pod.Ready = !failing; failing {
+		pod.Problem, pod.State = "is not ready", "not ready"
+	}
+	return pod
+}
