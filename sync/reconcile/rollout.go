@@ -28,7 +28,7 @@ func rollout(p Planned) render.Rollout {
 	if seen != nil {
 		margins = seenMargins(*seen)
 	}
-	ends := map[topology.Ref]int{}
+	ends, canaries := map[topology.Ref]int{}, map[topology.Role]int{}
 	for _, step := range p.Steps {
 		began := 0
 		for _, ref := range step.After {
@@ -40,6 +40,11 @@ func rollout(p Planned) render.Rollout {
 				s.Margins = margins.takeOut(group.Ref())
 				s.Now = gateNow(seen, group.Ref(), len(out.Stages) == 0)
 				out.Members = margins.source
+			}
+			if first, exists := canaries[group.Role]; !exists {
+				canaries[group.Role] = began + min(s.Each, s.Seconds)
+			} else {
+				began = max(began, first) // a group that rolls in parallel still waits for the first one's canary
 			}
 			out.Stages = append(out.Stages, s)
 			began += s.Seconds
@@ -116,7 +121,7 @@ func gateOf(group topology.AutoScalingGroup) string {
 	if group.Role == topology.ControlPlane {
 		return "every other control-plane node is ready, the members of etcd are healthy voters without it, and a snapshot is fresh"
 	}
-	return "every control-plane node is ready"
+	return "every control-plane node is ready, and no node, system pod or check is worse than before"
 }
 
 // gateNow is the answer of the gate at this moment. The later control-plane nodes have to wait for the ones before in any
