@@ -47,8 +47,9 @@ func (b *Baseline) recordFailures(c Cluster, checks []CheckResult) {
 	}
 	ready, working := c.readyNodes(), map[string]bool{}
 	for _, pod := range append(c.missingPods(), c.Pods...) {
-		m := ready[pod.Node]
-		if !pod.Critical || pod.Node != "" && !b.Instances[m.ID] {
+		// A broken pod of a Deployment counts wherever it is: if its node has just been lost, it will be as broken on the next.
+		m, onReadyNode := ready[pod.Node]
+		if !pod.Critical || (onReadyNode || pod.PerNode && pod.Node != "") && !b.Instances[m.ID] {
 			continue
 		}
 		for _, key := range append(baselineKeys(pod, m), pod.Workload) {

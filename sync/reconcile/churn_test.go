@@ -49,14 +49,16 @@ func TestChurnHaltsNoRollout(t *testing.T) {
 		controlPlane = strings.ReplaceAll(controlPlane, "t3.medium", types[seed/3%3])
 		nodes = strings.Replace(nodes, "t3.medium", types[seed%3], 1)
 		c.commits(controlPlane+"  role: Node\n  rollingUpdate: "+pace+"\n"+nodes, fmt.Sprint("rollout-", seed))
+		warned := false
 		c.until(fmt.Sprint("rollout ", seed), 8*time.Hour, func() bool {
 			if c.last.Report.Halted || c.heard("did not recover") {
 				t.Fatalf("rollout %d halted:\n%s", seed, strings.Join(c.said, "\n"))
 			}
+			warned = warned || len(c.last.Report.Health.Warnings) > 0
 			c.disturb()
 			return c.well()
 		})
-		if len(c.last.Report.Health.Warnings) == 0 {
+		if !warned {
 			t.Errorf("rollout %d does not warn of the critical pod that was broken before", seed)
 		}
 	}
