@@ -90,6 +90,7 @@ func (e Environment) lines() []line {
 		{"overrun", cmp.Or(string(e.Overrun), string(StopAtSafePoint))},
 		{"freezes", cmp.Or(listed(e.Freezes, Freeze.String, "; "), "none")},
 		{"approvals", cmp.Or(listed(e.Approvals, Approval.String, "; "), "none")},
+		{"health checks", e.Health.String()},
 		{"destroy at most", destroy},
 		{"clusters of the environment at once", bound(e.AtOnce)},
 	}

@@ -1,12 +1,15 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // HealthChecks are what an environment asks of its clusters during a rollout and a soak, beyond nodes and system pods.
@@ -71,4 +74,15 @@ func (r *reader) healthCheck(at string, doc checkDocument) Check {
 		r.Errorf(at+".prometheus", "write the server's base URL without credentials, such as http://prometheus.monitoring:9090")
 	}
 	return c
+}
+
+func (h HealthChecks) String() string {
+	return cmp.Or(listed(h.Checks, Check.String, "; "), "none") + ", bake " + printable.Duration(h.Bake)
+}
+
+func (c Check) String() string {
+	if c.Alarm != "" {
+		return c.Name + " (alarm " + c.Alarm + ")"
+	}
+	return fmt.Sprintf("%s (%s at most %g, from %s)", c.Name, c.Query, c.Max, c.Prometheus)
 }
