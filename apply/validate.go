@@ -245,11 +245,17 @@ func (r *run) conclude(ctx context.Context, report *Report) {
 		report.Settling = append(report.Settling, slices.DeleteFunc(v.waits(), told)...)
 	}
 	report.Halted = report.Halted || report.Why().Code == condition.HealthRegressed
+	complete := r.proceeds() && r.in.Plan.Empty() && r.in.Plan.UpgradeStep.Last() && report.State() == Done
+	if complete && r.applier.nodes == nil && v.records != nil {
+		// A rollout that ends unobserved leaves no baseline, or access to Kubernetes would revive it weeks later. If this
+		// fails, the next reconcile does it.
+		_ = v.records.Save(ctx, validation.Record{})
+	}
 	if v.tracker == nil {
 		return
 	}
 	report.Health = v.tracker.Summarize()
-	if v.tracker.Record.Active && r.proceeds() && r.in.Plan.Empty() && r.in.Plan.UpgradeStep.Last() && report.State() == Done {
+	if v.tracker.Record.Active && complete {
 		v.tracker.Finish()
 		v.save(ctx)
 		report.Settling = v.waits()

@@ -349,8 +349,8 @@ func (t *Tracker) findCauses() {
 	maps.DeleteFunc(t.Record.Causes, func(_ topology.Ref, c Cause) bool { return !c.Exists() })
 }
 
-// instanceCause blames the group's template if at least half of its new instances are overdue. One bad instance among good
-// ones is more likely bad hardware.
+// instanceCause blames the group's template if more of its new instances are overdue than healthy. One bad instance beside a
+// good one is more likely bad hardware.
 func (t *Tracker) instanceCause(g Group) Cause {
 	var overdue []string
 	healthy := 0
@@ -364,7 +364,7 @@ func (t *Tracker) instanceCause(g Group) Cause {
 			healthy++
 		}
 	}
-	if len(overdue) == 0 || len(overdue) < healthy {
+	if len(overdue) <= healthy {
 		return Cause{}
 	}
 	id := slices.Min(overdue)

@@ -55,7 +55,7 @@ func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 	n.commits(newer, "newer")
 	n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
 	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-	n.wantHeard("halted: us-east-1a did not recover within 15 min with template version 2 (image ami-…); it runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; nothing else is touched: commit a fix, or set quorate.dev/resume")
+	n.wantHeard("halted: us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; it runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; nothing else is touched: commit a fix, or set quorate.dev/resume")
 	lost := len(n.sim.lost)
 	for range 60 {
 		n.minute()
@@ -70,6 +70,7 @@ func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 	n.until("the next commit rolls", 3*time.Hour, n.well)
 	n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
 	n.wantQuorum()
+	n.reconcile() // the one that converged has removed the last mark after it observed
 	if marks := n.groupMarks(); len(marks) != 0 {
 		t.Errorf("marks are left: %v", marks)
 	}

@@ -121,7 +121,7 @@ func gateOf(group topology.AutoScalingGroup) string {
 	if group.Role == topology.ControlPlane {
 		return "every other control-plane node is ready, the members of etcd are healthy voters without it, and a snapshot is fresh"
 	}
-	return "every control-plane node is ready, and no node, system pod or check is worse than before"
+	return "every control-plane node is ready"
 }
 
 // gateNow is the answer of the gate at this moment. The later control-plane nodes have to wait for the ones before in any
