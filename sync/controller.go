@@ -103,6 +103,9 @@ type task struct {
 	skip error
 	// accepted is where the cluster was last accepted; zero if it never was.
 	accepted leader.Location
+	// memo and waited are those of [reconcile.Request].
+	memo   *reconcile.Memo
+	waited bool
 }
 
 // member is a cluster that the head of the branch asks for.
@@ -116,6 +119,8 @@ type member struct {
 	again schedule.Reason
 	// wait is what its last reconcile waited for; only the reconcile that runs has it in hand.
 	wait wait
+	// memo is that of its last result. Only the running reconcile touches it.
+	memo *reconcile.Memo
 	// noDriftCommit is the commit at which it was said last, at noDriftAt, that there is no drift; empty if something
 	// else was said since. Only the reconcile at work touches the two.
 	noDriftCommit string
@@ -232,7 +237,7 @@ func (s *controller) work(ctx context.Context, m *member, reason schedule.Reason
 func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.Reason) {
 	s.mu.Lock()
 	entry, head, began := s.inventory[m.want.Name], s.head, time.Now()
-	t := task{cluster: m.want, commit: head.Hash, skip: m.skip, accepted: entry.Location}
+	t := task{cluster: m.want, commit: head.Hash, skip: m.skip, accepted: entry.Location, memo: m.memo, waited: reason == schedule.Retry}
 	gone := s.clusters[m.want.Name] != m
 	s.mu.Unlock()
 	if gone {
@@ -245,6 +250,7 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	}
 	m.observed = true
 	result := s.runRecovering(ctx, t)
+	m.memo = result.Memo
 	s.recordAccepted(m, t, result)
 	state, text := s.reportResult(ctx, m, t, result)
 	head.Hash = cmp.Or(head.Hash, entry.Commit) // a repair is audited also without Git
@@ -298,7 +304,9 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	}
 	s.postApplyStatus(ctx, commit, want.Name, state, m.changes+text)
 	s.endPending(ctx, commit, want, state, text)
-	s.reportDrift(ctx, m, commit, want, result)
+	if !result.Cached {
+		s.reportDrift(ctx, m, commit, want, result)
+	}
 	return state, m.changes + text
 }
 
@@ -315,7 +323,7 @@ func (s *controller) scheduleNext(cluster string, r reconcile.Result) {
 	case r.Idle():
 		s.cfg.Schedule.Settles(cluster)
 	case errors.Is(r.Err, lease.ErrHeld), r.InProgress():
-		s.cfg.Schedule.Waits(cluster)
+		s.cfg.Schedule.Waits(cluster, r.Memo.Unchanged())
 	case r.Failed():
 		s.cfg.Schedule.Fails(cluster)
 	case r.Decision == nil || r.Decision.Until.IsZero(): // the rules answer otherwise when another cluster's reconcile changes what they go by

@@ -160,7 +160,7 @@ func (s *Service) clusterStore(ctx context.Context, c desired.Cluster) (*state.S
 // onCommand acts at once on a command that this process has carried out.
 func (s *Service) onCommand(cluster string) {
 	if ref, _ := s.findCluster(cluster); ref != nil {
-		ref.schedule.Waits(cluster)
+		ref.schedule.Waits(cluster, 0)
 		select {
 		case ref.pauseChanged <- struct{}{}:
 		default:

@@ -30,7 +30,7 @@ func (r *repository) plan(ctx context.Context, c desired.Cluster) (reconcile.Pla
 // reconcile runs one reconcile, and publishes the result to the UI, the metrics and the notifier.
 func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
 	s, c, began := r.service, t.cluster, time.Now()
-	result := r.reconcileUnderLease(ctx, reconcile.Request{Cluster: r.approvals.WithRollouts(c), Commit: t.commit, Skip: t.skip})
+	result := r.reconcileUnderLease(ctx, reconcile.Request{Cluster: r.approvals.WithRollouts(c), Commit: t.commit, Skip: t.skip, Memo: t.memo, Waited: t.waited})
 	if t.skip == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c) && !result.Mode.Proceeds() && !errors.Is(result.Err, lease.ErrHeld) {
 		// The commit points to another region or state store, perhaps by a typo. The cluster is still where it was.
 		result.Report = r.reconcileUnderLease(ctx, reconcile.Request{Cluster: clusterAt(t.accepted), Skip: condition.Fail(result.Hold)}).Report

@@ -157,7 +157,7 @@ func New(cfg Config) (*Service, error) {
 }
 
 func (s *Service) newReconciler(backend reconcile.Backend) (*reconcile.Reconciler, error) {
-	return reconcile.New(reconcile.Config{Backend: backend, PlanOnly: s.cfg.PlanOnly, CacheDir: s.cfg.StateDir, OnPlan: s.onPlan, OnStep: s.onStep, Log: s.log})
+	return reconcile.New(reconcile.Config{Backend: backend, PlanOnly: s.cfg.PlanOnly, CacheDir: s.cfg.StateDir, OnPlan: s.onPlan, OnStep: s.onStep, Log: s.log, Now: s.access.Now})
 }
 
 // Run watches the repositories until ctx ends. It then lets the AWS calls in progress finish, and returns nil. An error

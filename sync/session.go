@@ -50,5 +50,10 @@ func (s *Session) Reconcile(ctx context.Context, c desired.Cluster, commit strin
 	return s.service.reconciler.Run(ctx, reconcile.Request{Cluster: c, Commit: commit, Source: source, Lease: s.lease})
 }
 
+// Continue is [Session.Reconcile] after the result last, which may be zero. While a rollout waits it costs only a few requests.
+func (s *Session) Continue(ctx context.Context, c desired.Cluster, commit string, source reconcile.Source, last reconcile.Result) reconcile.Result {
+	return s.service.reconciler.Run(ctx, reconcile.Request{Cluster: c, Commit: commit, Source: source, Lease: s.lease, Memo: last.Memo, Waited: true})
+}
+
 // Calls counts the AWS requests that the service has sent.
 func (s *Service) Calls() int { return s.access.Calls() }

@@ -32,6 +32,9 @@ func (r *Run) Begin(ctx context.Context, group topology.AutoScalingGroup) error 
 	if err := r.MayRoll(); err != nil {
 		return err
 	}
+	if !r.Plan.Change(group.Ref()).MovesPin() && group.Role != topology.ControlPlane {
+		return nil
+	}
 	live, err := r.Writer.Group(ctx, group.Name)
 	if err != nil {
 		return err
@@ -40,7 +43,7 @@ func (r *Run) Begin(ctx context.Context, group topology.AutoScalingGroup) error 
 	if r.waitsForPause(group, marks) {
 		return r.Pausing()
 	}
-	if !live.Templated || !r.Plan.Change(group.Ref()).MovesPin() && (marks.From.Set() || group.Role != topology.ControlPlane) {
+	if !live.Templated || !r.Plan.Change(group.Ref()).MovesPin() && marks.From.Set() {
 		return nil
 	}
 	return r.recordRollout(ctx, group, live.Pinned, marks.From)

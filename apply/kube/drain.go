@@ -82,6 +82,10 @@ func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpda
 		if end := pod.DeletionTimestamp; end != nil && !node.Ready && c.now().After(end.Time) {
 			continue // a dead kubelet never confirms the end, so the pod stays until the instance is gone
 		}
+		if pod.DeletionTimestamp != nil {
+			progress.Leaving = append(progress.Leaving, nameOf(pod))
+			continue
+		}
 		var blocked *Blocked
 		err := c.change(ctx, "the eviction of pod "+nameOf(pod), func(ctx context.Context) (err error) {
 			blocked, err = c.release(c.helper(ctx), pod, pace, force)
@@ -182,8 +186,6 @@ func (c Cluster) patch(ctx context.Context, node Node, annotations map[string]an
 func (c Cluster) release(helper *drain.Helper, pod corev1.Pod, pace topology.RollingUpdate, force bool) (*Blocked, error) {
 	name := nameOf(pod)
 	switch {
-	case pod.DeletionTimestamp != nil:
-		return nil, nil
 	case metav1.GetControllerOf(&pod) == nil && !pace.Unmanaged && !finished(pod):
 		return &Blocked{Pod: name, Reason: "no controller would make it again elsewhere; delete it, or allow it with quorate.dev/drain-unmanaged: \"true\" on the instance group"}, nil
 	case force:

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/schedule"
 )
 
 func applyCommand() *cobra.Command {
@@ -160,8 +161,9 @@ func (a *application) ask(ctx context.Context) (bool, error) {
 // reconciles runs until converged or stuck, with a pause behind each reconcile that waits.
 func (a *application) reconciles(ctx context.Context, session *sync.Session) (reconcile.Result, error) {
 	moved, last := time.Now(), condition.Condition{}
+	var result reconcile.Result
 	for {
-		result := session.Reconcile(ctx, a.cluster, a.cluster.Digest, reconcile.Operator{})
+		result = session.Continue(ctx, a.cluster, a.cluster.Digest, reconcile.Operator{}, result)
 		report := result.Report
 		switch {
 		case ctx.Err() != nil:
@@ -184,7 +186,7 @@ func (a *application) reconciles(ctx context.Context, session *sync.Session) (re
 			return result, fmt.Errorf("nothing has moved for %s: %s", printable.Duration(a.stuck), why)
 		}
 		if report.State() != apply.Done {
-			wait(ctx, a.pause)
+			wait(ctx, schedule.Backoff(a.pause, result.Memo.Unchanged()))
 		}
 	}
 }

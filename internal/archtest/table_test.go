@@ -75,7 +75,7 @@ var table = map[string]row{
 	"sync/reconcile": {
 		[]string{
 			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/disruption", "apply/kube", "apply/order", "apply/validation", "condition", "desired", "desired/rendering", "diff", "internal/prices", "internal/printable",
-			"preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
+			"internal/awsapi", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
 	},

@@ -99,7 +99,7 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 	load := []func(*config.LoadOptions) error{
 		config.WithRegion(o.Region),
 		config.WithRetryer(o.retryer),
-		config.WithAPIOptions([]func(*middleware.Stack) error{o.watch, punctual, completeAnswers}),
+		config.WithAPIOptions([]func(*middleware.Stack) error{useCache, o.watch, punctual, completeAnswers}),
 	}
 	if o.HTTP != nil {
 		load = append(load, config.WithHTTPClient(o.HTTP))

@@ -94,6 +94,9 @@ func New(cfg Config) *Provider {
 	return &Provider{cfg: cfg, calls: &awsapi.Calls{}, clusters: map[string]*clients{}}
 }
 
+// Now is the time by AWS's clock.
+func (p *Provider) Now() time.Time { return p.cfg.Environment.Now() }
+
 // Calls counts the AWS requests that were sent so far, retries included.
 func (p *Provider) Calls() int { return p.calls.Total() }
 
@@ -131,6 +134,14 @@ func (c *clients) guard(ctx context.Context, operation string) error {
 		return fmt.Errorf("%s was not sent: the lease is not held", operation)
 	}
 	return held.Guard(ctx, operation)
+}
+
+// guardCluster is guard for changes to Kubernetes and etcd, which a reconcile that only polls must not make.
+func (c *clients) guardCluster(ctx context.Context, operation string) error {
+	if err := awsapi.CheckFresh(ctx); err != nil {
+		return err
+	}
+	return c.guard(ctx, operation)
 }
 
 // deadline is when mutating calls must have finished.

@@ -64,9 +64,9 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 	if err != nil {
 		return nil, err
 	}
-	c.prober.Guard = c.guard
+	c.prober.Guard = c.guardCluster
 	if api, ok := c.nodes.(*kube.Cluster); ok {
-		c.nodes = api.Guarded(c.guard, c.deadline)
+		c.nodes = api.Guarded(c.guardCluster, c.deadline)
 	}
 	kops, err := p.kops(ctx, cluster)
 	if err != nil {
@@ -91,7 +91,7 @@ type keyMaker interface {
 // rolloutDocument is the record of the latest rollout, in the cluster's folder of Quorate's state.
 const rolloutDocument = "rollout.json"
 
-// records is [apply.Records].
+// records is [apply.Records]. Only the holder of the lease writes the document, so it is cached until the next write.
 type records struct {
 	provider *Provider
 	cluster  desired.Cluster
@@ -100,7 +100,7 @@ type records struct {
 func (r records) Load(ctx context.Context) (record validation.Record, err error) {
 	store, err := r.provider.ClusterStore(ctx, r.cluster)
 	if err == nil {
-		record, _, err = state.Get[validation.Record](ctx, store, rolloutDocument)
+		record, _, err = state.Get[validation.Record](awsapi.WithConfiguration(ctx), store, rolloutDocument)
 	}
 	return record, err
 }
@@ -110,7 +110,7 @@ func (r records) Save(ctx context.Context, record validation.Record) error {
 	if err != nil {
 		return err
 	}
-	return state.Update(ctx, store, rolloutDocument, func(stored *validation.Record) error {
+	return state.Update(awsapi.WithConfiguration(ctx), store, rolloutDocument, func(stored *validation.Record) error {
 		*stored = record // only the holder of the lease writes it
 		return nil
 	})

@@ -79,6 +79,8 @@ type life struct {
 	// world is that of the running reconcile.
 	world world
 	calls calls
+	// last, if set, is the result that each reconcile continues from, as in quorate run and quorate apply.
+	last *reconcile.Result
 }
 
 var errKilled = errors.New("kill -9")
@@ -263,6 +265,10 @@ func (l *life) run(t testing.TB, w world, c desired.Cluster, commit string, sour
 			return reconcile.Result{Err: err}
 		}
 		t.Cleanup(func() { l.session.Close(context.Background()); l.leases.Close() })
+	}
+	if l.last != nil {
+		*l.last = l.session.Continue(t.Context(), c, commit, source, *l.last)
+		return *l.last
 	}
 	return l.session.Reconcile(t.Context(), c, commit, source)
 }

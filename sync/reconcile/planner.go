@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
@@ -50,6 +51,8 @@ type Planner struct {
 
 	// drift is set by the reconciler. For a command that plans, all differences are changes.
 	drift *drift.Tracker
+	// checked is set by the reconciler, too. Without it every plan gets a preflight and a rehearsal.
+	checked *planChecks
 }
 
 // Planned is one comparison with both its sides.
@@ -77,9 +80,10 @@ type Planned struct {
 	// like, and what a rehearsal of evictions found.
 	Warnings []string
 
-	accepted  desired.Settings // the last accepted ones; zero if there are none
-	orderedBy order.Status     // what the order of the steps goes by
-	compared  bool             // kops took the manifests, so that State has the state store, too
+	accepted   desired.Settings // the last accepted ones; zero if there are none
+	orderedBy  order.Status     // what the order of the steps goes by
+	compared   bool             // kops took the manifests, so that State has the state store, too
+	incomplete bool             // AWS did not show something at first, or Kubernetes did not answer, so no response is reused
 }
 
 // Plan observes AWS and plans. It makes describing calls and dry runs only. Manifests that kops refuses give a plan with
@@ -102,11 +106,11 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	if err != nil {
 		return Planned{}, err
 	}
-	state, err := p.observe(ctx, c)
+	state, incomplete, err := p.observe(awsapi.WithConfiguration(ctx), c)
 	if err != nil {
 		return Planned{}, fmt.Errorf("observe %s: %w", c.Name, err)
 	}
-	seen, err := p.Identity.Check(ctx, c, state)
+	seen, err := p.Identity.Check(awsapi.WithConfiguration(ctx), c, state)
 	if err != nil {
 		return Planned{}, err
 	}
@@ -117,7 +121,8 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	c = c.Found(state.Topology)
 	known := p.nodes(ctx, c, state.Instances)
 	state.Instances = known.versions(state.Instances)
-	planned, err := p.compare(ctx, c, state, at, known.marked())
+	planned, err := p.compare(awsapi.WithConfiguration(ctx), c, state, at, known.marked())
+	planned.incomplete = incomplete || known.err != nil
 	planned.Identity, planned.accepted, planned.Cluster.Policy.Paused = seen, stored.accepted, stored.paused(c.Policy.Paused)
 	if err != nil {
 		return planned, err
@@ -137,7 +142,7 @@ func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned
 	if err := p.applyDriftPolicy(ctx, c, planned); err != nil {
 		return err
 	}
-	if err := p.preflight(ctx, planned); err != nil {
+	if err := p.check(ctx, planned, known); err != nil {
 		return err
 	}
 	p.order(ctx, planned, known)
@@ -145,22 +150,43 @@ func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned
 	if len(p.Prices.Regions) > 0 {
 		planned.Cost = p.Prices.Compare(c.Region, planned.leadsTo(), planned.State.Topology, kept(planned.Plan), planned.State.Instances)
 	}
+	if known.err != nil {
+		planned.Warnings = append(planned.Warnings, fmt.Sprintf("whether nodes ask to be replaced, and whether instances can be drained, is unknown: %v", known.err))
+	}
+	return nil
+}
+
+// check runs the preflight and the rehearsal, unless an earlier reconcile ran them for the same changes.
+func (p Planner) check(ctx context.Context, planned *Planned, known nodes) error {
+	changes := changesOf(*planned)
+	if p.checked != nil && p.checked.changes.covers(changes) {
+		if !planned.Plan.Empty() {
+			planned.Warnings = slices.Clone(p.checked.warnings)
+		}
+		return nil
+	}
+	if err := p.preflight(ctx, planned); err != nil {
+		return err
+	}
 	planned.Warnings = append(planned.Warnings, p.rehearse(ctx, planned.withAddonRolls(), known)...)
+	if p.checked != nil && len(planned.Plan.Forbidden()) == 0 {
+		*p.checked = planChecks{changes, slices.Clone(planned.Warnings)}
+	}
 	return nil
 }
 
 // observe asks AWS a second time if a cluster that has etcd volumes lacks something. One list that is wrongly empty would
 // take the API servers out of their load balancer, or roll every instance.
-func (p Planner) observe(ctx context.Context, c desired.Cluster) (actual.State, error) {
+func (p Planner) observe(ctx context.Context, c desired.Cluster) (state actual.State, incomplete bool, err error) {
 	first, err := p.Observe(ctx, ScopeOf(c))
 	if err != nil || c.Policy.Deletion || len(topology.EtcdVolumes(first.Topology)) == 0 || gaps(c.Topology, first) == 0 {
-		return first, err
+		return first, false, err
 	}
 	second, err := p.Observe(ctx, ScopeOf(c))
 	if err == nil && gaps(c.Topology, second) > gaps(c.Topology, first) {
-		return first, nil
+		return first, true, nil
 	}
-	return second, err
+	return second, true, err
 }
 
 // gaps counts what AWS did not show: wanted resources, the template versions in use, and any instance at all.

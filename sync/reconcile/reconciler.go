@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/validation"
@@ -47,6 +48,8 @@ type Config struct {
 	OnPlan func(Planned)
 	OnStep func(cluster string, o apply.Outcome)
 	Log    *slog.Logger
+	// Now is the clock by which cached responses age.
+	Now func() time.Time
 }
 
 // A Reconciler takes clusters one step closer to their manifests. It keeps no state, and is safe for concurrent use.
@@ -54,8 +57,8 @@ type Reconciler struct{ cfg Config }
 
 // New is called by sync.New, and by nothing else.
 func New(cfg Config) (*Reconciler, error) {
-	if cfg.Backend == nil || cfg.OnPlan == nil || cfg.OnStep == nil || cfg.Log == nil {
-		return nil, errors.New("reconcile.Config needs Backend, OnPlan, OnStep and Log")
+	if cfg.Backend == nil || cfg.OnPlan == nil || cfg.OnStep == nil || cfg.Log == nil || cfg.Now == nil {
+		return nil, errors.New("reconcile.Config needs Backend, OnPlan, OnStep, Log and Now")
 	}
 	return &Reconciler{cfg}, nil
 }
@@ -70,15 +73,19 @@ type Request struct {
 	// Skip, if set, is why nothing can be planned, and becomes [Result.Err]. Cluster then needs only a name, a region
 	// and a configBase: its last accepted settings apply.
 	Skip error
+	// Memo is that of the cluster's last result, or nil. With it, preflight and rehearsal run once per plan.
+	Memo *Memo
+	// Waited says that the reconcile only follows up on a wait, so that it may use the memo's cached responses.
+	Waited bool
 }
 
-// Run observes and plans, decides the mode, and does what that allows. If there is no plan, the cluster is still
+// reconcile observes and plans, decides the mode, and does what that allows. If there is no plan, the cluster is still
 // observed and repaired.
-func (r *Reconciler) Run(ctx context.Context, req Request) Result {
+func (r *Reconciler) reconcile(ctx context.Context, req Request) Result {
 	result := Result{Err: req.Skip}
 	var w work
 	if result.Err == nil {
-		w, result = r.plan(ctx, req)
+		w, result = r.plan(ctx, req, func(Planned) bool { return true })
 	}
 	writable := req.Lease != nil && !r.cfg.PlanOnly
 	result.Mode, result.Hold = decideMode(result, writable)
@@ -121,8 +128,8 @@ type work struct {
 	tracker *drift.Tracker
 }
 
-// plan is the lower path of a reconcile. A panic in it becomes the result's error.
-func (r *Reconciler) plan(ctx context.Context, req Request) (w work, result Result) {
+// plan is the lower path of a reconcile. A panic in it becomes the result's error, and so does a plan that is not accepted.
+func (r *Reconciler) plan(ctx context.Context, req Request, accept func(Planned) bool) (w work, result Result) {
 	defer condition.Recover(&result.Err)
 	if r.cfg.PlanOnly {
 		req.Cluster.Policy.Drift = desired.DriftPolicy(desired.ReportDrift)
@@ -132,6 +139,9 @@ func (r *Reconciler) plan(ctx context.Context, req Request) (w work, result Resu
 	}
 	if result.Planned, result.Err = w.planner.Plan(ctx, req.Cluster); result.Err != nil {
 		return w, result
+	}
+	if !accept(result.Planned) {
+		return w, Result{Err: errors.New("the plan needs a fresh observation")}
 	}
 	r.cfg.OnPlan(result.Planned)
 	if w.applier == nil {
@@ -147,7 +157,7 @@ func (r *Reconciler) connect(ctx context.Context, req Request) (w work, err erro
 	if w.planner, err = r.cfg.Backend.Planner(ctx, req.Cluster); err != nil {
 		return w, err
 	}
-	w.planner.Identity.Audited = req.Source.AuditedIdentity
+	w.planner.Identity.Audited, w.planner.checked = req.Source.AuditedIdentity, req.Memo.checked
 	if req.Source.TracksDrift() {
 		if w.tracker, err = r.driftTracker(ctx, req.Cluster); err != nil {
 			return w, err

@@ -63,9 +63,6 @@ func (n nodes) versions(instances []topology.Instance) []topology.Instance {
 // them, or that none will be. A Kubernetes that does not answer is no reason to have no plan.
 func (p Planner) rehearse(ctx context.Context, planned Planned, n nodes) []string {
 	var notes []string
-	if n.err != nil {
-		notes = append(notes, fmt.Sprintf("whether nodes ask to be replaced, and whether instances can be drained, is unknown: %v", n.err))
-	}
 	var undrained, names []string
 	var groups []kube.NodeGroup
 	for _, change := range planned.Plan.Changes {

@@ -24,6 +24,10 @@ type Result struct {
 	Hold condition.Condition
 	// Err is why there is no plan, or why it could not be started. Report may still have health and repairs.
 	Err error
+	// Cached says that some of AWS was not observed again, so that the result proves nothing about drift.
+	Cached bool
+	// Memo is for the next [Request] of the cluster; nil unless a plan is being carried out.
+	Memo *Memo
 }
 
 // HealthKnown reports that this reconcile observed the control plane. Otherwise its health is unknown, whatever an

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/state"
 )
 
@@ -34,10 +35,10 @@ func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s stored, e
 	if err != nil {
 		return s, err
 	}
-	if s.accepted, _, err = AcceptedSettings(ctx, store); err != nil {
+	if s.accepted, _, err = AcceptedSettings(awsapi.WithConfiguration(ctx), store); err != nil {
 		return s, err
 	}
-	s.pause, err = store.Pause(ctx)
+	s.pause, err = store.Pause(awsapi.WithAwaited(ctx))
 	return s, err
 }
 

@@ -132,12 +132,18 @@ func (s *Schedule) Triggers(ctx context.Context) iter.Seq[Trigger] {
 }
 
 // Waits asks for the cluster soon, because its last reconcile waits for something; it returns how
-// soon. Waiting is progress, so it ends a row of failures.
-func (s *Schedule) Waits(cluster string) time.Duration {
+// soon. Waiting is progress, so it ends a row of failures. For unchanged, see [Backoff].
+func (s *Schedule) Waits(cluster string, unchanged int) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.failures, cluster)
-	return s.retryIn(cluster, s.cfg.Soon)
+	return s.retryIn(cluster, Backoff(s.cfg.Soon, unchanged))
+}
+
+// Backoff is the time until a cluster that waits is reconciled again, after so many reconciles in a row that found nothing
+// new. It grows by one interval after every four, to at most three intervals and 15 s. An instance takes minutes to boot.
+func Backoff(interval time.Duration, unchanged int) time.Duration {
+	return max(interval, min(interval*time.Duration(min(1+unchanged/4, 3)), 15*time.Second))
 }
 
 // Fails asks for the cluster again after a delay that doubles with each failure in a row, and

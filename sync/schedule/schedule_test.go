@@ -86,11 +86,11 @@ func TestAWaitingClusterIsAskedForSoonAndAFailingOneLessAndLessOften(t *testing.
 		step := 0
 		got := take(t, s, 9, func(Trigger) {
 			if step++; step <= 2 {
-				s.Waits("ha")
+				s.Waits("ha", 0)
 			} else if step <= 7 {
 				s.Fails("ha")
 			} else {
-				s.Waits("ha")
+				s.Waits("ha", 0)
 				s.Fails("ha") // the row of failures is over, so this is a first one
 			}
 		})
@@ -115,7 +115,7 @@ func TestASettledClusterIsNotRetried(t *testing.T) {
 func TestAWebhookOvertakesAndDoesNotTouchTheRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, calm())
-		s.Waits("ha")
+		s.Waits("ha", 0)
 		time.AfterFunc(2*time.Second, func() { s.Wake("b"); s.Wake("a"); s.Wake("a"); s.Wake("") })
 		check(t, take(t, s, 5, func(Trigger) {}),
 			"0s poll", "2s webhook", "2s webhook a", "2s webhook b", "5s retry ha")
@@ -131,7 +131,7 @@ func TestWhatFallsDueWhileAReconcileRunsIsMerged(t *testing.T) {
 		got := take(t, s, 5, func(Trigger) {
 			if busy {
 				busy = false
-				s.Waits("ha")
+				s.Waits("ha", 0)
 				time.Sleep(10 * time.Minute) // a long pass, in the bubble's time
 			}
 		})
@@ -145,7 +145,7 @@ func TestJitterKeepsWithinATenth(t *testing.T) {
 		cfg.Rand = nil
 		s := newSchedule(t, cfg)
 		for range 100 {
-			if d := s.Waits("ha"); d < cfg.Soon || d > cfg.Soon+cfg.Soon/10 {
+			if d := s.Waits("ha", 0); d < cfg.Soon || d > cfg.Soon+cfg.Soon/10 {
 				t.Fatalf("asked for after %v", d)
 			}
 		}
@@ -220,5 +220,23 @@ func TestATroubledLineLeavesAClusterWithAllOthers(t *testing.T) {
 	s := newSchedule(t, calm())
 	if err := s.ChecksDrift("ha", "never"); err == nil {
 		t.Error("it was taken")
+	}
+}
+
+func TestBackoffIsBounded(t *testing.T) {
+	for _, c := range []struct {
+		interval  time.Duration
+		unchanged int
+		want      time.Duration
+	}{
+		{5 * time.Second, 3, 5 * time.Second},
+		{5 * time.Second, 4, 10 * time.Second},
+		{10 * time.Second, 99, 15 * time.Second},
+		{time.Second, 99, 3 * time.Second},
+		{time.Minute, 99, time.Minute},
+	} {
+		if got := Backoff(c.interval, c.unchanged); got != c.want {
+			t.Errorf("Backoff(%s, %d) = %s, want %s", c.interval, c.unchanged, got, c.want)
+		}
 	}
 }

@@ -138,7 +138,7 @@ func (s *Service) sift(ctx context.Context, open map[int]host.PullRequest) {
 	for number, pr := range open {
 		p := s.pulls[number]
 		if p == nil || p.unsettled || !p.seen.Updated.Equal(pr.Updated) || p.seen.Head != pr.Head || p.seen.BaseCommit != pr.BaseCommit || s.aged(p) {
-			s.schedule.Waits(strconv.Itoa(number))
+			s.schedule.Waits(strconv.Itoa(number), 0)
 		}
 	}
 }

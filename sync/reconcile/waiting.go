@@ -1,0 +1,227 @@
+package reconcile
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/sync/reconcile/lease"
+)
+
+// How long cached responses are used; see docs/adr/0029-cheap-waiting.md. Whichever limit is reached first counts,
+// so that a short interval shortens the ages, too.
+const (
+	instancesMaxAge, instancesMaxUses         = 2 * time.Minute, 12
+	configurationMaxAge, configurationMaxUses = 10 * time.Minute, 120
+)
+
+// A Memo is what a reconcile hands to the next one of the same plan, to save requests. It is only a cache: a reconcile
+// without it observes everything. It must not be used by two reconciles at once.
+type Memo struct {
+	commit, digest string
+	lease          *lease.Lease
+
+	checked *planChecks
+	// responses is nil unless the last reconcile only waited for instances. planned has the changes of the last full plan.
+	responses                *awsapi.Cache
+	planned                  changeSet
+	instances, configuration usage
+	// next is the least freshness of the next reconcile.
+	next awsapi.Freshness
+
+	why       condition.Condition
+	unchanged int
+}
+
+// usage is when responses were read, and how many reconciles have reused them.
+type usage struct {
+	at   time.Time
+	uses int
+}
+
+func (u usage) expired(now time.Time, maxAge time.Duration, maxUses int) bool {
+	return u.uses >= maxUses || now.Sub(u.at).Abs() >= maxAge
+}
+
+// Unchanged counts the reconciles in a row that changed nothing in AWS and waited for the same thing; 0 for a nil memo.
+func (m *Memo) Unchanged() int {
+	if m == nil {
+		return 0
+	}
+	return m.unchanged
+}
+
+// memoFor drops a memo of another commit. With another lease, some other process may have changed the cluster in between.
+func memoFor(req Request) *Memo {
+	if m := req.Memo; m != nil && m.commit == req.Commit && m.digest == req.Cluster.Digest && m.lease == req.Lease {
+		return m
+	}
+	return &Memo{commit: req.Commit, digest: req.Cluster.Digest, lease: req.Lease, checked: &planChecks{}}
+}
+
+// firstFreshness is the cheapest level at which a reconcile is worth trying.
+func (m *Memo) firstFreshness(req Request, now time.Time) awsapi.Freshness {
+	switch {
+	case m.responses == nil, !req.Waited, req.Skip != nil, m.configuration.expired(now, configurationMaxAge, configurationMaxUses):
+		return awsapi.FreshAll
+	case m.instances.expired(now, instancesMaxAge, instancesMaxUses):
+		return max(m.next, awsapi.FreshInstances)
+	}
+	return m.next
+}
+
+// Run takes the cluster one step further. While a rollout waits, it first tries to do so with cached responses, and
+// observes more whenever those do not suffice.
+func (r *Reconciler) Run(ctx context.Context, req Request) Result {
+	began := r.cfg.Now()
+	req.Memo = memoFor(req)
+	for freshness := req.Memo.firstFreshness(req, began); ; {
+		if freshness == awsapi.FreshAll {
+			req.Memo.responses = &awsapi.Cache{}
+		}
+		result, attempt, usable := r.reconcileAt(ctx, req, freshness)
+		if attempt.End(); usable {
+			result.Cached = freshness != awsapi.FreshAll
+			result.Memo = req.Memo.update(result, freshness, attempt.Needs(), attempt.Changed(), began)
+			return result
+		}
+		freshness = max(freshness+1, attempt.Needs())
+	}
+}
+
+// reconcileAt runs one reconcile. If its result is not usable, it has done nothing that the audit log would record.
+func (r *Reconciler) reconcileAt(ctx context.Context, req Request, freshness awsapi.Freshness) (result Result, attempt *awsapi.Attempt, usable bool) {
+	ctx, attempt = req.Memo.responses.Begin(ctx, freshness)
+	if freshness == awsapi.FreshAll {
+		return r.reconcile(ctx, req), attempt, true
+	}
+	silent := Reconciler{r.cfg}
+	silent.cfg.OnPlan, silent.cfg.OnStep = func(Planned) {}, func(string, apply.Outcome) {}
+	memo := *req.Memo
+	memo.checked, req.Memo = new(*memo.checked), &memo // a check of a plan from cached responses must not count
+	w, result := silent.plan(ctx, req, func(p Planned) bool { return attempt.Needs() == freshness && req.Memo.matches(p) })
+	if result.Mode, result.Hold = decideMode(result, true); result.Mode != Apply {
+		return result, attempt, false
+	}
+	// A poll can change nothing, so it needs no audit record.
+	if freshness != awsapi.Poll && w.prepare(ctx, result) != nil {
+		return result, attempt, false
+	}
+	w.apply(ctx, &result)
+	if freshness == awsapi.Poll {
+		for i := range result.Report.Outcomes {
+			result.Report.Outcomes[i].Acted = false // a step of workers always says that it acted
+		}
+	}
+	if usable = attempt.Needs() == freshness && result.waitsForInstances() || result.needsAudit(attempt.Changed()); usable {
+		r.announce(result)
+	}
+	return result, attempt, usable
+}
+
+// announce tells the listeners of a result that was made in silence.
+func (r *Reconciler) announce(result Result) {
+	r.cfg.OnPlan(result.Planned)
+	for _, o := range result.Report.Outcomes {
+		if o.Behind.IsZero() || o.Acted {
+			r.cfg.OnStep(result.Planned.Cluster.Name, o)
+		}
+	}
+}
+
+// matches reports that a plan from cached responses has nothing that the last full plan did not have.
+func (m *Memo) matches(p Planned) bool {
+	return p.compared && !p.incomplete && m.planned.covers(changesOf(p))
+}
+
+// update records a reconcile. It returns nil if nothing may be carried over.
+func (m *Memo) update(r Result, freshness, needs awsapi.Freshness, changed awsapi.Changed, began time.Time) *Memo {
+	if r.Mode != Apply || !r.InProgress() {
+		return nil
+	}
+	m.instances.uses++
+	m.configuration.uses++
+	if freshness >= awsapi.FreshInstances {
+		m.instances = usage{at: began}
+	}
+	if freshness == awsapi.FreshAll {
+		m.configuration, m.planned = usage{at: began}, changesOf(r.Planned)
+	}
+	switch {
+	case needs > freshness:
+		m.next = needs
+	case changed != awsapi.Changed{}:
+		m.next = awsapi.FreshInstances
+	default:
+		m.next = awsapi.Poll
+	}
+	why := r.Why()
+	m.unchanged++
+	if changed.AWS || changed.State || !why.Same(m.why) { // an eviction that a budget refuses again and again is no progress
+		m.why, m.unchanged = why, 0
+	}
+	if !r.waitsForInstances() {
+		m.responses, m.unchanged = nil, 0
+	}
+	return m
+}
+
+// configurationWaits end when a read of configuration shows something new.
+var configurationWaits = []condition.Code{condition.ContentUnknown, condition.NotShownYet, condition.NotKnownEverywhere, condition.LeftToNext}
+
+// waitsForInstances reports that only rolls had their turn, and that they, or the cluster's health, are waited for.
+// It is false for success and for drift, which are therefore never reported from cached responses.
+func (r Result) waitsForInstances() bool {
+	drift := r.Planned.Drift
+	noRollout := drift != nil && (len(drift.Findings) > 0 || drift.Known && r.Planned.Plan.Empty())
+	if r.Report.State() != apply.Waiting || !r.InProgress() || r.Planned.incomplete || noRollout {
+		return false
+	}
+	return !slices.ContainsFunc(r.Report.Outcomes, func(o apply.Outcome) bool {
+		return o.Effect != diff.Roll && (o.Behind.IsZero() || o.Acted) || slices.Contains(configurationWaits, o.Reason.Code)
+	})
+}
+
+// needsAudit reports that a step or a repair changed something. A repair also says that it acted if its change was refused.
+func (r Result) needsAudit(changed awsapi.Changed) bool {
+	if !changed.AWS && !changed.Cluster {
+		return false
+	}
+	return slices.ContainsFunc(r.Report.Outcomes, func(o apply.Outcome) bool { return o.RequestCount > 0 }) ||
+		slices.ContainsFunc(r.Report.Repairs, func(m controlplane.Repair) bool { return m.Acted })
+}
+
+// A changeSet names the changes of a plan and their fields. It only shrinks while the plan is carried out.
+type changeSet map[string]bool
+
+func changesOf(p Planned) changeSet {
+	set := changeSet{"to " + p.Cluster.KubernetesVersion: true}
+	for _, c := range p.Plan.Changes {
+		set[fmt.Sprint(c.Ref, c.Want == nil, c.Have == nil)] = true
+		for _, f := range c.Fields {
+			set[fmt.Sprint(c.Ref, " ", f.Path)] = true
+		}
+	}
+	return set
+}
+
+func (s changeSet) covers(other changeSet) bool {
+	for change := range other {
+		if !s[change] {
+			return false
+		}
+	}
+	return true
+}
+
+// planChecks are the warnings of the preflight and the rehearsal, and the changes that they were run for.
+type planChecks struct {
+	changes  changeSet
+	warnings []string
+}
