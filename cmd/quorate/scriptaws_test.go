@@ -58,6 +58,21 @@ func sendToRegion(service, method, path, contentType, body string) {
 	fmt.Printf("%s\n", bytes.TrimSpace(text))
 }
 
+// alarmMain is the program: alarm NAME OK|ALARM
+//
+// It puts a CloudWatch alarm on a metric that nothing publishes, so that the treatment of missing data decides its state.
+func alarmMain() {
+	ctx := context.Background()
+	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion("us-east-1"))
+	leave(err)
+	_, err = cloudwatch.NewFromConfig(cfg).PutMetricAlarm(ctx, &cloudwatch.PutMetricAlarmInput{
+		AlarmName: &os.Args[1], Namespace: aws.String("Shop"), MetricName: aws.String("Errors"), Statistic: "Sum", Period: aws.Int32(60),
+		EvaluationPeriods: aws.Int32(1), Threshold: aws.Float64(1), ComparisonOperator: "GreaterThanThreshold",
+		TreatMissingData: aws.String(map[string]string{"OK": "notBreaching", "ALARM": "breaching"}[os.Args[2]]),
+	})
+	leave(err)
+}
+
 // showMain is the program: show groups|instances|volumes|snapshots|alarms
 //
 // It prints one sorted line for each thing of that kind in the account.

@@ -259,8 +259,8 @@ var outsiders = []struct {
 	},
 	{
 		"github.com/prometheus/",
-		[]string{"sync/view/metrics"},
-		"what is counted is decided in one place, where the labels are bounded",
+		[]string{"sync/view/metrics", "sync/access"},
+		"what is counted is decided in one place, where the labels are bounded; sync/access only sends the queries of health checks",
 	},
 	{
 		"github.com/coreos/go-oidc/",

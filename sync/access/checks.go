@@ -2,9 +2,10 @@ package access
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
-	"strings"
+	"net/url"
 	"sync"
 	"time"
 
@@ -75,12 +76,15 @@ func evaluateQuery(ctx context.Context, check rules.Check) (validation.CheckStat
 	}
 	result, _, err := promv1.NewAPI(client).Query(ctx, check.Query, time.Time{})
 	if err != nil {
-		return validation.Unknown, strings.TrimPrefix(err.Error(), fmt.Sprintf("Post %q: ", strings.TrimSuffix(check.Prometheus, "/")+"/api/v1/query"))
+		if request, is := errors.AsType[*url.Error](err); is {
+			err = request.Err // the URL would fill the status
+		}
+		return validation.Unknown, err.Error()
 	}
 	return compareSamples(result, check.Max)
 }
 
-// compareSamples does not take an empty result for a good one: a misspelt metric would pass for ever.
+// compareSamples does not take an empty result for a good one: a misspelt metric would never fail.
 func compareSamples(result model.Value, limit float64) (validation.CheckState, string) {
 	samples, _ := result.(model.Vector)
 	if scalar, is := result.(*model.Scalar); is {

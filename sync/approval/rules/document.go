@@ -28,7 +28,7 @@ type environmentDocument struct {
 	Destroy   string             `yaml:"destroy" doc:"the share of a cluster's resources that one change may remove, such as 10%"`
 	AtOnce    int                `yaml:"atOnce" doc:"how many of its clusters may change at once"`
 	Bake      string             `yaml:"bake" doc:"how long a cluster must stay healthy after its first node is replaced, such as 10m"`
-	Checks    []checkDocument    `yaml:"checks" doc:"alarms and queries that must pass: see [rollout health](rollout-health.md)"`
+	Checks    []checkDocument    `yaml:"checks" doc:"alarms and queries that must be healthy: see [rollout health](rollout-health.md)"`
 }
 
 type checkDocument struct {
@@ -36,7 +36,7 @@ type checkDocument struct {
 	Alarm      string   `yaml:"alarm" doc:"the name of a CloudWatch alarm"`
 	Prometheus string   `yaml:"prometheus" doc:"or the base URL of a Prometheus server"`
 	Query      string   `yaml:"query" doc:"an instant query for that server"`
-	Max        *float64 `yaml:"max" doc:"the highest value that passes"`
+	Max        *float64 `yaml:"max" doc:"the highest value that is healthy"`
 }
 
 type windowDocument struct {
