@@ -216,7 +216,7 @@ func (v *validator) explain(group topology.Ref, wait condition.Condition) condit
 		return wait
 	}
 	switch why := v.tracker.AwaitNewInstances(group); {
-	case why.Who.Person():
+	case why.Who.Person(), v.tracker.HasCrashingInstance(group): // as a suffix, a commit status would cut it off
 		return why
 	case why.Code != "":
 		return wait.Suffix(": "+why.String()).Lasting(why.Since, why.Until)

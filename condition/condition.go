@@ -145,6 +145,11 @@ func (c Condition) Cause() string {
 // A quoted error stays as it is, and so does an author's problem that fits: they say more than the general remedy.
 func (c Condition) Within(most int) string {
 	whole, r := c.String(), table[c.Code]
+	if why, is := c.Args["why"].(Long); is && !c.Who.Person() && utf8.RuneCountInString(whole) > most {
+		c.Args = maps.Clone(c.Args)
+		c.Args["why"] = why.Short
+		return c.Within(most)
+	}
 	if problem := r.says == "{why}" && r.who == Author; !problem && !strings.HasSuffix(r.says, "{do}") {
 		if !c.Who.Person() || c.Remedy() == "" || r.says == "{why}" {
 			return whole
@@ -160,6 +165,9 @@ func (c Condition) Within(most int) string {
 			c.Args[name] = long.Short
 			return c.Within(most)
 		}
+	}
+	if c.Code == HealthRegressed && c.Args != nil { // its remedy names a workload, and would leave no room for the cause
+		return whole
 	}
 	c.Before += c.Remedy() + ": "
 	return c.Cause()

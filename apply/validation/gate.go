@@ -125,6 +125,16 @@ func (t *Tracker) AwaitNewInstances(group topology.Ref) condition.Condition {
 	return condition.Condition{}
 }
 
+// HasCrashingInstance reports whether a pod crashes on a new instance of the group.
+func (t *Tracker) HasCrashingInstance(group topology.Ref) bool {
+	for id, p := range t.problems {
+		if !p.Starting && t.isStarting(id) && t.instances[id].Group == group {
+			return true
+		}
+	}
+	return false
+}
+
 // awaitCanary holds back all but the first replacement of a role. Its own group may launch more instances meanwhile.
 func (t *Tracker) awaitCanary(g Group, id string, drains bool) condition.Condition {
 	c := t.Record.Canaries[g.Role]
