@@ -61,6 +61,7 @@ func conversations(dir string, setup func(*testscript.Env) error) testscript.Par
 			"await":                  awaitCommand,
 			"capture":                captureCommand,
 			"reconciles":             reconcilesCommand,
+			"expire":                 expireCommand,
 			"alerts":                 alertsCommand,
 			"browse":                 browseCommand,
 			"see":                    seeCommand,

@@ -84,7 +84,7 @@ func (f *fixture) expect(label, want string) (names []string) {
 		}
 		names, got = append(names, pod.Name), append(got, pod.Spec.NodeName+":"+state)
 	}
-	if slices.Sort(got); strings.Join(got, " ") != want {
+	if slices.Sort(got); strings.Join(got, ",") != want {
 		f.t.Fatalf("pods with %s are %v, want %s", label, got, want)
 	}
 	return names
@@ -96,29 +96,29 @@ func TestPodsAreRescheduledWithinTheirBudget(t *testing.T) {
 		evict := func(code int, pod string) { f.send(code, "POST", "/api/v1/namespaces/shop/pods/"+pod+"/eviction", "") }
 		f.send(200, "POST", "/apis/apps/v1/namespaces/shop/deployments", `{"metadata": {"name": "web"}, "spec": {"replicas": 2, "template": {"metadata": {"labels": {"app": "web"}}}}}`)
 		f.send(200, "POST", "/apis/policy/v1/namespaces/shop/poddisruptionbudgets", `{"metadata": {"name": "web"}, "spec": {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "web"}}}}`)
-		f.expect("app=web", "a:ContainerCreating b:ContainerCreating")
+		f.expect("app=web", "a:ContainerCreating,b:ContainerCreating")
 		time.Sleep(podStartup)
-		pods := f.expect("app=web", "a:Ready b:Ready")
+		pods := f.expect("app=web", "a:Ready,b:Ready")
 
 		f.send(200, "PATCH", "/api/v1/nodes/a", `{"metadata": {"resourceVersion": "1"}, "spec": {"taints": [{"key": "old", "effect": "PreferNoSchedule"}]}}`)
 		f.send(409, "PATCH", "/api/v1/nodes/a", `{"metadata": {"resourceVersion": "1"}, "spec": {"taints": null}}`)
 		evict(200, pods[0])
-		f.expect("app=web", "b:ContainerCreating b:Ready")
+		f.expect("app=web", "b:ContainerCreating,b:Ready")
 		evict(429, pods[1])
 		time.Sleep(podStartup)
 
 		f.all.SetFaults(Faults{CrashUserPods: []string{"b"}, RejectUserPods: []string{"a"}})
-		f.expect("app=web", "b:CrashLoopBackOff b:CrashLoopBackOff")
-		f.expect("k8s-app=kube-dns", "a:Ready b:Ready")
+		f.expect("app=web", "b:CrashLoopBackOff,b:CrashLoopBackOff")
+		f.expect("k8s-app=kube-dns", "a:Ready,b:Ready")
 		f.kill["b"]()
-		f.expect("k8s-app=kube-dns", "a:Ready b:Unready")
+		f.expect("k8s-app=kube-dns", "a:Ready,b:Unready")
 		time.Sleep(unreachableToleration)
-		f.expect("app=web", ":Pending :Pending")
+		f.expect("app=web", ":Pending,:Pending")
 
 		f.send(200, "DELETE", "/api/v1/nodes/a", "")
-		f.expect("k8s-app=kube-dns", "cp:ContainerCreating cp:ContainerCreating")
+		f.expect("k8s-app=kube-dns", "cp:ContainerCreating,cp:ContainerCreating")
 		f.api.cluster.register(f.api.cluster.nodes["a"])
-		f.expect("k8s-app=kube-dns", "a:Ready a:Ready")
+		f.expect("k8s-app=kube-dns", "a:Ready,a:Ready")
 	})
 }
 
@@ -142,11 +142,11 @@ func TestAddonsAreAppliedAsByChannels(t *testing.T) {
 	}
 	f.all.SetFaults(Faults{BreakAddons: []string{"cni"}})
 	apply("first", "all", "first", 0)
-	f.expect("k8s-app=cni", "a:Ready b:Ready cp:Ready")
+	f.expect("k8s-app=cni", "a:Ready,b:Ready,cp:Ready")
 	apply("second", "control-plane", "second", 0)
-	f.expect("k8s-app=cni", "a:CrashLoopBackOff b:CrashLoopBackOff cp:CrashLoopBackOff")
+	f.expect("k8s-app=cni", "a:CrashLoopBackOff,b:CrashLoopBackOff,cp:CrashLoopBackOff")
 	apply("third", "workers", "third", 2)
-	f.expect("k8s-app=cni", "a:Ready b:Ready cp:Ready")
+	f.expect("k8s-app=cni", "a:Ready,b:Ready,cp:Ready")
 	f.all.SetFaults(Faults{SkipAddons: true})
 	apply("fourth", "all", "third", 2)
 	f.all.SetFaults(Faults{})

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"encoding/json"
+	"strings"
+	"time"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/quorate/quorate/apply/validation"
+)
+
+// expireCommand is: expire SERVICE CLUSTER
+//
+// It ends the time limit of everything that the cluster's rollout has found failing: it moves the launch of such an
+// instance, and the start of its wait in rollout.json, an hour into the past. The service is stopped meanwhile, so that it
+// cannot overwrite the edit, and then started again.
+func expireCommand(ts *testscript.TestScript, neg bool, args []string) {
+	usage(ts, !neg && len(args) == 2, "expire SERVICE CLUSTER")
+	service, path := args[0], "/state.example.com/.quorate/"+args[1]+"/rollout.json"
+	endCommand(ts, false, []string{service, "TERM"})
+	ts.Check(ts.Exec("request", "GET", path))
+	var record validation.Record
+	ts.Check(json.Unmarshal([]byte(ts.ReadFile("stdout")), &record))
+	for subject, watch := range record.Watches {
+		if watch.Successes > 0 {
+			continue
+		}
+		if strings.HasPrefix(subject, "i-") {
+			ts.Check(ts.Exec("request", "POST", "/_age?by=1h&id="+subject))
+		}
+		if !watch.Since.IsZero() {
+			watch.Since = watch.Since.Add(-time.Hour)
+		}
+	}
+	data, err := json.Marshal(record)
+	ts.Check(err)
+	ts.Check(ts.Exec("request", "PUT", path, string(data)))
+	startCommand(ts, false, append([]string{service, "quorate"}, processes(ts)[service].cmd.Args[1:]...))
+}
