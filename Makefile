@@ -293,6 +293,10 @@ MANIFESTS ?= 60
 kops-many: $(KOPS) $(RENDERER) ## Compare kops and Quorate on MANIFESTS (60) generated manifests, from SEED on
 	CI=true go test -count=1 -timeout 2h -v -run '^TestKopsAndQuorate' ./sim/kopstest -manifests $(MANIFESTS) $(if $(SEED),-seed $(SEED))
 
+.PHONY: kops-faults
+kops-faults: build $(KOPS) ## Give kops and Quorate the same ten faults, and compare how many nodes each replaces before it stops
+	$(E2E) -v -run '^TestKopsStops' ./cmd/quorate -faults .
+
 .PHONY: kops-upgrade
 kops-upgrade: $(KOPS) $(RENDERER) $(OLDER) ## Create a cluster with kops 1.35.1, and upgrade it to the current kops
 	CI=true go test -count=1 -timeout 10m -run '^TestKopsOlderScript$$' ./cmd/quorate

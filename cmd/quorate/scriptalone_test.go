@@ -9,18 +9,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// aloneVariable is set for a program that alone runs.
+const aloneVariable = "QUORATE_ALONE"
+
 // aloneMain is the program: alone PROGRAM ARG…
 //
 // It runs the program in a network of its own, where nothing else listens at any port and nobody outside can be reached.
 func aloneMain() {
-	const inside = "QUORATE_ALONE"
-	if os.Getenv(inside) != "" {
+	if os.Getenv(aloneVariable) != "" {
 		program, err := exec.LookPath(os.Args[1])
 		leave(errors.Join(err, loopbackUp()))
 		leave(syscall.Exec(program, os.Args[1:], os.Environ()))
 	}
 	cmd := exec.Command("alone", os.Args[1:]...)
-	cmd.Env = append(os.Environ(), inside+"=yes")
+	cmd.Env = append(os.Environ(), aloneVariable+"=yes")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNET,

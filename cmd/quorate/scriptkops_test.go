@@ -49,10 +49,16 @@ func TestKopsOlderScript(t *testing.T) {
 func converseOfKops(t *testing.T, dir string, others map[string]string) {
 	t.Helper()
 	t.Parallel()
+	testscript.Run(t, conversations(dir, installWithKops(t, others)))
+}
+
+// installWithKops is [install] with the real kops, and the environment that it needs.
+func installWithKops(t *testing.T, others map[string]string) func(*testscript.Env) error {
+	t.Helper()
 	programs := map[string]string{"kops": testprocess.Built(t, "kops/kops", "kops")}
 	maps.Copy(programs, others)
 	setup, downloads := install(t, programs), kopstest.Downloads()
-	testscript.Run(t, conversations(dir, func(env *testscript.Env) error {
+	return func(env *testscript.Env) error {
 		for key, value := range map[string]string{
 			"AWS_REGION": "us-east-1", "S3_REGION": "us-east-1", "S3_ACCESS_KEY_ID": "script", "S3_SECRET_ACCESS_KEY": "script",
 			"KOPS_STATE_STORE": "s3://kops-state", "KOPS_BASE_URL": "http://" + downloads + "/1.36.2", "QUORATE_CHECKSUM_HOSTS": downloads,
@@ -60,7 +66,7 @@ func converseOfKops(t *testing.T, dir string, others map[string]string) {
 			env.Setenv(key, value)
 		}
 		return setup(env)
-	}))
+	}
 }
 
 // keysOnce is quorate-kops, which makes the keys of a cluster only once: scripts that begin with the same manifest in the same
