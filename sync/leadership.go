@@ -80,7 +80,7 @@ func locationOf(c desired.Cluster) leader.Location {
 }
 
 // locations are the state stores of all clusters, by URL. Without Git or valid manifests they come from the cached
-// inventory, or else from the operator.
+// inventory, or else from the operator, or else from earlier commits.
 func (s *Service) locations(ctx context.Context, repos []*repository) (map[string]leader.Location, error) {
 	found := map[string]leader.Location{}
 	var failed error
@@ -105,7 +105,15 @@ func (s *Service) locations(ctx context.Context, repos []*repository) (map[strin
 		at := leader.Location{Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), "us-east-1"), ConfigBase: store + "/any"}
 		found[at.Store()] = at
 	}
-	return found, failed
+	if len(found) > 0 || failed != nil {
+		return found, failed
+	}
+	for _, r := range repos {
+		for _, c := range r.lastReadableClusters(ctx) {
+			found[locationOf(c).Store()] = locationOf(c)
+		}
+	}
+	return found, nil
 }
 
 // trustedClusters are those of the last trusted commit where commits must be signed, and else of the newest.
@@ -117,14 +125,38 @@ func (r *repository) trustedClusters(ctx context.Context) ([]desired.Cluster, er
 	if anchor := r.signatures.Anchor; anchor.InForce {
 		commit = anchor.Commit
 	}
+	all, _, err := r.clustersAt(commit)
+	return all, err
+}
+
+// maxInvalidCommits bounds the search for valid manifests. Each commit costs a parse of all of them.
+const maxInvalidCommits = 20
+
+// lastReadableClusters are those of the commit before the manifests became invalid. Where commits must be signed there are
+// none: the history of a trusted commit need not be trusted.
+func (r *repository) lastReadableClusters(ctx context.Context) []desired.Cluster {
+	commit, err := r.git.Peek(ctx)
+	for range maxInvalidCommits {
+		if err != nil || commit == "" || r.signatures.Anchor.InForce {
+			break
+		}
+		if clusters, invalid, _ := r.clustersAt(commit); len(clusters) > 0 || !invalid {
+			return clusters
+		}
+		commit, err = r.git.Parent(commit)
+	}
+	return nil
+}
+
+// clustersAt also reports whether any manifests of the commit are invalid.
+func (r *repository) clustersAt(commit string) (all []desired.Cluster, invalid bool, err error) {
 	data, _ := r.git.File(commit, rules.File) // without one, each manifest names its store
 	book, _ := rules.Read(data)               // the commit's status reports its problems
 	units, err := (&manifests.Reader{Repository: r.git, Path: r.Path}).At(commit, book.StateStore)
-	var all []desired.Cluster
 	for _, name := range slices.Sorted(maps.Keys(units)) {
-		all = append(all, units[name].Clusters...)
+		all, invalid = append(all, units[name].Clusters...), invalid || len(units[name].Errors()) > 0
 	}
-	return all, err
+	return all, invalid, err
 }
 
 // leaderHost is a Git host to which a deposed leader posts nothing.

@@ -219,6 +219,17 @@ func (r *Repo) Author(commit string) (string, error) {
 	return author, err
 }
 
+// Parent is the first parent of a commit; empty if it has none.
+func (r *Repo) Parent(commit string) (string, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c, err := r.commitOf(plumbing.NewHash(commit))
+	if err != nil || len(c.ParentHashes) == 0 {
+		return "", err
+	}
+	return c.ParentHashes[0].String(), nil
+}
+
 // About is who wrote a commit, and the first line of its message.
 func (r *Repo) About(commit string) (author, subject string, err error) {
 	r.mu.Lock()
