@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -33,6 +34,7 @@ import (
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -649,6 +651,10 @@ func (b *pretendedAWS) Planner(_ context.Context, c desired.Cluster) (reconcile.
 
 func (b *pretendedAWS) Applier(_ context.Context, c desired.Cluster, _ string, _ *lease.Lease) (reconcile.Applier, error) {
 	return b.cluster(c.Name), nil
+}
+
+func (b *pretendedAWS) EvaluateChecks(context.Context, desired.Cluster, []rules.Check) []validation.CheckResult {
+	return nil
 }
 
 func (b *pretendedAWS) Events(context.Context, desired.Cluster) (drift.Events, error) {
