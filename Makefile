@@ -178,7 +178,7 @@ test-e2e: build $(KOPS) $(GITEA) $(PROMETHEUS) ## Run the end-to-end scripts on 
 ifdef SCRIPT
 	$(E2E) -run '^Test(Script|KopsScript|GiteaScript)$$/$(SCRIPT)' ./cmd/quorate
 else
-	$(E2E) -run '^Test(Kops|Script|GiteaScript)' -skip '^TestKopsOlder' $(call with,'^func TestKops')
+	$(E2E) -run '^Test(Kops|Script|GiteaScript)' -skip '^TestKops(Older|Stops)' $(call with,'^func TestKops')
 endif
 
 .PHONY: test-demo
@@ -295,7 +295,7 @@ kops-many: $(KOPS) $(RENDERER) ## Compare kops and Quorate on MANIFESTS (60) gen
 
 .PHONY: kops-faults
 kops-faults: build $(KOPS) ## Give kops and Quorate the same ten faults, and compare how many nodes each replaces before it stops
-	$(E2E) -v -run '^TestKopsStops' ./cmd/quorate -faults .
+	$(E2E) -v -run '^TestKopsStops' ./cmd/quorate
 
 .PHONY: kops-upgrade
 kops-upgrade: $(KOPS) $(RENDERER) $(OLDER) ## Create a cluster with kops 1.35.1, and upgrade it to the current kops

@@ -13,7 +13,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-var faultsFlag = flag.String("faults", "^(node-critical-pod|user-pod)-crashes$", "regular expression for the faults that kops and Quorate are compared on")
+var faultsFlag = flag.String("faults", ".", "regular expression for the faults that kops and Quorate are compared on")
 
 // A rolloutFault is a change that harms a cluster.
 type rolloutFault struct {
@@ -64,7 +64,7 @@ var rolloutFaults = []rolloutFault{
 // TestKopsStopsNoEarlierThanQuorate makes the same harmful change to two equal clusters, one with kops rolling-update and
 // one with quorate run. Both must stop, and Quorate must have terminated no more of the original instances than kops.
 //
-// kops waits a minute before it gives up, so only two faults run by default. make kops-faults runs all.
+// kops waits a minute before it gives up, so this is not part of make test. Run make kops-faults.
 func TestKopsStopsNoEarlierThanQuorate(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(aloneVariable) == "" {

@@ -36,6 +36,9 @@ func (v *value) scalar(typ string) (any, bool) {
 		return v.text, err == nil && v.isString()
 	case "quantity":
 		return v.text, quantity.MatchString(v.text)
+	case "float64":
+		n, err := strconv.ParseFloat(v.text, 64)
+		return n, err == nil && (v.tag == "!!int" || v.tag == "!!float")
 	case "intOrString":
 		if n, ok := v.integer("int32"); ok {
 			return n, true
@@ -87,6 +90,8 @@ func expected(typ string) string {
 		return "a duration such as 48h20m"
 	case "quantity":
 		return "a quantity such as 100m or 64Mi"
+	case "float64":
+		return "a number"
 	case "intOrString":
 		return "a whole number or a percentage such as 25%"
 	}

@@ -47,7 +47,7 @@ func TestEveryProblemOfTheRulesIsToldWithItsPlace(t *testing.T) {
 		{"soak: 2h", "bake: soon", `environments[1].bake: "soon" is not a duration`},
 		{"soak: 2h", "checks: [{alarm: a}]", `environments[1].checks[0].name: "" is not a unique name`},
 		{"soak: 2h", "checks: [{name: a, prometheus: 'http://p', query: up}]", `environments[1].checks[0]: write either alarm, or all of`},
-		{"soak: 2h", "checks: [{name: a, prometheus: 'http://u:secret@p', query: up, max: 1}]", `checks[0].prometheus: write the server's base URL without credentials`},
+		{"soak: 2h", "checks: [{name: a, prometheus: 'http://u:secret@p', query: up, max: 0.5}]", `checks[0].prometheus: write the server's base URL without credentials`},
 		{"soak: 2h", "soak: -2h", `environments[1].soak: "-2h" is no time`},
 		{"Europe/Berlin", "Berlin", `environments[1].timeZone: "Berlin" is no time zone`},
 		{"  timeZone: Europe/Berlin\n", "", `quorate.yaml:6:3: environments[1].timeZone: "" is no time zone`},

@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/doctest"
@@ -46,7 +47,7 @@ func used(t *testing.T) *Metrics {
 	m.Notified("slack", true)
 	m.Leads(true)
 	m.Reconciler(ha, busy(), 3*time.Second, noon, noon.Add(time.Minute))
-	m.Reconciler(ha, reconcile.Result{Report: apply.Report{Etcd: busy().Report.Etcd}}, time.Second, noon, noon.Add(time.Minute))
+	m.Reconciler(ha, reconcile.Result{Report: apply.Report{Etcd: busy().Report.Etcd, Health: validation.Summary{Observed: true}}}, time.Second, noon, noon.Add(time.Minute))
 	m.Backup(ha, "main", noon)
 	m.Certificate(ha, "authority", noon)
 	return m
