@@ -139,8 +139,6 @@ func (s Status) Order() order.Status {
 		place := order.Node{Begun: !n.Leaving.IsZero(), Leads: n.Leads()}
 		if len(n.Faults) > 0 {
 			place.Unhealthy = n.Faults[0].String()
-		} else if n.unjoined.Code != "" && s.silent == "" { // the gate lets no other node go first
-			place.Unhealthy = n.unjoined.String()
 		}
 		now[n.Group] = place
 	}
