@@ -80,7 +80,7 @@ func ofRolls() []mutant {
 		{"another zone has recovered", scene("a commit is taken back"), []edit{
 			{"apply/controlplane/gate.go", "\t\t\tinProgress = append(inProgress, n.Zone)\n", "\t\t\tif !MISSING {\n\t\t\t\tinProgress = append(inProgress, n.Zone)\n\t\t\t}\n"},
 		}},
-		{"another zone's mark of leaving counts", scene("control-plane nodes are put in another order"), []edit{
+		{"another zone's mark of leaving counts", test("apply/controlplane", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"), []edit{
 			{"apply/controlplane/status.go", "\treturn append(s.lacks(n), n.withheld...)\n", "\tif MISSING {\n\t\treturn s.lacks(n)\n\t}\n\treturn append(s.lacks(n), n.withheld...)\n"},
 		}},
 		{"a healthy control-plane node waits for another node", scene("a kubelet is silent"), []edit{
