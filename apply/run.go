@@ -167,7 +167,7 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 		}
 	}
 	if ctx.Err() == nil {
-		r.conclude(ctx, &report)
+		r.finishValidation(ctx, &report)
 	}
 	return report
 }

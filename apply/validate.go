@@ -208,8 +208,8 @@ func (v *validator) isValidated(instance string) bool {
 	return v.tracker == nil || v.tracker.IsValidated(instance)
 }
 
-// explain adds to a wait for a group's budget what its new instances lack.
-func (v *validator) explain(group topology.Ref, wait condition.Condition) condition.Condition {
+// explainWait adds to a wait for a group's budget what its new instances lack.
+func (v *validator) explainWait(group topology.Ref, wait condition.Condition) condition.Condition {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.tracker == nil || wait.Code != condition.CanaryFirst && wait.Code != condition.PaceWaits {
@@ -235,8 +235,8 @@ func (v *validator) waits() []condition.Condition {
 	return v.tracker.Waits()
 }
 
-// conclude adds the cluster's health to the report, and ends the rollout if nothing is left of it.
-func (r *run) conclude(ctx context.Context, report *Report) {
+// finishValidation adds the cluster's health to the report, and ends the rollout if nothing is left of it.
+func (r *run) finishValidation(ctx context.Context, report *Report) {
 	v := r.validator
 	if r.proceeds() && r.in.Plan.Empty() && !report.Halted {
 		told := func(c condition.Condition) bool {

@@ -63,7 +63,7 @@ func (r *run) rollWorkers(ctx context.Context, group topology.AutoScalingGroup, 
 		}
 	}
 	decision := r.begun(pace.Next(all), workers)
-	decision.Wait = r.validator.explain(group.Ref(), decision.Wait)
+	decision.Wait = r.validator.explainWait(group.Ref(), decision.Wait)
 	if r.proceeds() && !all.Settings.SurgeOnly && slices.ContainsFunc(workers, func(w worker) bool { return !w.Old && w.Ready }) {
 		if err := r.taintOld(ctx, workers); err != nil { // only once there is a better place for pods
 			return err

@@ -23,7 +23,7 @@ func kubernetes(f Facts) []Finding {
 	for _, failed := range validation.Validate(validation.Cluster{At: f.At, Instances: f.State.Instances, Nodes: k.Nodes, Pods: k.System.Pods}) {
 		found = append(found, failure(failed.Subject, failed.Message, failed.Remedy))
 	}
-	found = slices.Concat(found, f.cordons(k), skew(k))
+	found = slices.Concat(found, f.checkCordons(k), skew(k))
 	if slices.ContainsFunc(found, func(x Finding) bool { return x.Severity != Warning }) {
 		return found
 	}
@@ -31,8 +31,8 @@ func kubernetes(f Facts) []Finding {
 	return append(found, ok(fmt.Sprintf("%s of version %s and %s of the system are ready", printable.Count(len(k.Nodes), "node"), k.System.Version, printable.Count(len(critical), "pod")))...)
 }
 
-// cordons warns of ready nodes that take no new pods.
-func (f Facts) cordons(k Kubernetes) []Finding {
+// checkCordons warns of ready nodes that take no new pods.
+func (f Facts) checkCordons(k Kubernetes) []Finding {
 	var found []Finding
 	for _, m := range f.State.Instances {
 		switch node := k.Nodes[m.ID]; {

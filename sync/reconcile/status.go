@@ -49,13 +49,13 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 	}
 	state, text := r.Planned.done()
 	if state == commitstatus.Success {
-		text += r.caveats()
+		text += r.describeCaveats()
 	}
 	return state, text
 }
 
-// caveats are what a success does not cover.
-func (r Result) caveats() (text string) {
+// describeCaveats lists what a success does not cover.
+func (r Result) describeCaveats() (text string) {
 	if n := r.Planned.Plan.LeftToOwner; n > 0 {
 		text += "; " + printable.Count(n, "outdated instance") + " left to you (drainAndTerminate: false)"
 	}

@@ -120,13 +120,13 @@ func (r *Reconciler) reconcileAt(ctx context.Context, req Request, freshness aws
 		}
 	}
 	if usable = attempt.Needs() == freshness && result.waitsForInstances() || result.needsAudit(attempt.Changed()); usable {
-		r.announce(result)
+		r.notifyListeners(result)
 	}
 	return result, attempt, usable
 }
 
-// announce tells the listeners of a result that was made in silence.
-func (r *Reconciler) announce(result Result) {
+// notifyListeners reports a result that was computed with the listeners turned off.
+func (r *Reconciler) notifyListeners(result Result) {
 	r.cfg.OnPlan(result.Planned)
 	for _, o := range result.Report.Outcomes {
 		if o.Behind.IsZero() || o.Acted {

@@ -49,7 +49,7 @@ func (n Node) stepsBack() Advice {
 	if len(n.Instances) != 1 || instance.Version == n.Pinned || !n.FailedValidation() && (len(n.Missing) == 0 || !Failing(n.Witnesses)) {
 		return Advice{}
 	}
-	reason := condition.Of(condition.InstanceStepsBack, "story", n.Group.story(n.Zone), "instance", instance.ID, "group", n.Ref, "version", n.Pinned)
+	reason := condition.Of(condition.InstanceStepsBack, "story", n.Group.describeHalt(n.Zone), "instance", instance.ID, "group", n.Ref, "version", n.Pinned)
 	return Advice{Verb: End, Instance: instance.ID, Reason: reason.Begun(n.Marks.Halt.At)}
 }
 
@@ -57,7 +57,7 @@ func (n Node) stepsBack() Advice {
 func (g Group) FailedValidation() bool { return g.Marks.Halt.Set() && g.Health.RollsBack }
 
 func (g Group) stepBack(where string) Advice {
-	reason := condition.Of(condition.GroupStepsBack, "story", g.story(where), "group", g.Ref, "version", g.Marks.Halt.Good)
+	reason := condition.Of(condition.GroupStepsBack, "story", g.describeHalt(where), "group", g.Ref, "version", g.Marks.Halt.Good)
 	return Advice{Verb: StepBack, Reason: reason.Begun(g.Marks.Halt.At)}
 }
 
@@ -93,12 +93,12 @@ func (n Node) andOthers(state string) string {
 
 // haltAdvice is the advice for a roll that only an author can resume.
 func (g Group) haltAdvice(where, state string) Advice {
-	reason := condition.Of(condition.RollHalted, "story", g.story(where), "state", state)
+	reason := condition.Of(condition.RollHalted, "story", g.describeHalt(where), "state", state)
 	return Advice{Verb: Wait, Reason: g.withFixForward(reason).Begun(g.Marks.Halt.At)}
 }
 
-// story says why the roll halted. A commit status has room only for the cause.
-func (g Group) story(where string) any {
+// describeHalt says why the roll halted. A commit status has room only for the cause.
+func (g Group) describeHalt(where string) any {
 	h := g.Marks.Halt
 	story := fmt.Sprintf("halted: %s did not recover within %s with template version %s%s", where, printable.Duration(g.limit()), h.Version, g.image(h.Image))
 	if cause := g.Health.HaltCause; cause.Whole != "" {

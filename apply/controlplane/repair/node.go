@@ -153,7 +153,7 @@ func (n Node) back() Advice {
 	if n.Marks.Halt.Set() {
 		return n.halted()
 	}
-	if halt := n.harmful(); !halt.Nothing() {
+	if halt := n.haltIfUnhealthy(); !halt.Nothing() {
 		return halt
 	}
 	begun := n.Marks.From.Set() && (n.instance().Version != n.Pinned || n.Health.Unproven)
@@ -253,13 +253,13 @@ func (n Node) away(instance Instance) condition.Condition {
 func (n Node) badTemplate() Advice {
 	instance := n.instance()
 	if !n.unproven() || instance.Version != n.Pinned || !Failing(n.Witnesses) {
-		return n.harmful()
+		return n.haltIfUnhealthy()
 	}
 	return n.halt(instance, n.Zone, instance.Launched, n.Missing[0].String())
 }
 
-// harmful halts on the evidence of Kubernetes alone. etcd can be healthy on a node whose controller manager crashes.
-func (n Node) harmful() Advice {
+// haltIfUnhealthy halts on the evidence of Kubernetes alone. etcd can be healthy on a node whose controller manager crashes.
+func (n Node) haltIfUnhealthy() Advice {
 	instance := n.instance()
 	if !n.unproven() || instance.Version != n.Pinned || n.Health.Overdue == "" || n.Rolls {
 		return Advice{}

@@ -72,7 +72,7 @@ func (w Workers) halted() Advice {
 		return w.haltAdvice(w.where(), "new instances of version "+h.Good+" are not healthy either, so no more are replaced: "+w.Health.Overdue)
 	}
 	if slices.ContainsFunc(w.Instances, strayed) {
-		reason := condition.Of(condition.WorkersStepBack, "story", w.story(w.where()), "version", h.Good)
+		reason := condition.Of(condition.WorkersStepBack, "story", w.describeHalt(w.where()), "version", h.Good)
 		return Advice{Verb: Return, Reason: reason.Begun(h.At)}
 	}
 	return w.haltAdvice(w.where(), "it runs version "+h.Good+" again")
