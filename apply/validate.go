@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/validation"
@@ -94,7 +92,7 @@ func (r *run) validationInput() validation.Input {
 	in := validation.Input{
 		Cluster: validation.Cluster{At: r.now(), Instances: r.in.Instances}, Old: map[string]bool{}, Digest: r.in.Digest,
 		Proceeds: r.proceeds(), Changes: !r.in.Plan.Empty(), Creates: !r.hasControlPlane(), Bake: r.in.Checks.Bake,
-		WantedAddons: addonHashes(r.in.Want), StoredAddons: addonHashes(r.in.Have),
+		WantedAddons: diff.AddonHashes(r.in.Want), StoredAddons: diff.AddonHashes(r.in.Have),
 	}
 	if in.Creates {
 		in.StoredAddons = nil // none of them is installed
@@ -126,24 +124,6 @@ func (r *run) validationGroup(want topology.AutoScalingGroup) validation.Group {
 		Replaces: slices.ContainsFunc(change.Old, replaced) && !settings.SurgeOnly && want.Role != topology.Bastion,
 		Begun:    marks.From.Set(), Halted: marks.Halt.Set(),
 	}
-}
-
-// addonHashes has the manifest hash of each addon in kube-system, by name.
-func addonHashes(t topology.Topology) map[string]string {
-	channel, _ := topology.Find[topology.StoreFile](t, topology.StoreFile{Path: topology.Channel}.Ref())
-	var parsed struct {
-		Spec struct {
-			Addons []struct{ Name, Namespace, ManifestHash string }
-		}
-	}
-	_ = yaml.Unmarshal([]byte(channel.Content), &parsed) // a file that is missing or damaged lists no addons
-	hashes := map[string]string{}
-	for _, addon := range parsed.Spec.Addons {
-		if addon.Namespace == "" || addon.Namespace == "kube-system" {
-			hashes[addon.Name] = addon.ManifestHash
-		}
-	}
-	return hashes
 }
 
 // save gives up the tracker if that fails: what is decided must not rest on something that is forgotten. The caller holds v.mu,

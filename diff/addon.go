@@ -16,6 +16,7 @@ var channelRef = topology.StoreFile{Path: topology.Channel}.Ref()
 // A channelEntry is an addon in the bootstrap channel.
 type channelEntry struct {
 	Name               string `yaml:"name"`
+	Namespace          string `yaml:"namespace"`
 	ID                 string `yaml:"id"`
 	ManifestHash       string `yaml:"manifestHash"`
 	NeedsRollingUpdate string `yaml:"needsRollingUpdate"`
@@ -31,6 +32,19 @@ func channelEntries(r topology.Resource) []channelEntry {
 		return nil
 	}
 	return channel.Spec.Addons
+}
+
+// AddonHashes returns the manifest hash of each addon in kube-system, by name. It is empty if the bootstrap channel is missing
+// or damaged.
+func AddonHashes(t topology.Topology) map[string]string {
+	channel, _ := t.Get(channelRef)
+	hashes := map[string]string{}
+	for _, addon := range channelEntries(channel) {
+		if addon.Namespace == "" || addon.Namespace == "kube-system" {
+			hashes[addon.Name] = addon.ManifestHash
+		}
+	}
+	return hashes
 }
 
 // rollingAddons are those that a change of the channel updates, and that then mark nodes. A first installation marks none.
