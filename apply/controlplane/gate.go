@@ -98,8 +98,14 @@ func (s Status) explained(v quorum.Verdict, group topology.Ref) quorum.Verdict {
 	if v.Answer == quorum.Proceed {
 		return v
 	}
-	if other, found := s.unready(group); found {
-		v.Reason = v.Reason.Suffix(" (" + other.Zone + ": " + other.NotReady[0].String() + ")")
+	other, found := s.unready(group)
+	if !found {
+		return v
+	}
+	if cause := other.Zone + ": " + other.NotReady[0].String(); v.Reason.Code == condition.ZoneInProgress {
+		v.Reason = v.Reason.Prefix(cause + "; ") // a commit status is cut at its end
+	} else {
+		v.Reason = v.Reason.Suffix(" (" + cause + ")")
 	}
 	return v
 }
