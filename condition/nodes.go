@@ -2,7 +2,7 @@ package condition
 
 // What instances lack, and what their replacement waits for.
 var (
-	CanaryBaking         = code("CanaryBaking", Service, "the first new node of {group} must stay healthy for {time}", "The environment has a bake time in quorate.yaml. It begins again whenever something fails.", "")
+	CanaryBaking         = code("CanaryBaking", Service, "the first new node of {group} must stay healthy for {time}", "The environment has a bake time in quorate.yaml. It begins again whenever something fails. To skip it, add bake to quorate.dev/ignore-health.", "")
 	CheckUnknown         = code("CheckUnknown", Operator, "cannot evaluate {why}", "The rollout waits. It neither goes on nor rolls back without an answer.", "restore access, or add {id} to quorate.dev/ignore-health")
 	HealthPending        = code("HealthPending", Service, "{why}", "A node, pod, addon or check is not healthy. It has until quorate.dev/ready-within, and no other node is replaced meanwhile.", "")
 	HealthRegressed      = code("HealthRegressed", Operator, "halted: {why}", "It was healthy when the rollout began, and has had its time. The rollout goes on by itself once it is healthy again.", "fix it, or set quorate.dev/ignore-health: {id}")

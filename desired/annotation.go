@@ -46,7 +46,7 @@ var (
 			"how long a new instance, or a pod or check that fails, may take to become healthy before its roll halts; without it 15 minutes, as with kops"},
 		parallelGroups: {isGroupCount, "a number: `\"3\"`", "how many worker groups roll at once after the first new node has passed; without it one, as with kops"},
 		ignoreHealth: {isHealthSubjects, "a list: `\"kube-system/DaemonSet/cilium, check/error-rate\"`",
-			"workloads, instances, addons and checks whose failure does not stop a rollout or a promotion ([health](rollout-health.md))"},
+			"workloads, instances, addons and checks whose failure does not stop a rollout or a promotion; `bake` skips the bake time ([health](rollout-health.md))"},
 		upgradeStepVersions: {isUpgradeSteps, "versions: `\"1.32.9,1.33.5\"`",
 			"the versions on the way of an upgrade over several minor versions of Kubernetes, instead of the newest patches that Quorate knows"},
 		lost: {isLost, "ids: `\"vol-0a1b2c3d\"`",

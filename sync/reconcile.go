@@ -94,13 +94,9 @@ func (r *repository) ConfirmCommit(ctx context.Context, commit string) error {
 	return &condition.WaitError{Reason: reason, Idle: true}
 }
 
-// HealthChecks are those in quorate.yaml at the head of the branch.
+// HealthChecks is [promotion.Promotion.HealthChecks].
 func (r *repository) HealthChecks(c desired.Cluster) (rules.HealthChecks, error) {
-	book := r.promotion.Current()
-	if why := book.Broken(); why.Code != "" {
-		return rules.HealthChecks{}, errors.New(why.Cause())
-	}
-	return book.Rules.Of(c.File).Health, nil
+	return r.promotion.HealthChecks(c.Name, c.File)
 }
 
 // RecordStart opens the audit record of a reconcile.

@@ -78,6 +78,9 @@ const (
 	Failing
 )
 
+// bakeSubject in quorate.dev/ignore-health skips the bake time. Shortening it in quorate.yaml does not affect a change in progress.
+const bakeSubject = "bake"
+
 // Prefixes of the subjects that are neither instances nor workloads.
 const (
 	checkPrefix   = "check/"

@@ -78,7 +78,9 @@ func (t *Tracker) begin() {
 		clear(r.Canaries)
 		clear(r.Causes)
 	}
-	r.Digest, r.Bake = in.Digest, in.Bake
+	if r.Digest, r.Bake = in.Digest, in.Bake; t.ignores(bakeSubject) {
+		r.Bake = 0
+	}
 	for _, g := range in.Groups {
 		if _, noted := r.Groups[g.Ref]; g.Replaces && !noted {
 			r.Groups[g.Ref] = len(topology.Members(g.Ref, in.Instances))

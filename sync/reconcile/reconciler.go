@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/apply"
@@ -25,7 +26,7 @@ type Backend interface {
 	Applier(ctx context.Context, c desired.Cluster, commit string, l *lease.Lease) (Applier, error)
 	// ClusterStore is the cluster's folder of Quorate's state.
 	ClusterStore(ctx context.Context, c desired.Cluster) (*state.Store, error)
-	// EvaluateChecks queries CloudWatch and Prometheus.
+	// EvaluateChecks queries CloudWatch and Prometheus, and returns one result for each check, in their order.
 	EvaluateChecks(ctx context.Context, c desired.Cluster, checks []rules.Check) []validation.CheckResult
 	// Events says who changed the cluster's resources.
 	Events(ctx context.Context, c desired.Cluster) (drift.Events, error)
@@ -214,8 +215,24 @@ func (w work) healthChecks() validation.Checks {
 		if err != nil {
 			return []validation.CheckResult{{Name: rules.File, Message: err.Error()}}
 		}
-		return w.cfg.Backend.EvaluateChecks(ctx, w.Cluster, h.Checks)
+		return mergeEarlierChecks(h.Checks, w.cfg.Backend.EvaluateChecks(ctx, w.Cluster, h.Checks))
 	}}
+}
+
+// mergeEarlierChecks takes one result for each check, and names the commit of those that quorate.yaml no longer has. An earlier
+// definition that cannot be evaluated yields to a newer one, so that a wrong address can be corrected during a rollout.
+func mergeEarlierChecks(checks []rules.Check, results []validation.CheckResult) (merged []validation.CheckResult) {
+	for i, result := range results {
+		redefined := slices.ContainsFunc(checks[:i], func(c rules.Check) bool { return c.Name == result.Name })
+		if redefined && result.State == validation.Unknown {
+			continue
+		}
+		if commit := checks[i].Commit; commit != "" {
+			result.Message += fmt.Sprintf(" (as defined in commit %.10s, before this change)", commit)
+		}
+		merged = append(merged, result)
+	}
+	return merged
 }
 
 // onlyPlanned keeps a plan from being carried out; nil if there is nothing that could be.

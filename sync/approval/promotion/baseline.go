@@ -134,19 +134,8 @@ func (p *Promotion) rulesBefore(c change, applied progress) (judge, error) {
 	if applied.Applied == "" || applied.Digest == c.cluster.Digest {
 		return nil, nil
 	}
-	landings, err := p.cfg.History.Landings(applied.Applied, c.head, c.touches)
-	if errors.Is(err, gitrepo.ErrTooLarge) { // that would never end
-		return nil, nil
-	}
-	if err != nil || len(landings) == 0 || landings[len(landings)-1].Parent == "" {
-		return nil, err
-	}
-	commit := landings[len(landings)-1].Parent
-	if since, err := p.cfg.History.Holds(commit, applied.Applied); err != nil || !since {
-		return nil, err
-	}
-	book, err := p.Read(commit)
-	if err != nil || len(book.Problems) > 0 || book.Rules.NeedsApproval(applied.Path, diff.Risks()...) {
+	commit, book, err := p.rulebookBefore(applied.Applied, c.head, c.touches)
+	if err != nil || commit == "" || book.Rules.NeedsApproval(applied.Path, diff.Risks()...) {
 		return nil, err
 	}
 	return func(q rules.Question) rules.Verdict {
@@ -157,6 +146,26 @@ func (p *Promotion) rulesBefore(c change, applied progress) (judge, error) {
 		}
 		return v
 	}, nil
+}
+
+// rulebookBefore returns the parent of the first commit after base that touches a cluster, and its rules. The commit is empty if
+// there is none, or if its rules are invalid.
+func (p *Promotion) rulebookBefore(base, head string, touches func(path string) bool) (commit string, book Rulebook, err error) {
+	landings, err := p.cfg.History.Landings(base, head, touches)
+	if errors.Is(err, gitrepo.ErrTooLarge) { // that would never end
+		return "", book, nil
+	}
+	if err != nil || len(landings) == 0 || landings[len(landings)-1].Parent == "" {
+		return "", book, err
+	}
+	commit = landings[len(landings)-1].Parent
+	if since, err := p.cfg.History.Holds(commit, base); err != nil || !since {
+		return "", book, err
+	}
+	if book, err = p.Read(commit); err != nil || len(book.Problems) > 0 {
+		return "", book, err
+	}
+	return commit, book, nil
 }
 
 // advanceBaseline moves the baseline as far as it is approved, and reports whether it is still behind the head.

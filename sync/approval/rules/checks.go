@@ -27,6 +27,21 @@ type Check struct {
 	// Prometheus is the base URL of a server. The check fails if Query returns a value above Max.
 	Prometheus, Query string
 	Max               float64
+	// Commit is set if the head of the branch no longer has this definition, and is a commit that does.
+	Commit string
+}
+
+// WithEarlier adds the checks of an earlier commit that have been removed or changed since, and takes the longer bake time.
+// Two checks of the result can have the same name; the newer one is first.
+func (h HealthChecks) WithEarlier(earlier HealthChecks, commit string) HealthChecks {
+	h.Bake, h.Checks = max(h.Bake, earlier.Bake), slices.Clone(h.Checks)
+	for _, c := range earlier.Checks {
+		c.Commit = commit
+		if !slices.ContainsFunc(h.Checks, func(other Check) bool { other.Commit = commit; return other == c }) {
+			h.Checks = append(h.Checks, c)
+		}
+	}
+	return h
 }
 
 // clusterVariable stands for the name of the cluster.
