@@ -13,8 +13,8 @@ import (
 // expireCommand is: expire SERVICE CLUSTER
 //
 // It ends the time limit of everything that the cluster's rollout has found failing: it moves the launch of such an
-// instance, and the start of its wait in rollout.json, an hour into the past. The service is stopped meanwhile, so that it
-// cannot overwrite the edit, and then started again.
+// instance, and the start of its wait in rollout.json, an hour into the past; likewise the start of a bake. The service is stopped
+// meanwhile, so that it cannot overwrite the edit, and then started again.
 func expireCommand(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) == 2, "expire SERVICE CLUSTER")
 	service, path := args[0], "/state.example.com/.quorate/"+args[1]+"/rollout.json"
@@ -31,6 +31,11 @@ func expireCommand(ts *testscript.TestScript, neg bool, args []string) {
 		}
 		if !watch.Since.IsZero() {
 			watch.Since = watch.Since.Add(-time.Hour)
+		}
+	}
+	for _, canary := range record.Canaries {
+		if !canary.HealthySince.IsZero() {
+			canary.HealthySince = canary.HealthySince.Add(-time.Hour)
 		}
 	}
 	data, err := json.Marshal(record)
