@@ -342,6 +342,10 @@ bench: ## Run all benchmarks
 bench-takeover: $(RENDERER) ## Measure how long a standby needs after kill -9 of the leader, with 10,000 past statuses
 	go test -run '^$$' -bench Takeover -benchtime 1x ./cmd/quorate
 
+.PHONY: bench-calls
+bench-calls: $(RENDERER) ## Count the AWS calls of quorate apply and quorate run during a rollout, in real time (70 minutes)
+	go test -run '^$$' -bench AWSCalls -benchtime 1x -timeout 2h -v ./cmd/quorate -real-time
+
 .PHONY: vet
 vet: ## Run go vet
 	go vet ./... ./sim/...

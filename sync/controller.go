@@ -322,6 +322,8 @@ func (s *controller) scheduleNext(cluster string, r reconcile.Result) {
 	switch {
 	case r.Idle():
 		s.cfg.Schedule.Settles(cluster)
+	case r.Memo.Rolls():
+		s.cfg.Schedule.Rolls(cluster, r.Memo.Unchanged())
 	case errors.Is(r.Err, lease.ErrHeld), r.InProgress():
 		s.cfg.Schedule.Waits(cluster, r.Memo.Unchanged())
 	case r.Failed():

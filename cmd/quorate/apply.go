@@ -38,7 +38,7 @@ and 1 when something failed, is forbidden, or has not moved for --stuck.`,
 	}
 	chosen.flags(c)
 	c.Flags().BoolVarP(&a.yes, "yes", "y", false, "do not ask before the first change")
-	c.Flags().DurationVar(&a.pause, "pause", 5*time.Second, "pause between reconciles that wait")
+	c.Flags().DurationVar(&a.pause, "pause", 5*time.Second, "pause between reconciles that wait; without this flag, twice as long during a rollout")
 	c.Flags().DurationVar(&a.stuck, "stuck", 20*time.Minute, "give up when nothing has moved for so long")
 	accessConfig := accessFlags(c, true)
 	c.RunE = func(c *cobra.Command, _ []string) (err error) {
@@ -186,9 +186,17 @@ func (a *application) reconciles(ctx context.Context, session *sync.Session) (re
 			return result, fmt.Errorf("nothing has moved for %s: %s", printable.Duration(a.stuck), why)
 		}
 		if report.State() != apply.Done {
-			wait(ctx, schedule.Backoff(a.pause, result.Memo.Unchanged()))
+			wait(ctx, a.interval(result.Memo))
 		}
 	}
+}
+
+// interval is the time until the next reconcile.
+func (a *application) interval(memo *reconcile.Memo) time.Duration {
+	if memo.Rolls() {
+		return schedule.Backoff(rolloutInterval(a.c, "pause", a.pause), memo.Unchanged())
+	}
+	return schedule.Backoff(a.pause, memo.Unchanged())
 }
 
 func wait(ctx context.Context, d time.Duration) {

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/web"
 )
 
@@ -31,6 +32,14 @@ func accessFlags(c *cobra.Command, useKeys bool) func() access.Config {
 		cfg.RequireKeys = c.Flags().Changed("keys-from-state")
 		return cfg
 	}
+}
+
+// rolloutInterval is the time between the reconciles of a rollout: the flag's value, if the operator has set it.
+func rolloutInterval(c *cobra.Command, flag string, value time.Duration) time.Duration {
+	if c.Flags().Changed(flag) {
+		return value
+	}
+	return schedule.RolloutInterval
 }
 
 // repositoryFlags describe the only repository, which has no name.

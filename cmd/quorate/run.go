@@ -55,6 +55,7 @@ repositories are listed in a file, each with its own credentials.`,
 		if cfg.Log, err = cli.NewLogger(c); err != nil {
 			return err
 		}
+		cfg.Schedule.Rollout = rolloutInterval(c, "soon", cfg.Schedule.Soon)
 		cfg.Repository.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
 		cfg.Access, cfg.Web, cfg.Version = accessConfig(), ui.config(), versionText()
 		if cfg.Prices, err = priceTable(); err != nil {
@@ -78,7 +79,7 @@ func serviceFlags(c *cobra.Command, cfg *sync.Config) {
 	f.StringVar(&cfg.StateStore, "state-store", "", "state store of the clusters, s3://BUCKET: where to find the service's state if Git is down and --state is empty")
 	f.DurationVar(&cfg.Schedule.Poll, "poll", 30*time.Second, "time between polls of the repository")
 	f.StringVar(&cfg.Schedule.Drift, "drift", "*/10 * * * *", "cron schedule of the checks for drift")
-	f.DurationVar(&cfg.Schedule.Soon, "soon", 5*time.Second, "time until a cluster that waits is reconciled again")
+	f.DurationVar(&cfg.Schedule.Soon, "soon", 5*time.Second, "time until a cluster that waits is reconciled again; without this flag, twice as long during a rollout")
 	f.IntVar(&cfg.Parallel, "parallel", 4, "number of clusters to reconcile at once")
 	f.BoolVar(&cfg.PlanOnly, "plan-only", false, "post what would be done to the clusters, and how they drift, and change nothing")
 	f.StringVar(&cfg.NotifyFile, "notify-file", "", "file that lists who is notified, a line for each: slack, teams, webhook or email, a space, and the address (default the lines in $QUORATE_NOTIFY)")

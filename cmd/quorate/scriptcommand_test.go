@@ -251,6 +251,8 @@ unset GIT_{AUTHOR,COMMITTER}_{NAME,EMAIL} # a reader may have no Git identity
 quorate() {
 	[ "$*" != "demo --exit" ] || set -- "$@" --help # make test-demo runs this very command
 	[ "$1" != sim ] || set -- "$@" --speed 200
+	[ "$1" != run ] || set -- "$@" --soon 5s # also during a rollout
+	[ "$1" != apply ] || set -- "$@" --pause 5s
 	[ $BASHPID = $$ ] || exec quorate "$@" # in the background it is the job itself, which the trap ends
 	command quorate "$@" || { local code=$?; [ "$1 $code" = "plan 2" ] || { echo "failed: quorate $*" >&2; return $code; }; }
 }

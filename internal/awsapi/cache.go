@@ -183,6 +183,9 @@ func useCache(stack *middleware.Stack) error {
 		switch {
 		case a == nil, isDryRun(in.Parameters), slices.Contains(credentialRefresh, operation):
 		case Mutating(operation):
+			if put, is := in.Parameters.(*s3.PutObjectInput); is && isStateDocument(put.Key) && ctx.Value(configurationKey{}) != nil {
+				return a.writeThrough(ctx, put, in, next)
+			}
 			if err := a.write(awsmiddleware.GetServiceID(ctx), in.Parameters); err != nil {
 				return middleware.InitializeOutput{}, middleware.Metadata{}, err
 			}
@@ -191,6 +194,35 @@ func useCache(stack *middleware.Stack) error {
 		}
 		return next.HandleInitialize(ctx, in)
 	}), middleware.After)
+}
+
+// writeThrough writes a document that only the lease holder writes, and stores it as the response to the reads that the write
+// invalidates. After an error the next read goes to S3.
+func (a *Attempt) writeThrough(ctx context.Context, put *s3.PutObjectInput, in middleware.InitializeInput, next middleware.InitializeHandler) (out middleware.InitializeOutput, metadata middleware.Metadata, err error) {
+	reads := a.cache.readsOf(put)
+	if err := a.write(awsmiddleware.GetServiceID(ctx), put); err != nil {
+		return out, metadata, err
+	}
+	body, rereadable := put.Body.(*bytes.Reader)
+	out, metadata, err = next.HandleInitialize(ctx, in)
+	if written, succeeded := out.Result.(*s3.PutObjectOutput); err == nil && succeeded && rereadable {
+		fresh, storable := encode(&s3.GetObjectOutput{ETag: written.ETag, Body: io.NopCloser(io.NewSectionReader(body, 0, body.Size()))}, nil)
+		fresh.configuration, fresh.seenBy = true, a
+		for _, key := range reads {
+			a.store(key, fresh, storable)
+		}
+	}
+	return out, metadata, err
+}
+
+// readsOf returns the cached requests for the object that put writes.
+func (c *Cache) readsOf(put *s3.PutObjectInput) []requestKey {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.DeleteFunc(slices.Collect(maps.Keys(c.responses)), func(k requestKey) bool {
+		var get struct{ Bucket, Key string }
+		return k.operation != "GetObject" || json.Unmarshal([]byte(k.input), &get) != nil || get.Bucket != aws.ToString(put.Bucket) || get.Key != aws.ToString(put.Key)
+	})
 }
 
 func (a *Attempt) read(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (out middleware.InitializeOutput, metadata middleware.Metadata, err error) {

@@ -22,6 +22,8 @@ const (
 	// roundsWithoutStore is how long the leader may be unable to use its store, three lease times. Until then it posts
 	// the error, which no other service could if S3 is down for all.
 	roundsWithoutStore = 6
+	// roundsAlone is how often a leader without a standby and without trouble checks for one: every 30 s.
+	roundsAlone = 3
 	// standbysFile is in the state folder, so that writing it proves the permission for the other documents.
 	standbysFile = "standbys.json"
 )
@@ -101,7 +103,10 @@ func (t *Term) Monitor(check Check) {
 	}
 	t.watchers.Go(func() {
 		m := monitor{term: t, check: check, sinceStandby: roundsWithoutStore}
-		for sleep(t.Context, t.elector.round()) {
+		for round := 0; sleep(t.Context, t.elector.round()); round++ {
+			if round%roundsAlone != 0 && m.isQuiet() {
+				continue
+			}
 			if reason := m.evaluate(t.Context); reason != nil && t.Context.Err() == nil {
 				t.elector.mu.Lock()
 				t.elector.sawLeader = m.hasStandby() // then it stays silent if it cannot read who took over
@@ -121,6 +126,11 @@ type monitor struct {
 }
 
 func (m *monitor) hasStandby() bool { return m.sinceStandby < roundsWithoutStore }
+
+// isQuiet reports that there is no standby, and no sign of trouble with the store.
+func (m *monitor) isQuiet() bool {
+	return !m.hasStandby() && m.withoutStore == 0 && m.term.State.Err() == nil && time.Now().Before(m.term.lease.Until())
+}
 
 // evaluate runs one round, and returns the reason to resign, if any.
 func (m *monitor) evaluate(ctx context.Context) error {

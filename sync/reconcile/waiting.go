@@ -37,6 +37,7 @@ type Memo struct {
 
 	why       condition.Condition
 	unchanged int
+	rolls     bool
 }
 
 // usage is when responses were read, and how many reconciles have reused them.
@@ -56,6 +57,9 @@ func (m *Memo) Unchanged() int {
 	}
 	return m.unchanged
 }
+
+// Rolls reports that a rollout is in progress: a plan of this commit has replaced instances. It is false for a nil memo.
+func (m *Memo) Rolls() bool { return m != nil && m.rolls }
 
 // memoFor drops a memo of another commit. With another lease, some other process may have changed the cluster in between.
 func memoFor(req Request) *Memo {
@@ -145,6 +149,7 @@ func (m *Memo) update(r Result, freshness, needs awsapi.Freshness, changed awsap
 	if r.Mode != Apply || !r.InProgress() {
 		return nil
 	}
+	m.rolls = m.rolls || slices.ContainsFunc(r.Planned.Plan.Changes, func(c diff.Change) bool { return c.Effect == diff.Roll && len(c.Old) > 0 })
 	m.instances.uses++
 	m.configuration.uses++
 	if freshness >= awsapi.FreshInstances {

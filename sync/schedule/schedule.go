@@ -46,6 +46,7 @@ type Config struct {
 	DriftJitter time.Duration
 
 	Soon       time.Duration // until a reconcile that waits is run again; 5 s
+	Rollout    time.Duration // the same during a rollout; Soon
 	FirstRetry time.Duration // after a first failure, doubled by each further one; 10 s
 	MaxRetry   time.Duration // where doubling ends; 10 min
 
@@ -58,6 +59,7 @@ func (c Config) withDefaults() Config {
 	c.Drift = cmp.Or(c.Drift, "*/10 * * * *")
 	c.DriftJitter = cmp.Or(c.DriftJitter, 30*time.Second)
 	c.Soon = cmp.Or(c.Soon, 5*time.Second)
+	c.Rollout = cmp.Or(c.Rollout, c.Soon)
 	c.FirstRetry = cmp.Or(c.FirstRetry, 10*time.Second)
 	c.MaxRetry = cmp.Or(c.MaxRetry, 10*time.Minute)
 	if c.Rand == nil {
@@ -134,16 +136,29 @@ func (s *Schedule) Triggers(ctx context.Context) iter.Seq[Trigger] {
 // Waits asks for the cluster soon, because its last reconcile waits for something; it returns how
 // soon. Waiting is progress, so it ends a row of failures. For unchanged, see [Backoff].
 func (s *Schedule) Waits(cluster string, unchanged int) time.Duration {
+	return s.waitFor(cluster, Backoff(s.cfg.Soon, unchanged))
+}
+
+// Rolls is [Schedule.Waits] for a cluster whose instances are being replaced.
+func (s *Schedule) Rolls(cluster string, unchanged int) time.Duration {
+	return s.waitFor(cluster, Backoff(s.cfg.Rollout, unchanged))
+}
+
+func (s *Schedule) waitFor(cluster string, delay time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.failures, cluster)
-	return s.retryIn(cluster, Backoff(s.cfg.Soon, unchanged))
+	return s.retryIn(cluster, delay)
 }
 
+// RolloutInterval is what the commands use for [Config.Rollout] by default. kops rolling-update waits as long between two
+// successful validations, and 30 s after one that failed.
+const RolloutInterval = 10 * time.Second
+
 // Backoff is the time until a cluster that waits is reconciled again, after so many reconciles in a row that found nothing
-// new. It grows by one interval after every four, to at most three intervals and 15 s. An instance takes minutes to boot.
+// new. It grows by one interval after every four, to at most three intervals and 30 s. An instance takes minutes to boot.
 func Backoff(interval time.Duration, unchanged int) time.Duration {
-	return max(interval, min(interval*time.Duration(min(1+unchanged/4, 3)), 15*time.Second))
+	return max(interval, min(interval*time.Duration(min(1+unchanged/4, 3)), 30*time.Second))
 }
 
 // Fails asks for the cluster again after a delay that doubles with each failure in a row, and

@@ -231,7 +231,7 @@ func TestBackoffIsBounded(t *testing.T) {
 	}{
 		{5 * time.Second, 3, 5 * time.Second},
 		{5 * time.Second, 4, 10 * time.Second},
-		{10 * time.Second, 99, 15 * time.Second},
+		{20 * time.Second, 99, 30 * time.Second},
 		{time.Second, 99, 3 * time.Second},
 		{time.Minute, 99, time.Minute},
 	} {
