@@ -152,7 +152,7 @@ linters:
         linters: [contextcheck]
       # main owns the process: it exits and it prints.
       # So does a test binary that plays another process.
-      - path: ((^|/)cmd/.*|^internal/instancetypes/main|^sim/chaos/(member|mutate)/main|^internal/image/build/main|^sim/realmachines/standin/main|desired/kops/main|sim/alerttest/firing/main|_test)\.go$
+      - path: ((^|/)cmd/.*|^internal/instancetypes/main|^sim/chaos/(member|mutate)/main|^internal/image/build/main|^sim/realmachines/shop/main|desired/kops/main|sim/alerttest/firing/main|_test)\.go$
         linters: [forbidigo]
         text: os\.Exit|fmt\.Print
       # synctest gives tests a clock of their own, in which sleeping costs nothing.

@@ -17,6 +17,7 @@ RENDERER := bin/quorate-kops
 OLDER := $(RENDERER)-1.35.1
 OLDER_FLAGS := -modfile=kops-1.35.1.mod -tags kops_1_35
 IMAGE := dist/image
+MACHINES := bin/machines
 
 # Half of what there is to compile are generated clients, most of them of clouds that kops knows and we never call. Without
 # inlining they take half the time.
@@ -301,28 +302,27 @@ kops-faults: build $(KOPS) ## Give kops and Quorate the same ten faults, and com
 kops-upgrade: $(KOPS) $(RENDERER) $(OLDER) ## Create a cluster with kops 1.35.1, and upgrade it to the current kops
 	CI=true go test -count=1 -timeout 10m -run '^TestKopsOlderScript$$' ./cmd/quorate
 
-# Machines that boot by kops's own nodeup, with real kubelets and API servers, each a container of its own. All programs
-# come as modules but for etcd-manager, which has a stand-in. Debian is the rest of a machine.
-MACHINES := bin/machines
-KUBERNETES_VERSION := $(shell sed -n 's/^\tk8s.io\/kubernetes v\([^ ]*\).*/\1/p' sim/kubetest/controlplane/go.mod)
-stamp = -X $(1).gitVersion=v$(KUBERNETES_VERSION) -X $(1).gitMajor=1 -X $(1).gitMinor=$(word 2,$(subst ., ,$(KUBERNETES_VERSION)))
-
+# Whole clusters: each instance is a container that boots with nodeup. See sim/realmachines/doc.go.
 .PHONY: real-machines
-real-machines: build $(MACHINES)/kubelet $(MACHINES)/nodeup $(MACHINES)/debian ## As root: roll containers that run the real nodeup and kubelet; ETCD_MANAGER=program ETCD=program use the real ones
-	go build -ldflags '-s -w' -o $(MACHINES)/ ./sim/realmachines/standin
-	CI=true go test -count=1 -timeout 2h -v -run '^TestQuorateRollsRealInstances$$' ./sim/realmachines -machines $(CURDIR)/$(MACHINES) $(if $(ETCD_MANAGER),-etcd-manager $(abspath $(ETCD_MANAGER)) -etcd $(abspath $(ETCD)))
+real-machines: machines ## As root: upgrade a whole cluster, and roll back two bad commits; SCENARIO=name, ZONES=a, KEEP=1, ETCD_MANAGER=program ETCD=program
+	$(if $(ETCD_MANAGER),install $(ETCD_MANAGER) $(MACHINES)/etcd-manager && install $(ETCD) $(MACHINES)/etcd)
+	go test -C sim/realmachines -count=1 -timeout 2h -v -run '^TestWholeCluster$$/$(SCENARIO)' -machines $(CURDIR)/$(MACHINES) \
+		$(if $(ZONES),-zones $(ZONES)) $(if $(KEEP),-keep) $(if $(ETCD_MANAGER),-etcd-manager)
 
-$(MACHINES)/kubelet: sim/kubetest/controlplane/go.mod
-	$(ALONE) build -C sim/kubetest/controlplane -o $(CURDIR)/$(MACHINES)/ -ldflags '-s -w $(call stamp,k8s.io/component-base/version) $(call stamp,k8s.io/client-go/pkg/version)' \
-		$(addprefix k8s.io/kubernetes/cmd/,kube-apiserver kube-controller-manager kube-scheduler kubelet)
-	touch $@
+.PHONY: machines
+machines: build $(KOPS) $(addprefix $(MACHINES)/,nodeup debian kubernetes-v1.33.4 kubernetes-v1.34.3)
+	go build -ldflags '-s -w' -o $(MACHINES)/ ./sim/realmachines/standin ./sim/realmachines/shop
 
-$(MACHINES)/nodeup: desired/kops/go.mod
-	$(ALONE) build -C desired/kops -o $(CURDIR)/$(MACHINES)/ -ldflags '-s -w' $(addprefix k8s.io/kops/,cmd/nodeup cmd/kops-utils-cp cmd/kube-apiserver-healthcheck channels/cmd/channels)
-	touch $@
+$(MACHINES)/nodeup: sim/realmachines/programs/go.mod sim/realmachines/programs/go.sum
+	for program in $$($(ALONE) list -C $(<D) tool); do $(call tool,$(<D)) -ldflags '-s -w' $$program; done
 
 $(MACHINES)/debian: sim/realmachines/debian.sh
 	$< $@
+
+# Two minor versions would take 20 minutes to compile.
+$(MACHINES)/kubernetes-v%:
+	@command -v micromamba >/dev/null || { echo "install micromamba, which downloads Kubernetes and CoreDNS from conda-forge"; exit 1; }
+	micromamba create --quiet --yes --prefix $(CURDIR)/$@ --channel conda-forge kubernetes-{server,node,client}=$* coredns=1.8.4 || { rm -rf $@; exit 1; }
 
 FUZZTIME ?= 60s
 

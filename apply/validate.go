@@ -196,7 +196,7 @@ func (v *validator) explainWait(group topology.Ref, wait condition.Condition) co
 		return wait
 	}
 	switch why := v.tracker.AwaitNewInstances(group); {
-	case why.Who.Person(), v.tracker.HasCrashingInstance(group): // as a suffix, a commit status would cut it off
+	case why.Who.Person(), v.tracker.HasFailingPod(group): // as a suffix, a commit status would cut it off
 		return why
 	case why.Code != "":
 		return wait.Suffix(": "+why.String()).Lasting(why.Since, why.Until)

@@ -26,6 +26,8 @@ has gpg || packages+=(gnupg)
 has aws || packages+=(awscli)                # tests run the commands of the tutorials
 has chromium || packages+=(chromium)         # tests of the web pages
 has npm || packages+=(npm)                   # downloads axe-core, for the same tests
+has mmdebstrap || packages+=(mmdebstrap)     # builds the root file system of test instances
+has ip || packages+=(iproute2)               # and their network
 has moto_server || python3 -c 'import ensurepip' 2>/dev/null || packages+=(python3 python3-venv)
 
 if [ ${#packages[@]} -gt 0 ]; then

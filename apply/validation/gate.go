@@ -125,10 +125,10 @@ func (t *Tracker) AwaitNewInstances(group topology.Ref) condition.Condition {
 	return condition.Condition{}
 }
 
-// HasCrashingInstance reports whether a pod crashes on a new instance of the group.
-func (t *Tracker) HasCrashingInstance(group topology.Ref) bool {
+// HasFailingPod reports whether a critical pod does not work on a new, ready node of the group.
+func (t *Tracker) HasFailingPod(group topology.Ref) bool {
 	for id, p := range t.problems {
-		if !p.Starting && t.isStarting(id) && t.instances[id].Group == group {
+		if !p.Node && t.isStarting(id) && t.instances[id].Group == group {
 			return true
 		}
 	}

@@ -159,6 +159,7 @@ var table = map[string]row{
 		[]string{"sim/awssim", "sim/etcdmanager", "sim/keyset"},
 		"a node of kops boots from kops's files; what the product makes of these has to suit it, and not the other way round",
 	},
+	"sim/realmachines/shop": {nil, "it is a user's workload, and knows nothing of Quorate"},
 	"sim/realmachines/standin": {
 		nil,
 		"it stands for programs in Kubernetes' images, and knows nothing of ours",

@@ -29,6 +29,8 @@ type Guest struct {
 	InstanceID   string
 	InstanceType string
 	Zone         string
+	Image        string // the name of the AMI
+	Profile      string // ARN of the instance profile, or empty
 	PrivateIP    netip.Addr
 	UserData     []byte            // decoded
 	Tags         map[string]string // of the instance

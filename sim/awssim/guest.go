@@ -60,6 +60,8 @@ func (r *Region) instance(w *world, i *instance) Guest {
 		InstanceID:   id,
 		InstanceType: i.Type,
 		Zone:         i.Zone,
+		Image:        i.Image.Name,
+		Profile:      i.Profile,
 		PrivateIP:    i.PrivateIP,
 		UserData:     i.userData(),
 		Tags:         maps.Clone(w.Tags[id]),

@@ -198,7 +198,25 @@ func (w *world) routeState(t *routeTable, r route) string {
 	if r.Gateway != "local" && w.checkTarget(t, r) != nil {
 		return "blackhole"
 	}
+	if i := w.Instances[r.Instance]; i != nil && !i.alive() {
+		return "blackhole"
+	}
 	return "active"
+}
+
+// InstanceRoutes returns the active IPv4 routes that lead to instances: the instance's address by the destination CIDR.
+func (r *Region) InstanceRoutes() map[string]netip.Addr {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	routes := map[string]netip.Addr{}
+	for _, t := range r.world.RouteTables {
+		for _, route := range t.Routes {
+			if route.Instance != "" && route.IPv4 != "" && r.world.routeState(t, route) == "active" {
+				routes[route.IPv4] = r.world.Instances[route.Instance].PrivateIP
+			}
+		}
+	}
+	return routes
 }
 
 type routeXML struct {

@@ -1,5 +1,5 @@
 #!/bin/bash
-# debian.sh FOLDER makes a folder with as much of Debian as an image for kops has, by Debian's own mmdebstrap.
+# debian.sh FOLDER builds the root file system of the test instances with mmdebstrap, and cni-plugins.tgz beside it.
 set -euo pipefail
 if ! command -v mmdebstrap >/dev/null; then
 	echo "Debian's mmdebstrap is missing: apt-get install mmdebstrap" >&2
@@ -14,5 +14,5 @@ mmdebstrap --variant=apt --components=main --aptopt='Acquire::Languages "none"' 
 	--customize-hook='chroot "$1" systemctl disable apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer logrotate.timer' \
 	--customize-hook='rm -rf "$1"/var/lib/apt/lists/* "$1"/var/cache/apt/*; : >"$1"/etc/machine-id' \
 	bookworm "$1.part"
-tar -C "$1.part/usr/lib/cni" -czf "$(dirname "$1")/cni-plugins.tgz" bridge host-local loopback portmap
+tar -C "$1.part/usr/lib/cni" -czf "$(dirname "$1")/cni-plugins.tgz" ptp host-local loopback portmap
 mv "$1.part" "$1"

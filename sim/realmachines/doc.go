@@ -1,17 +1,16 @@
-// Package realmachines answers one question: does Quorate work on instances that boot by kops's own software?
+// Package realmachines answers one question: does Quorate work on whole clusters that boot with kops's own software?
 //
-// Everywhere else instances are simulated. Here each instance of the simulated region is a container with a systemd of
-// its own. It runs the user data as kops wrote it: that downloads kops's nodeup, which installs a real kubelet, which
-// starts real API servers. Two things are not real. etcd-manager cannot be had as a module, so its stand-in of the
-// simulated region runs etcd, unless the test is given a build of the real one. And a few lines in cloud_test.go do for
-// nodes what the cloud controller does.
+// Each instance of the simulated region is a container with its own systemd. It runs the user data that kops wrote, which
+// downloads nodeup and installs a kubelet. The API servers, controller managers, schedulers, kube-proxy, CoreDNS and its
+// autoscaler, kops-controller, kops's channels and the AWS cloud controller manager are the real programs. The cloud controller
+// creates the VPC routes that connect the pods (kubenet), and the load balancers of Services.
 //
-// The instances look for AWS and for the programs of kops and Kubernetes under their real names. A hosts file and a
-// certificate authority of their own lead them to this process (front_test.go). So user data, manifests and the state
-// store are those of any cluster. Only the checksums of programs that were built here are changed on the way.
+// Instances find AWS, downloads and container images under their real names: a DNS server and a certificate authority of the
+// test lead them to this process (internet_test.go). So user data, manifests and the state store are those of any cluster. Only
+// the checksums of downloads are changed on the way.
 //
-// kops-controller does not run here, so no workers join. Of the addons there is only what kops applies to the API.
+// etcd-manager is not available as a module, so sim/etcdmanager runs etcd unless the test is given a build of the real one.
+// There is no EBS driver and no node termination handler.
 //
-// The tests need root, cgroups of version 1, and a folder with Debian in it, which `make real-machines` makes. Start
-// with TestQuorateRollsRealInstances.
+// The tests need root, cgroup v1, and the programs that `make real-machines` builds. Start with TestWholeCluster.
 package realmachines

@@ -2,52 +2,48 @@ package realmachines
 
 import (
 	"context"
+	"io"
 	"os"
 	"strconv"
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/sim/etcdmanager"
+	"k8s.io/apimachinery/pkg/util/wait"
+
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/simnet"
 )
 
-// becomeEtcd makes this process a member of etcd, if it was started as one.
-func becomeEtcd() (code int, is bool) { return etcdmanager.Main() }
+// etcdManagers stand in for etcd-manager. Its pods run and do nothing; etcd runs beside them, in the network namespace of
+// their instance.
+type etcdManagers struct{ nodes *kopsnode.Nodes }
 
-// standins are those of etcd-manager. The pods of etcd-manager run and do nothing; etcd runs beside them, in the
-// network of their instance.
-type standins struct{ nodes *kopsnode.Nodes }
-
-func newStandins(y *yard, network simnet.Network) (standins, error) {
-	nodes, err := kopsnode.New(kopsnode.Config{Network: network, Speed: speed, Log: os.Stderr, Enter: func(node string) []string {
-		return []string{"nsenter", "--net=/proc/" + strconv.Itoa(y.named(node).pid) + "/ns/net", "--"}
+func newEtcdManagers(h *host, network simnet.Network, log io.Writer) (etcdManagers, error) {
+	nodes, err := kopsnode.New(kopsnode.Config{Network: network, Speed: speed, Log: log, Enter: func(id string) []string {
+		m := h.find(func(m *instance) bool { return m.InstanceID == id })
+		return []string{"nsenter", "--net=/proc/" + strconv.Itoa(m.pid) + "/ns/net", "--"}
 	}})
-	return standins{nodes}, err
+	return etcdManagers{nodes}, err
 }
 
-// logs are what the pods of etcd-manager write, by the etcd cluster.
-var logs = map[string]string{"main": "/var/log/etcd.log", "events": "/var/log/etcd-events.log"}
+// etcdLogs are the files that nodeup creates for the pods of etcd-manager, by etcd cluster.
+var etcdLogs = map[string]string{"main": "/var/log/etcd.log", "events": "/var/log/etcd-events.log"}
 
-// run manages the members of an instance, each from when its pod is there until the instance ends.
-func (s standins) run(ctx context.Context, m *instance) error {
-	managers, err := s.nodes.Managers(ctx, m.Guest)
+// run manages each etcd member of an instance, from when its pod is created until ctx ends.
+func (e etcdManagers) run(ctx context.Context, m *instance) error {
+	managers, err := e.nodes.Managers(ctx, m.Guest)
 	if err != nil {
 		return err
 	}
 	var all sync.WaitGroup
 	for _, manager := range managers {
 		all.Go(func() {
-			for again := time.NewTicker(time.Second); ; {
-				if _, err := os.Stat(m.inside(logs[manager.Etcd()])); err == nil {
-					manager.Run(ctx)
-					return
-				}
-				select {
-				case <-again.C:
-				case <-ctx.Done():
-					return
-				}
+			err := wait.PollUntilContextCancel(ctx, time.Second, true, func(context.Context) (bool, error) {
+				_, err := os.Stat(m.hostPath(etcdLogs[manager.Etcd()]))
+				return err == nil, nil
+			})
+			if err == nil {
+				manager.Run(ctx)
 			}
 		})
 	}

@@ -1,30 +1,35 @@
 package realmachines
 
-import "strings"
+// programsMount is where instances see the folder of -machines.
+const programsMount = "/opt/programs"
 
-// filesOf is what an instance has besides Debian: what an image for kops brings along, and ways round what a container
-// may not do. authority is the certificate that speaks for everything outside.
-func filesOf(authority string) map[string]string {
-	return map[string]string{
-		"etc/hosts":                                             "127.0.0.1 localhost\n" + gateway + " " + strings.Join(names, " ") + "\n",
-		"etc/resolv.conf":                                       "nameserver " + gateway + "\noptions timeout:1 attempts:1\n", // nobody is there, and says so at once
-		"etc/ssl/certs/ca-certificates.crt":                     authority,
-		"etc/cloud/cloud-init.disabled":                         "",
-		"etc/systemd/system/user-data.service":                  userData,
+// instanceFiles returns what an instance has besides Debian: what an AMI would bring, and workarounds for running in a container.
+// ca is the certificate authority of [internet].
+func instanceFiles(m *instance, ca string) map[string]string {
+	files := map[string]string{
+		"etc/hostname":                         m.InstanceID + "\n",
+		"etc/hosts":                            "127.0.0.1 localhost\n",
+		"etc/resolv.conf":                      resolvConf,
+		"etc/ssl/certs/ca-certificates.crt":    ca,
+		"etc/systemd/system/user-data.service": userDataUnit,
 		"etc/systemd/system/multi-user.target.d/user-data.conf": "[Unit]\nWants=user-data.service\n",
-		// Settings of the kernel are those of this computer, and nodeup would try for ever.
-		"usr/local/sbin/sysctl":          "#!/bin/sh\n/sbin/sysctl \"$@\"\nexit 0\n",
-		"etc/containerd/config.toml":     containerd,
-		"etc/cni/net.d/10-pods.conflist": pods,
-		"usr/local/sbin/load-images":     loadImages,
-		// The drop-in gives the kubelet one more setting, for which kops has no field.
-		"etc/systemd/system/kubelet.service.d/10-container.conf": "[Service]\nTimeoutStartSec=600\nExecStartPre=/usr/local/sbin/load-images\nExecStart=\nExecStart=/usr/local/bin/kubelet \"$DAEMON_ARGS\" --config-dir=/etc/kubelet.d\n",
-		"etc/kubelet.d/10-container.conf":                        "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\nfailCgroupV1: false\n",
+		// Most sysctls belong to the host, and nodeup would try to set them for ever.
+		"usr/local/sbin/sysctl":         "#!/bin/sh\n/sbin/sysctl \"$@\"\nexit 0\n",
+		"etc/containerd/config.toml":    containerdConfig,
+		"etc/containerd/base-spec.json": baseSpec,
+		"etc/containerd/cni.template":   cniTemplate,
 	}
+	if m.Image == badImage {
+		// kube-proxy mounts this as a file. The node becomes Ready, but no Service works on it.
+		files["etc/tmpfiles.d/xtables.conf"] = "d /run/xtables.lock\n"
+	}
+	return files
 }
 
-// userData does what cloud-init does with a script: it runs it once in the life of an instance.
-const userData = `[Unit]
+const resolvConf = "nameserver " + gateway + "\n"
+
+// userDataUnit runs the user data once in the life of an instance, as cloud-init does.
+const userDataUnit = `[Unit]
 ConditionPathExists=!/var/lib/user-data
 After=network.target containerd.service
 [Service]
@@ -33,22 +38,37 @@ TimeoutStartSec=infinity
 ExecStart=/bin/bash -c 'curl -sf --retry 9 --retry-connrefused http://169.254.169.254/latest/user-data -o /var/lib/user-data && exec bash /var/lib/user-data'
 `
 
-// containerd may not make any process safer from the kernel than it is itself.
-const containerd = `version = 2
+// containerdConfig restricts OOM scores because a container may not lower its own.
+const containerdConfig = `version = 2
 [plugins."io.containerd.grpc.v1.cri"]
-  sandbox_image = "registry.k8s.io/pause:3.10.1"
   restrict_oom_score_adj = true
+  [plugins."io.containerd.grpc.v1.cri".cni]
+    conf_template = "/etc/containerd/cni.template"
   [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
     runtime_type = "io.containerd.runc.v2"
+    base_runtime_spec = "/etc/containerd/base-spec.json"
 `
 
-const pods = `{"cniVersion": "1.0.0", "name": "pods", "plugins": [{"type": "bridge", "bridge": "pods0", "isGateway": true, "ipMasq": true,
- "ipam": {"type": "host-local", "ranges": [[{"subnet": "100.96.1.0/24"}]], "routes": [{"dst": "0.0.0.0/0"}]}}]}
+// cniTemplate gives pods addresses of their node's range, which is all that kubenet needs.
+const cniTemplate = `{"cniVersion": "1.0.0", "name": "pods", "plugins": [
+ {"type": "ptp", "ipam": {"type": "host-local", "ranges": [[{"subnet": "{{.PodCIDR}}"}]], "routes": [{"dst": "0.0.0.0/0"}]}}]}
 `
 
-const loadImages = `#!/bin/sh
-# There is no registry: images lie beside the instance.
-[ -e /var/lib/containerd/loaded ] && exit
-for image in /images/*.tar; do ctr --namespace k8s.io images import "$image" || exit; done
-touch /var/lib/containerd/loaded
+// baseSpec is the OCI runtime spec that containerd starts from. It mounts the programs into every container, so that images
+// need only link to them: otherwise each instance would spend most of its boot on unpacking the same 500 MB.
+const baseSpec = `{
+ "ociVersion": "1.0.2", "root": {"path": "rootfs"},
+ "process": {"cwd": "/", "capabilities": {"bounding": ` + capabilities + `, "effective": ` + capabilities + `, "permitted": ` + capabilities + `}},
+ "linux": {"namespaces": [{"type": "pid"}, {"type": "ipc"}, {"type": "uts"}, {"type": "mount"}, {"type": "network"}], "resources": {}},
+ "mounts": [
+  {"destination": "/proc", "type": "proc", "source": "proc"},
+  {"destination": "/dev", "type": "tmpfs", "source": "tmpfs", "options": ["mode=755"]},
+  {"destination": "/dev/pts", "type": "devpts", "source": "devpts", "options": ["newinstance", "ptmxmode=0666"]},
+  {"destination": "/sys", "type": "sysfs", "source": "sysfs", "options": ["ro"]},
+  {"destination": "` + containerPrograms + `", "type": "bind", "source": "` + programsMount + `", "options": ["bind", "ro"]}]}
 `
+
+const capabilities = `["CAP_DAC_OVERRIDE", "CAP_NET_BIND_SERVICE"]`
+
+// containerPrograms is not below /opt, where the pods of etcd-manager mount a volume.
+const containerPrograms = "/programs"

@@ -10,35 +10,35 @@ import (
 	"time"
 )
 
-// metadata is the service that tells instances who they are. It knows them by the address they ask from.
+// metadata is the instance metadata service. It identifies instances by their source address.
 type metadata struct {
-	yard *yard
+	host *host
 	// userData may change what the instance was given.
 	userData func(given string) string
 }
 
 func (s metadata) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// The SDK takes no token whose life it is not told.
+	// The SDK rejects a token without a TTL.
 	w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "21600")
 	if r.Method == http.MethodPut {
 		_, _ = io.WriteString(w, "token")
 		return
 	}
 	address, _, _ := net.SplitHostPort(r.RemoteAddr)
-	m := s.yard.at(address)
+	m := s.host.find(func(m *instance) bool { return m.PrivateIP.String() == address })
 	if m == nil {
 		http.NotFound(w, r)
 		return
 	}
 	_, path, _ := strings.Cut(strings.Trim(r.URL.Path, "/"), "/") // behind latest/
-	if text, found := s.tell(m, path); found {
+	if text, found := s.lookup(m, path); found {
 		_, _ = io.WriteString(w, text)
 		return
 	}
 	http.NotFound(w, r)
 }
 
-func (s metadata) tell(m *instance, path string) (string, bool) {
+func (s metadata) lookup(m *instance, path string) (string, bool) {
 	region := strings.TrimRight(m.Zone, "abcdef")
 	values := map[string]string{
 		"user-data":                                  s.userData(string(m.UserData)),
@@ -52,8 +52,8 @@ func (s metadata) tell(m *instance, path string) (string, bool) {
 		"meta-data/placement/availability-zone":      m.Zone,
 		"meta-data/placement/region":                 region,
 		"meta-data/services/domain":                  "amazonaws.com",
-		"meta-data/iam/security-credentials/machine": credentials(),
-		"dynamic/instance-identity/document": object(map[string]string{
+		"meta-data/iam/security-credentials/machine": credentials(m),
+		"dynamic/instance-identity/document": toJSON(map[string]string{
 			"instanceId": m.InstanceID, "instanceType": m.InstanceType, "region": region, "availabilityZone": m.Zone,
 			"accountId": "123456789012", "privateIp": m.PrivateIP.String(), "architecture": "x86_64",
 		}),
@@ -61,11 +61,11 @@ func (s metadata) tell(m *instance, path string) (string, bool) {
 	if text, known := values[path]; known {
 		return text, true
 	}
-	return list(values, path)
+	return listFolder(values, path)
 }
 
-// list names what a folder has.
-func list(values map[string]string, folder string) (string, bool) {
+// listFolder names what a folder has.
+func listFolder(values map[string]string, folder string) (string, bool) {
 	var names []string
 	for path := range values {
 		below, is := strings.CutPrefix(path, strings.TrimSuffix(folder, "/")+"/")
@@ -82,19 +82,19 @@ func list(values map[string]string, folder string) (string, bool) {
 	return strings.Join(slices.Compact(names), "\n"), len(names) > 0
 }
 
-// credentials are those of the instance's role; the region believes everybody.
-func credentials() string {
+// credentials are those of the instance's role. The region checks no signatures.
+func credentials(m *instance) string {
 	now := time.Now().UTC()
-	return object(map[string]string{
-		"Code": "Success", "Type": "AWS-HMAC", "AccessKeyId": "ASIAMACHINE", "SecretAccessKey": "secret", "Token": "token",
+	return toJSON(map[string]string{
+		"Code": "Success", "Type": "AWS-HMAC", "AccessKeyId": m.accessKeyID(), "SecretAccessKey": "secret", "Token": "token",
 		"LastUpdated": now.Format(time.RFC3339), "Expiration": now.Add(24 * time.Hour).Format(time.RFC3339),
 	})
 }
 
-func object(values map[string]string) string {
+func toJSON(values any) string {
 	text, err := json.Marshal(values)
 	if err != nil {
-		panic(err) // strings can always be written
+		panic(err) // the tests pass only maps, slices, strings and numbers
 	}
 	return string(text)
 }

@@ -12,13 +12,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// showVolumes gives an instance a device for each volume that is attached to it, with the link by which Nitro tells
+// attachDevices gives an instance a device for each volume that is attached to it, with the link by which Nitro tells
 // which volume it is. A volume is a file, and keeps its data from instance to instance.
-func (w *world) showVolumes(ctx context.Context, m *instance) error {
-	shown := map[string]bool{}
+func (w *world) attachDevices(ctx context.Context, m *instance) error {
+	attached := map[string]bool{}
 	defer func() {
-		for device := range shown {
-			_ = command("losetup -d " + device) // once nobody uses it
+		for device := range attached {
+			_ = runCommands("losetup -d " + device) // once nobody uses it
 		}
 	}()
 	for again := time.NewTicker(time.Second); ; {
@@ -28,26 +28,26 @@ func (w *world) showVolumes(ctx context.Context, m *instance) error {
 		case <-again.C:
 		}
 		for _, v := range m.Volumes(nil) {
-			link := m.inside("/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_" + strings.ReplaceAll(v.ID, "-", ""))
+			link := m.hostPath("/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_" + strings.ReplaceAll(v.ID, "-", ""))
 			if _, err := os.Lstat(link); err == nil || v.AttachedTo != m.InstanceID || !strings.HasPrefix(v.Device, "/dev/xvd") || v.Device <= "/dev/xvdt" {
 				continue
 			}
-			device, err := loop(filepath.Join(w.folder, v.ID+".disk"))
+			device, err := createLoopDevice(filepath.Join(w.dir, v.ID+".disk"))
 			if err != nil {
 				return err
 			}
-			shown[device] = true
-			if err := show(device, link, m.inside("/dev")); err != nil {
+			attached[device] = true
+			if err := linkDevice(device, link, m.hostPath("/dev")); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// loop makes a device of a file, which it makes as well.
-func loop(file string) (string, error) {
+// createLoopDevice backs a new device with a file, which it creates if necessary.
+func createLoopDevice(file string) (string, error) {
 	if _, err := os.Stat(file); err != nil {
-		if err := command("truncate -s 4G " + file); err != nil {
+		if err := runCommands("truncate -s 4G " + file); err != nil {
 			return "", err
 		}
 	}
@@ -55,7 +55,7 @@ func loop(file string) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-func show(device, link, dev string) error {
+func linkDevice(device, link, dev string) error {
 	var stat unix.Stat_t
 	if err := unix.Stat(device, &stat); err != nil {
 		return err

@@ -10,31 +10,32 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 )
 
-// orders are what a process is told that becomes an instance.
-type orders struct {
+// bootConfig is what the first process of an instance reads from its standard input.
+type bootConfig struct {
 	Name string
-	// Image is a folder with Debian in it, and Disk one for all that the instance writes.
-	Image, Disk string
-	// Shared is a folder that the instance sees as /images.
-	Shared  string
+	// Programs is the folder that the instance sees as programsMount. Its subfolder debian is the root file system.
+	Programs string
+	// Disk is a folder for all that the instance writes.
+	Disk    string
 	Address netip.Addr
 	Cgroups []string
 }
 
-// becomeInstance turns this process, the first of its namespaces, into systemd. It returns only if that fails.
-func becomeInstance() error {
+// execSystemd replaces this process, the first of its namespaces, with systemd. It returns only if that fails.
+func execSystemd() error {
 	runtime.LockOSThread()
-	var o orders
+	var o bootConfig
 	if err := json.NewDecoder(os.Stdin).Decode(&o); err != nil {
 		return err
 	}
-	if err := o.enter(); err != nil {
+	if err := o.prepare(); err != nil {
 		return err
 	}
 	return syscall.Exec("/sbin/init", []string{"/sbin/init"}, []string{
@@ -42,33 +43,27 @@ func becomeInstance() error {
 	})
 }
 
-// enter makes everything that an instance finds when it is switched on.
-func (o orders) enter() error {
+// prepare sets up the network and the file systems of the instance.
+func (o bootConfig) prepare() error {
 	if err := unix.Unshare(unix.CLONE_NEWCGROUP); err != nil {
-		return fmt.Errorf("leave the cgroups: %w", err)
+		return fmt.Errorf("unshare the cgroup namespace: %w", err)
 	}
-	for _, line := range []string{
-		"ip link set lo up",
-		"ip addr add " + o.Address.String() + "/16 dev eth0",
-		"ip link set eth0 up",
-		"ip route add default via " + gateway,
-	} {
-		if err := command(line); err != nil {
-			return err
-		}
+	err := runCommands("ip link set lo up", "ip addr add "+o.Address.String()+"/16 dev eth0", "ip link set eth0 up", "ip route add default via "+gateway)
+	if err != nil {
+		return err
 	}
 	root := filepath.Join(o.Disk, "root")
 	m := &mounter{root: root}
-	m.private()
-	m.add("overlay", "", "overlay", 0, "lowerdir="+o.Image+",upperdir="+o.Disk+"/upper,workdir="+o.Disk+"/work")
-	// These hold overlays or databases themselves, which an overlay does not bear.
+	m.do(unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""), "make mounts private")
+	m.add("overlay", "", "overlay", 0, "lowerdir="+o.Programs+"/debian,upperdir="+o.Disk+"/upper,workdir="+o.Disk+"/work")
+	// These contain overlays or databases, which do not work on an overlay.
 	for _, dir := range []string{"var/lib/containerd", "var/lib/kubelet", "var/log"} {
 		m.bind(filepath.Join(o.Disk, "data", dir), dir)
 	}
-	m.bind(o.Shared, "images")
-	m.kernel()
-	m.cgroups(o.Cgroups)
-	m.devices()
+	m.bind(o.Programs, programsMount)
+	m.mountProc()
+	m.mountCgroups(o.Cgroups)
+	m.mountDevices()
 	m.add("tmpfs", "run", "tmpfs", 0, "mode=755")
 	if m.err != nil {
 		return m.err
@@ -91,10 +86,6 @@ func (m *mounter) do(err error, what string) {
 	}
 }
 
-func (m *mounter) private() {
-	m.do(unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""), "keep mounts to itself")
-}
-
 func (m *mounter) add(source, dir, kind string, flags uintptr, data string) {
 	if m.err != nil {
 		return
@@ -109,40 +100,42 @@ func (m *mounter) bind(source, dir string) {
 	m.add(source, dir, "", unix.MS_BIND, "")
 }
 
-// settings of the kernel are this computer's. A kubelet that wants to set them finds them set.
-var settings = map[string]string{
+// sysctls belong to the host. The kubelet insists on these values, so files that contain them are mounted over the real ones.
+var sysctls = map[string]string{
 	"vm/overcommit_memory": "1", "vm/panic_on_oom": "0", "kernel/panic": "10", "kernel/panic_on_oops": "1",
 	"kernel/keys/root_maxkeys": "1000000", "kernel/keys/root_maxbytes": "25000000",
 }
 
-func (m *mounter) kernel() {
+func (m *mounter) mountProc() {
 	m.add("proc", "proc", "proc", 0, "")
 	m.add(filepath.Join(m.root, "proc/sys"), "proc/sys", "", unix.MS_BIND, "")
 	m.add(filepath.Join(m.root, "proc/sys/net"), "proc/sys/net", "", unix.MS_BIND, "")
 	m.do(os.WriteFile(filepath.Join(m.root, "proc/sys/net/ipv4/ip_forward"), []byte("1"), 0), "forward packets")
-	for name, value := range settings {
+	for name, value := range sysctls {
 		file := filepath.Join(m.root, "../settings", strings.ReplaceAll(name, "/", "."))
 		m.do(os.MkdirAll(filepath.Dir(file), 0o755), "settings")
 		m.do(os.WriteFile(file, []byte(value+"\n"), 0o644), name)
 		m.do(unix.Mount(file, filepath.Join(m.root, "proc/sys", name), "", unix.MS_BIND, ""), "set "+name)
 	}
-	m.do(unix.Mount("", filepath.Join(m.root, "proc/sys"), "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY, ""), "guard the kernel's settings")
+	m.do(unix.Mount("", filepath.Join(m.root, "proc/sys"), "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY, ""), "make /proc/sys read-only")
 	m.add("sysfs", "sys", "sysfs", unix.MS_RDONLY, "")
 }
 
-// cgroups shows the instance's own part of each hierarchy as the whole of it.
-func (m *mounter) cgroups(all []string) {
+// mountCgroups shows the instance's own part of each hierarchy as the whole of it.
+func (m *mounter) mountCgroups(all []string) {
 	m.add("tmpfs", "sys/fs/cgroup", "tmpfs", 0, "mode=755")
 	for _, name := range all {
-		options := name
-		if name == "systemd" {
-			options = "none,name=systemd"
+		switch name {
+		case "unified": // systemd mounts it
+		case "systemd":
+			m.add("cgroup", "sys/fs/cgroup/"+name, "cgroup", 0, "none,name=systemd")
+		default:
+			m.add("cgroup", "sys/fs/cgroup/"+name, "cgroup", 0, name)
 		}
-		m.add("cgroup", "sys/fs/cgroup/"+name, "cgroup", 0, options)
 	}
 }
 
-func (m *mounter) devices() {
+func (m *mounter) mountDevices() {
 	m.add("tmpfs", "dev", "tmpfs", 0, "mode=755")
 	for name, number := range map[string][2]uint32{
 		"null": {1, 3}, "zero": {1, 5}, "full": {1, 7}, "random": {1, 8}, "urandom": {1, 9}, "kmsg": {1, 11}, "tty": {5, 0},
@@ -158,7 +151,7 @@ func (m *mounter) devices() {
 	}
 }
 
-// pivot makes the root that of this process, and lets go of the old one. Containers share what is mounted below it.
+// pivot switches to the new root, and makes its mounts shared, as the kubelet expects.
 func (m *mounter) pivot() error {
 	const old = "old-root"
 	if err := os.MkdirAll(filepath.Join(m.root, old), 0o700); err != nil {
@@ -172,10 +165,11 @@ func (m *mounter) pivot() error {
 	)
 }
 
-// hierarchies are the cgroups of version 1 that this computer has.
-func hierarchies() []string {
+// cgroupHierarchies lists the cgroup v1 hierarchies of the host, and the v2 hierarchy beside them, in which systemd
+// tracks its units. If instances shared that one, each would stop the services of the others.
+func cgroupHierarchies() []string {
 	var found []string
-	for _, name := range []string{"systemd", "cpu", "cpuacct", "cpuset", "memory", "devices", "freezer", "blkio", "pids"} {
+	for _, name := range []string{"unified", "systemd", "cpu", "cpuacct", "cpuset", "memory", "devices", "freezer", "blkio", "pids"} {
 		if _, err := os.Stat(filepath.Join(cgroupRoot, name, "cgroup.procs")); err == nil {
 			found = append(found, name)
 		}
@@ -185,9 +179,9 @@ func hierarchies() []string {
 
 const cgroupRoot = "/sys/fs/cgroup"
 
-// confine puts a process into cgroups of a name. Those of cpuset begin without any processor.
-func confine(name, pid string) error {
-	for _, h := range hierarchies() {
+// addToCgroups moves a process into new cgroups. A new cpuset has no CPUs until it is given those of its parent.
+func addToCgroups(name string, pid int) error {
+	for _, h := range cgroupHierarchies() {
 		above, dir := filepath.Join(cgroupRoot, h), filepath.Join(cgroupRoot, h, name)
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
@@ -199,16 +193,16 @@ func confine(name, pid string) error {
 				}
 			}
 		}
-		if err := os.WriteFile(filepath.Join(dir, "cgroup.procs"), []byte(pid), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, "cgroup.procs"), []byte(strconv.Itoa(pid)), 0o644); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// release removes the cgroups of a name, which are empty. Those inside go first.
-func release(name string) {
-	for _, h := range hierarchies() {
+// removeCgroups removes empty cgroups, children first.
+func removeCgroups(name string) {
+	for _, h := range cgroupHierarchies() {
 		var dirs []string
 		_ = filepath.WalkDir(filepath.Join(cgroupRoot, h, name), func(path string, d fs.DirEntry, err error) error {
 			if err == nil && d.IsDir() {

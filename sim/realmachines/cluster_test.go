@@ -1,0 +1,248 @@
+package realmachines
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"k8s.io/apimachinery/pkg/util/wait"
+)
+
+// TestWholeCluster lets quorate run create a cluster from one commit, and then commits changes while one client writes to
+// the API and another calls a Service. Each scenario leaves a healthy cluster, so any of them can be run alone.
+func TestWholeCluster(t *testing.T) {
+	if skipIfUnsupported(t); rerunInNamespaces(t) {
+		return
+	}
+	c := &cluster{world: newWorld(t), spec: clusterSpec{Zones: strings.Split(*zones, ","), KubernetesVersion: oldVersion, WorkerImage: goodImage}}
+	defer c.offerShell(t)()
+	defer c.logStateIfFailed(t)
+	c.create(t)
+	for _, scenario := range []struct {
+		name string
+		run  func(*testing.T)
+	}{
+		{"upgrade", c.testUpgrade},
+		{"bad-worker-image", c.testBadWorkerImage},
+		{"bad-controller-manager-flag", c.testBadControllerManagerFlag},
+	} {
+		if t.Failed() {
+			return
+		}
+		t.Run(scenario.name, func(t *testing.T) {
+			stopWriter := c.startWriter(t)
+			stopOrders := startClient(t, "shop orders", func(ctx context.Context, _ int) error { return placeOrder(ctx, c.shopHost) })
+			scenario.run(t)
+			stopOrders()
+			stopWriter()
+		})
+	}
+}
+
+func (c *cluster) testUpgrade(t *testing.T) {
+	before := c.nodes(t, "")
+	c.spec.KubernetesVersion = newVersion
+	c.commit(t, c.spec, "Upgrade Kubernetes")
+	c.awaitStatus(t, `^success: `)
+	c.validate(t)
+	after := c.nodes(t, "")
+	if len(after) != len(before) || len(subtract(before, after)) != len(before) {
+		t.Errorf("the nodes were %v and are %v; want as many, and all new", before, after)
+	}
+	for _, version := range strings.Fields(c.run(t, "kubectl get nodes -o 'jsonpath={..kubeletVersion}'")) {
+		if version != "v"+newVersion {
+			t.Errorf("a kubelet has version %s", version)
+		}
+	}
+	if versions := c.run(t, "kubectl version"); !strings.Contains(versions, "Server Version: v"+newVersion) {
+		t.Errorf("the API server was not upgraded:\n%s", versions)
+	}
+}
+
+func (c *cluster) testBadWorkerImage(t *testing.T) {
+	bad := c.spec
+	bad.WorkerImage = badImage
+	c.testRollback(t, bad, "node", `kube-proxy-i-\w+`)
+}
+
+func (c *cluster) testBadControllerManagerFlag(t *testing.T) {
+	bad := c.spec
+	bad.FeatureGate = "CSIMigrationAWS" // removed in Kubernetes 1.27
+	c.testRollback(t, bad, "control-plane", `kube-controller-manager`)
+}
+
+// testRollback commits a change that breaks the new nodes of a role. The status must match cause.
+func (c *cluster) testRollback(t *testing.T, bad clusterSpec, role, cause string) {
+	t.Helper()
+	before, ofRole, launched := c.nodes(t, ""), c.nodes(t, role), c.host.boots.Load()
+	bad.ReadyWithin = "5m" // the minimum
+	c.commit(t, bad, "Break the nodes of role "+role)
+	statuses := c.awaitStatus(t, `^failure: .*`+cause+`.*\[RollHalted\]`)
+	if pending := regexp.MustCompile(`^pending: .*` + cause + `.*\[HealthPending\]`); !slices.ContainsFunc(statuses, pending.MatchString) {
+		t.Errorf("no status named the cause before the time limit; want %s", pending)
+	}
+	c.validate(t)
+	after := c.nodes(t, "")
+	replaced := subtract(before, after)
+	if len(after) != len(before) || len(replaced) > 1 || len(subtract(replaced, ofRole)) > 0 {
+		t.Errorf("the nodes were %v and are %v; want as many, and at most one of %v replaced", before, after, ofRole)
+	}
+	if n := c.host.boots.Load() - launched; n != 2 {
+		t.Errorf("%d instances were launched; want a bad one and its replacement", n)
+	}
+
+	c.commit(t, c.spec, "Revert")
+	c.awaitStatus(t, `^success: `)
+	c.validate(t)
+	if diff := cmp.Diff(after, c.nodes(t, "")); diff != "" {
+		t.Errorf("the revert replaced nodes (-before +after):\n%s", diff)
+	}
+}
+
+// cluster is a cluster that quorate run manages, with a workload.
+type cluster struct {
+	*world
+	// spec is the last one that was applied successfully.
+	spec clusterSpec
+	// shopHost is the name of the load balancer of the workload.
+	shopHost string
+}
+
+func (c *cluster) create(t *testing.T) {
+	t.Helper()
+	c.run(t, "git init -q --bare -b main clusters.git; git init -q -b main clusters")
+	c.commit(t, c.spec, "Add a cluster")
+	service := c.shell(t.Context(), "exec quorate run --repo clusters.git --poll 2s --state state")
+	service.Stderr = c.createLog(t, "quorate.log")
+	must(t, service.Start())
+	t.Cleanup(func() { _ = service.Wait() })
+	c.awaitStatus(t, `^success: `)
+	c.run(t, "kops export kubeconfig --admin")
+	c.validate(t)
+	if workers := c.nodes(t, "node"); len(workers) != 2 {
+		t.Fatalf("the workers are %v; want two", workers)
+	}
+
+	shop, err := filepath.Abs("testdata/shop.yaml")
+	must(t, err)
+	c.run(t, "kubectl apply -f "+shop+"; kubectl rollout status deployment shop --timeout 5m")
+	eventually(t, func(ctx context.Context) error {
+		if c.shopHost, err = c.try(ctx, "kubectl get service shop -o 'jsonpath={.status..hostname}'"); err != nil {
+			return err
+		}
+		return placeOrder(ctx, c.shopHost)
+	})
+}
+
+func (c *cluster) commit(t *testing.T, spec clusterSpec, message string) {
+	t.Helper()
+	manifest, err := spec.manifest()
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(c.dir, "clusters/cluster.yaml"), []byte(manifest), 0o600))
+	c.run(t, "cd clusters; git add .; git commit -qm '"+message+"'; git push -q ../clusters.git main")
+	logf(t, "committed: %s", message)
+}
+
+var (
+	applyStatus = regexp.MustCompile(`(?m)quorate/apply/` + clusterName + `: (.*) \(\S+\)$`)
+	digits      = regexp.MustCompile(`\d`)
+)
+
+// awaitStatus waits until the last commit has a status that is not pending, which must match pattern. It returns the
+// statuses that it has seen.
+func (c *cluster) awaitStatus(t *testing.T, pattern string) (seen []string) {
+	t.Helper()
+	var status string
+	eventually(t, func(ctx context.Context) error {
+		notes, err := c.try(ctx, "git -C clusters.git notes --ref=quorate show main")
+		all := applyStatus.FindAllStringSubmatch(notes, -1)
+		if len(all) == 0 {
+			return errors.Join(errors.New("the commit has no status"), err)
+		}
+		previous := status
+		if status = all[len(all)-1][1]; digits.ReplaceAllString(status, "") != digits.ReplaceAllString(previous, "") {
+			logf(t, "%s", status)
+			seen = append(seen, status)
+		}
+		if strings.HasPrefix(status, "pending: ") {
+			return errors.New(status)
+		}
+		return nil
+	})
+	if !regexp.MustCompile(pattern).MatchString(status) {
+		t.Fatalf("the status is %q; want %s", status, pattern)
+	}
+	return seen
+}
+
+// validate runs kops validate cluster. kops finds the node of a static pod by its hostIP, which the kubelet fills in up to 90 s
+// after the pod has become ready.
+func (c *cluster) validate(t *testing.T) {
+	t.Helper()
+	c.run(t, "kops validate cluster --wait 3m --interval 3s")
+	logf(t, "kops validate cluster succeeded")
+	eventually(t, func(ctx context.Context) error { // the cloud controller deletes the nodes of terminated instances
+		nodes, err := c.try(ctx, "kubectl get nodes -o 'jsonpath={.items[*].metadata.name}'")
+		for _, id := range strings.Fields(nodes) {
+			if c.host.find(func(m *instance) bool { return m.InstanceID == id }) == nil {
+				return fmt.Errorf("node %s has no instance", id)
+			}
+		}
+		return err
+	})
+}
+
+// nodes returns the names of the nodes of a role, or of all nodes.
+func (c *cluster) nodes(t *testing.T, role string) []string {
+	t.Helper()
+	line := "kubectl get nodes -o name"
+	if role != "" {
+		line += " -l node-role.kubernetes.io/" + role
+	}
+	return strings.Fields(c.run(t, line))
+}
+
+func (c *cluster) logStateIfFailed(t *testing.T) {
+	t.Helper()
+	if t.Failed() {
+		out, _ := c.shell(t.Context(), `set +e; tail -n 10 quorate.log; quorate explain clusters; kops export kubeconfig --admin
+			kubectl get nodes,pods -A --request-timeout 10s; kubectl events -A --types Warning --request-timeout 10s | tail -n 10`).CombinedOutput()
+		t.Logf("%s", out)
+	}
+}
+
+// patience bounds each wait. An upgrade takes about ten minutes on two cores.
+const patience = 30 * time.Minute
+
+// eventually calls try every second until it succeeds.
+func eventually(t *testing.T, try func(context.Context) error) {
+	t.Helper()
+	var last error
+	err := wait.PollUntilContextTimeout(t.Context(), time.Second, patience, true, func(context.Context) (bool, error) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		last = try(ctx)
+		return last == nil, nil
+	})
+	if err != nil {
+		t.Fatalf("after %s: %v", patience, last)
+	}
+}
+
+func subtract(from, other []string) []string {
+	return slices.DeleteFunc(slices.Clone(from), func(s string) bool { return slices.Contains(other, s) })
+}
+
+// logf logs with the time, to compare with the logs of the cluster.
+func logf(t *testing.T, format string, args ...any) {
+	t.Helper()
+	t.Log(time.Now().Format(time.TimeOnly), fmt.Sprintf(format, args...))
+}

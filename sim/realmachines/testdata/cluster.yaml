@@ -1,0 +1,82 @@
+apiVersion: kops.k8s.io/v1alpha2
+kind: Cluster
+metadata:
+  name: ha.example.com
+  {{- with .ReadyWithin}}
+  annotations:
+    quorate.dev/ready-within: {{.}}
+  {{- end}}
+spec:
+  api:
+    loadBalancer: {class: Network, type: Public}
+  authorization: {rbac: {}}
+  cloudProvider: aws
+  configBase: s3://state.example.com/ha.example.com
+  etcdClusters:
+  - name: main
+    version: 3.6.12
+    etcdMembers:
+    {{- range .Zones}}
+    - {name: {{.}}, instanceGroup: control-plane-{{.}}}
+    {{- end}}
+  - name: events
+    version: 3.6.12
+    etcdMembers:
+    {{- range .Zones}}
+    - {name: {{.}}, instanceGroup: control-plane-{{.}}}
+    {{- end}}
+  iam: {allowContainerRegistry: true}
+  {{- with .FeatureGate}}
+  kubeControllerManager:
+    featureGates: { {{.}}: "true" }
+  {{- end}}
+  kubernetesApiAccess: [0.0.0.0/0]
+  kubernetesVersion: {{.KubernetesVersion}}
+  networkCIDR: 172.20.0.0/16
+  networking:
+    kubenet: {}
+  nonMasqueradeCIDR: 100.64.0.0/10
+  sshAccess: [10.0.0.0/8]
+  subnets:
+  - {name: a, zone: us-east-1a, type: Public, cidr: 172.20.16.0/24}
+  - {name: b, zone: us-east-1b, type: Public, cidr: 172.20.32.0/24}
+  - {name: c, zone: us-east-1c, type: Public, cidr: 172.20.48.0/24}
+  topology:
+    dns: {type: None}
+  updatePolicy: external
+
+  # The instances are containers, and the registry has no images of these addons.
+  cloudConfig: {awsEBSCSIDriver: {managed: false}}
+  containerd: {skipInstall: true, version: 1.6.20}
+  kubeProxy: {conntrackMaxPerCore: 0}
+  kubelet: {anonymousAuth: false, cgroupDriver: cgroupfs}
+  nodeTerminationHandler: {enabled: false}
+  ntp: {managed: false}
+{{- range .Zones}}
+---
+apiVersion: kops.k8s.io/v1alpha2
+kind: InstanceGroup
+metadata:
+  name: control-plane-{{.}}
+  labels: {kops.k8s.io/cluster: ha.example.com}
+spec:
+  role: Master
+  image: 099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001
+  machineType: t3.medium
+  minSize: 1
+  maxSize: 1
+  subnets: [{{.}}]
+{{- end}}
+---
+apiVersion: kops.k8s.io/v1alpha2
+kind: InstanceGroup
+metadata:
+  name: nodes
+  labels: {kops.k8s.io/cluster: ha.example.com}
+spec:
+  role: Node
+  image: 099720109477/{{.WorkerImage}}
+  machineType: t3.medium
+  minSize: 2
+  maxSize: 2
+  subnets: [a, b]
