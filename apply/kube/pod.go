@@ -30,7 +30,7 @@ type Pod struct {
 	Component string
 	// Critical is set for the priority classes system-cluster-critical and system-node-critical.
 	Critical bool
-	// Ready is false for a pod that is terminating.
+	// Ready is false for a pod that is terminating, or may be between two crashes.
 	Ready bool
 	// Problem says why the pod does not work, as in "is not ready: dns (CrashLoopBackOff)", and State is the same in one
 	// word. Both are empty if it works, has completed or is terminating.
@@ -71,6 +71,9 @@ func podOf(pod corev1.Pod, now time.Time) Pod {
 		p.Component = pod.Labels["k8s-app"]
 	}
 	p.Problem, p.State = diagnosePod(pod)
+	if crash := describeRecentCrash(pod, now); p.Ready && crash != "" {
+		p.Ready, p.Problem, p.State = false, "has restarted: "+crash, "restarted"
+	}
 	id := func(kind, name string) string { return pod.Namespace + "/" + kind + "/" + name }
 	owner, hash := metav1.GetControllerOf(&pod), pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
 	switch {
@@ -98,6 +101,25 @@ func isRestarting(pod corev1.Pod, now time.Time) bool {
 		last := c.LastTerminationState.Terminated
 		return c.RestartCount >= 3 && last != nil && now.Sub(last.FinishedAt.Time) < backOffReset
 	})
+}
+
+// shortRun is the longest run that suggests a crash loop. Twice that is within the least quorate.dev/ready-within, so a single
+// crash cannot halt a rollout.
+const shortRun = 2 * time.Minute
+
+// describeRecentCrash describes a container that failed after a short run, until it has run twice as long again. Without a readiness
+// probe, a container that crashes after a minute is ready for that minute, which is enough to be validated.
+func describeRecentCrash(pod corev1.Pod, now time.Time) string {
+	for _, c := range pod.Status.ContainerStatuses {
+		last, running := c.LastTerminationState.Terminated, c.State.Running
+		if last == nil || running == nil || last.ExitCode == 0 {
+			continue
+		}
+		if ran := last.FinishedAt.Sub(last.StartedAt.Time); ran <= shortRun && now.Sub(running.StartedAt.Time) < 2*ran {
+			return fmt.Sprintf("%s exited with code %d after %s", c.Name, last.ExitCode, ran.Round(time.Second))
+		}
+	}
+	return ""
 }
 
 func diagnosePod(pod corev1.Pod) (problem, state string) {

@@ -15,7 +15,7 @@ func TestWhatBothProgramsUseIsCompiledOnce(t *testing.T) {
 	if err != nil || len(renderers) < 2 {
 		t.Fatalf("found %v, %v", renderers, err)
 	}
-	renderers = append(renderers, filepath.Join(root, "sim/go.mod"), filepath.Join(root, "sim/realmachines/programs/go.mod"))
+	renderers = append(renderers, filepath.Join(root, "sim/go.mod"))
 	service := versionsIn(t, filepath.Join(root, "go.mod"))
 	for _, file := range renderers {
 		for module, version := range versionsIn(t, file) {

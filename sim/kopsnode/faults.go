@@ -16,6 +16,8 @@ type Faults struct {
 
 	// CrashWorkloads are DaemonSets and Deployments, as NAMESPACE/NAME, whose pods crash on every node.
 	CrashWorkloads []string `json:"crashWorkloads"`
+	// SlowCrashes makes pods that crash do so a minute after each start, and shows them ready in between.
+	SlowCrashes bool `json:"slowCrashes"`
 	// BreakAddons are names of addons whose pods crash on every node from the addon's next update until the one after it.
 	BreakAddons []string `json:"breakAddons"`
 	// SkipAddons stops channels from installing and updating addons.

@@ -63,6 +63,10 @@ func (n *node) withStatus(pod corev1.Pod, state podState, started time.Time) cor
 		container.RestartCount = 1 + int32(time.Since(started)/n.config.Wall(crashBackOff))
 		container.State.Waiting = &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff", Message: "back-off 5m0s restarting failed container"}
 		container.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{ExitCode: 1, Reason: "Error", FinishedAt: metav1.Now()}
+		if n.currentFaults().SlowCrashes {
+			container.LastTerminationState.Terminated.StartedAt = metav1.NewTime(time.Now().Add(-time.Minute))
+			container.Ready, container.State = true, corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.Now()}}
+		}
 	case podReady, podUnready:
 		container.State.Running = &corev1.ContainerStateRunning{StartedAt: since}
 	}

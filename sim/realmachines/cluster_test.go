@@ -57,7 +57,7 @@ func (c *cluster) testUpgrade(t *testing.T) {
 	if len(after) != len(before) || len(subtract(before, after)) != len(before) {
 		t.Errorf("the nodes were %v and are %v; want as many, and all new", before, after)
 	}
-	for _, version := range strings.Fields(c.run(t, "kubectl get nodes -o 'jsonpath={..kubeletVersion}'")) {
+	for version := range strings.FieldsSeq(c.run(t, "kubectl get nodes -o 'jsonpath={..kubeletVersion}'")) {
 		if version != "v"+newVersion {
 			t.Errorf("a kubelet has version %s", version)
 		}
@@ -191,7 +191,7 @@ func (c *cluster) validate(t *testing.T) {
 	logf(t, "kops validate cluster succeeded")
 	eventually(t, func(ctx context.Context) error { // the cloud controller deletes the nodes of terminated instances
 		nodes, err := c.try(ctx, "kubectl get nodes -o 'jsonpath={.items[*].metadata.name}'")
-		for _, id := range strings.Fields(nodes) {
+		for id := range strings.FieldsSeq(nodes) {
 			if c.host.find(func(m *instance) bool { return m.InstanceID == id }) == nil {
 				return fmt.Errorf("node %s has no instance", id)
 			}
