@@ -248,11 +248,11 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 		m.succeeded = ""
 		s.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.observed})
 	}
-	m.observed = true
 	result := s.runRecovering(ctx, t)
 	m.memo = result.Memo
 	s.recordAccepted(m, t, result)
 	state, text := s.reportResult(ctx, m, t, result)
+	m.observed = true
 	head.Hash = cmp.Or(head.Hash, entry.Commit) // a repair is audited also without Git
 	s.audit(ctx, head, reason, want, result, began)
 	s.scheduleNext(want.Name, result)
@@ -262,8 +262,12 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	if state == commitstatus.Error { // a status may have no room for all of it
 		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
 	}
+	code := result.Why().Code
+	if interrupted(ctx, result) {
+		code = condition.ServiceStopping
+	}
 	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", head.Hash, "trigger", reason, "mode", result.Mode, "state", state,
-		"changes", len(result.Planned.Plan.Changes), "text", text, "code", result.Why().Code)
+		"changes", len(result.Planned.Plan.Changes), "text", text, "code", code)
 	s.cfg.OnResult(reason, want, result)
 	if errors.Is(t.skip, errManifestGone) {
 		s.releaseRemoved(m, result)
@@ -275,11 +279,16 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	want, commit := t.cluster, t.commit
 	m.wait = m.wait.after(result, time.Now())
 	state, text := result.Status(time.Since(m.wait.since))
-	if ctx.Err() != nil && errors.Is(result.Err, context.Canceled) {
+	if interrupted(ctx, result) {
 		state, text = commitstatus.Pending, commitstatus.Describe(condition.Of(condition.ServiceStopping))
-		if m.succeeded == commit {
-			return state, text // a check for drift was interrupted; the commit keeps its success
-		}
+	}
+	// A shutdown also fails probes and steps without an error of the reconcile. None of that replaces a result of the commit.
+	switch stopping := ctx.Err() != nil && state != commitstatus.Success && commit != ""; {
+	case stopping && m.succeeded == commit:
+		return state, text
+	case stopping && !m.observed && !result.Report.Acted(): // the result may be from before a restart
+		s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: applyContext(want.Name), State: state, Description: text, First: true})
+		return state, text
 	}
 	s.mu.Lock()
 	gone := s.clusters[want.Name] != m || errors.Is(m.skip, errManifestGone)
@@ -308,6 +317,11 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 		s.reportDrift(ctx, m, commit, want, result)
 	}
 	return state, m.changes + text
+}
+
+// interrupted reports whether the shutdown of the service cancelled the reconcile.
+func interrupted(ctx context.Context, r reconcile.Result) bool {
+	return ctx.Err() != nil && errors.Is(r.Err, context.Canceled)
 }
 
 // runRecovering keeps a bug in one cluster's reconcile from ending the whole service.

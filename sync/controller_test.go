@@ -555,6 +555,31 @@ func TestStoppingPostsBeforeItEnds(t *testing.T) {
 	})
 }
 
+func TestStoppingKeepsASuccess(t *testing.T) {
+	for name, succeedsFirst := range map[string]bool{"of this process": true, "from before a restart": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w, succeeds := &world{}, succeedsFirst
+				w.answer = map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
+					if succeeds {
+						succeeds = false
+						return reconcile.Result{}
+					}
+					w.stop()
+					return reconcile.Result{Err: errors.New("connection closed")} // not every client wraps the context's error
+				}}
+				w.branch.push("a", map[string]string{"one": named("one.example.com")})
+				serve(t, w)
+				<-time.After(time.Hour)
+				got := w.wall.last("quorate/apply/one.example.com")
+				if succeedsFirst && got.State != commitstatus.Success || !succeedsFirst && !got.First {
+					t.Errorf("this status replaces the success: %+v", got)
+				}
+			})
+		})
+	}
+}
+
 // pending are the statuses that were never ended.
 func (w *wall) pending() []commitstatus.Status {
 	w.mu.Lock()
