@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"regexp"
 	"strconv"
 	"sync"
@@ -34,6 +35,9 @@ type Config struct {
 	Network simnet.Network
 	// Boot starts the software of an instance. Without it instances run and do nothing.
 	Boot Boot
+	// Listens, if set, answers the TCP health checks of target groups, which then open no connection. It is called without
+	// the region's lock.
+	Listens func(netip.AddrPort) bool
 	// Prices are AWS's list prices; default those that the prices package carries.
 	Prices prices.Table
 	// Seed makes ids repeatable; 0 gives other ids each time.

@@ -136,6 +136,12 @@ type prober struct {
 const probePatience = 2 * time.Second
 
 func (p prober) ask(ctx context.Context) probeResult {
+	if listens := p.region.cfg.Listens; listens != nil && p.check.Protocol == "TCP" {
+		if listens(p.at) {
+			return probePassed
+		}
+		return probeFailed
+	}
 	ctx, cancel := context.WithTimeout(ctx, probePatience)
 	defer cancel()
 	if p.check.Protocol == "TCP" {

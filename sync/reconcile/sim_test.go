@@ -35,6 +35,8 @@ type sim struct {
 	join func(host awssim.Guest, role topology.Role) (die func())
 	// pods, if set, lists the workloads.
 	pods func() []kube.Pod
+	// listening has the addresses of API servers. Connecting for each health check was 7% of the CPU time of these tests.
+	listening gosync.Map
 
 	mu       gosync.Mutex
 	held     chan struct{}         // if set, instances that boot come no further until it is closed
@@ -72,7 +74,7 @@ func newSimAt(t testing.TB, clock awssim.Clock) *sim {
 		t.Fatal(err)
 	}
 	g := &sim{clock: clock, network: network, release: release, up: map[string]netip.Addr{}, workers: map[string]bool{}, fewest: -1, smallest: 3, looks: map[string]int{}, booted: map[string]bool{}, draining: map[string]time.Time{}, starting: map[string]bool{}}
-	g.region = awssim.New(awssim.Config{Clock: g.clock, Dir: t.TempDir(), Network: g.network, Boot: g.boot})
+	g.region = awssim.New(awssim.Config{Clock: g.clock, Dir: t.TempDir(), Network: g.network, Boot: g.boot, Listens: g.listens})
 	t.Cleanup(g.close)
 	g.region.AddBucket(stateBucket)
 	if err := g.region.AddHostedZone("example.com"); err != nil {
@@ -116,6 +118,7 @@ func (g *sim) boot(ctx context.Context, host awssim.Guest) (awssim.Process, erro
 			return nil, err
 		}
 		go answer(listener)
+		g.listening.Store(netip.AddrPortFrom(host.PrivateIP, 443), true)
 		g.rise(host, members)
 	}
 	die := func() {}
@@ -138,12 +141,18 @@ func (g *sim) boot(ctx context.Context, host awssim.Guest) (awssim.Process, erro
 			delete(g.booted, host.InstanceID)
 			g.mu.Unlock()
 			if listener != nil {
+				g.listening.Delete(netip.AddrPortFrom(host.PrivateIP, 443))
 				_ = listener.Close()
 				g.fall(host, members)
 			}
 			close(done)
 		})
 	}}, nil
+}
+
+func (g *sim) listens(at netip.AddrPort) bool {
+	_, found := g.listening.Load(at)
+	return found
 }
 
 // start lets the programs of an instance take their time.
