@@ -1,16 +1,18 @@
 package main
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"sync"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
-
-	"github.com/quorate/quorate/sync/access"
 )
 
 // TestMain lets this binary be the helper programs of scripts. quorate itself is the built program: see testprocess.BuildQuorate.
@@ -26,8 +28,57 @@ func TestMain(m *testing.M) {
 // scriptcommand_test.go. To write what a command says now into a script: go test -update.
 func TestScript(t *testing.T) {
 	t.Parallel()
-	testscript.Run(t, conversations("testdata/script", install(t, nil)))
+	params := conversations("", install(t, nil))
+	params.Files = longestFirst(t, "testdata/script/*.txtar")
+	params.Deadline, _ = t.Deadline()
+	queue := scriptQueue{T: t, slots: make(chan struct{}, flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int)), running: new(sync.WaitGroup)}
+	testscript.RunT(queue, params)
+	queue.running.Wait()
 }
+
+// waitingLine matches the commands that a script spends its time in.
+var waitingLine = regexp.MustCompile(`(?m)^(await|eventually|capture|reconciles|expire|hunt|outlast|exec quorate apply) `)
+
+// longestFirst sorts scripts by how often they wait, so that no long one starts when all others have ended.
+func longestFirst(t *testing.T, glob string) []string {
+	t.Helper()
+	files, err := filepath.Glob(glob)
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no scripts match %s: %v", glob, err)
+	}
+	weights := map[string]int{}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		weights[file] = len(waitingLine.FindAll(text, -1))
+		if bytes.Contains(text, []byte("ha.yaml")) { // three control-plane nodes take longer for everything
+			weights[file] *= 2
+		}
+	}
+	slices.SortStableFunc(files, func(a, b string) int { return weights[b] - weights[a] })
+	return files
+}
+
+// A scriptQueue starts scripts in their order, as many at once as it has slots. t.Parallel would start them in any order.
+type scriptQueue struct {
+	*testing.T
+	slots   chan struct{}
+	running *sync.WaitGroup
+}
+
+func (q scriptQueue) Run(name string, script func(testscript.T)) {
+	q.slots <- struct{}{}
+	q.running.Go(func() {
+		defer func() { <-q.slots }()
+		q.T.Run(name, func(t *testing.T) { script(scriptQueue{T: t}) })
+	})
+}
+
+func (scriptQueue) Parallel() {}
+
+func (scriptQueue) Verbose() bool { return testing.Verbose() }
 
 // TestDemoScript runs alone: the demo's etcd members run in real time, and it fails if they stall.
 func TestDemoScript(t *testing.T) {
@@ -46,6 +97,7 @@ func conversations(dir string, setup func(*testscript.Env) error) testscript.Par
 			"sim":                    simCommandOfScript,
 			"faults":                 faultsCommandOfScript,
 			"repository":             repositoryCommand,
+			"outage":                 outageCommand,
 			"edit":                   editCommand,
 			"page":                   pageCommand,
 			"push":                   pushCommand,
@@ -54,6 +106,7 @@ func conversations(dir string, setup func(*testscript.Env) error) testscript.Par
 			"end":                    endCommand,
 			"signal":                 signalCommand,
 			"hunt":                   huntCommand,
+			"short-leases":           shortLeasesCommand,
 			"outlast":                outlastCommand,
 			"eventually":             eventuallyCommand,
 			"learn":                  learnCommand,
@@ -101,11 +154,10 @@ func setup(env *testscript.Env) error {
 		"AWS_CONFIG_FILE": filepath.Join(home, "aws"), "AWS_SHARED_CREDENTIALS_FILE": filepath.Join(home, "aws-credentials"),
 		"AWS_EC2_METADATA_DISABLED": "true", // 169.254.169.254 is not on this computer
 		"AWS_ACCESS_KEY_ID":         "script", "AWS_SECRET_ACCESS_KEY": "script",
-		"AWS_ENDPOINT_URL":       "http://127.0.0.1:1", // nobody, until there is a region
-		access.LeaseTimeVariable: scriptLease.String(),
-		"GOGC":                   os.Getenv("GOGC"),
-		"QUORATE_MUTANT":         os.Getenv("QUORATE_MUTANT"), // the rule that sim/chaos/mutate has taken away
-		"GIT_CONFIG_GLOBAL":      os.DevNull, "GIT_CONFIG_SYSTEM": os.DevNull,
+		"AWS_ENDPOINT_URL":  "http://127.0.0.1:1", // nobody, until there is a region
+		"GOGC":              os.Getenv("GOGC"),
+		"QUORATE_MUTANT":    os.Getenv("QUORATE_MUTANT"), // the rule that sim/chaos/mutate has taken away
+		"GIT_CONFIG_GLOBAL": os.DevNull, "GIT_CONFIG_SYSTEM": os.DevNull,
 		"GIT_AUTHOR_NAME": "Ada", "GIT_AUTHOR_EMAIL": "ada@example.com",
 		"GIT_COMMITTER_NAME": "Ada", "GIT_COMMITTER_EMAIL": "ada@example.com",
 	} {

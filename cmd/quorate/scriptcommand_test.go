@@ -145,33 +145,6 @@ func signalCommand(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(processes(ts)[args[0]].cmd.Process.Signal(signals[args[1]]))
 }
 
-// eventuallyCommand is: eventually REGEXP PROGRAM ARG…
-//
-// It runs the program again and again, until what it prints matches. That is how a
-// script waits: for a condition, never for a time.
-func eventuallyCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) >= 2, "eventually REGEXP PROGRAM ARG…")
-	pattern, err := regexp.Compile("(?m)" + args[0])
-	ts.Check(err)
-	program, env := programOf(ts, args[1]), environment(ts)
-	var said []byte
-	pause := 25 * time.Millisecond // and longer each time, so that whoever waits leaves the processors to those who work
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); <-time.After(pause) {
-		pause = min(2*pause, 200*time.Millisecond)
-		cmd := exec.Command(program, args[2:]...)
-		cmd.Dir, cmd.Env = ts.MkAbs("."), env
-		said, _ = cmd.CombinedOutput() // its code says less than its words
-		if found := pattern.Find(said); found != nil {
-			ts.Logf("%s", found)
-			return
-		}
-		if cmd.ProcessState != nil { // a costly question is asked less often
-			pause = max(pause, min(10*(cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()), time.Second))
-		}
-	}
-	ts.Fatalf("no %q after %s; at last %s said:\n%s", args[0], patience, args[1], said)
-}
-
 var (
 	endpointLine = regexp.MustCompile(`region \S+ at (\S+),`)
 	proxyLine    = regexp.MustCompile(`instances through (\S+)`)
@@ -188,8 +161,9 @@ func simCommandOfScript(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	ts.Defer(release)
 	ts.Setenv("ADDRESS", fmt.Sprintf("127.%d.255.253", octet)) // where nobody else listens
-	startCommand(ts, false, append([]string{"sim", "quorate", "sim", "--listen", fmt.Sprintf("127.%d.255.252:4566", octet), "--socks", "127.0.0.1:0",
-		"--loopback", strconv.Itoa(octet), "--speed", "200", "--seed", "1"}, args...))
+	// The simulator and its etcd members mostly handle timers. With one thread each, that takes a fifth less CPU time.
+	startCommand(ts, false, append([]string{"sim", "env", "GOMAXPROCS=1", "quorate", "sim", "--listen", fmt.Sprintf("127.%d.255.252:4566", octet),
+		"--socks", "127.0.0.1:0", "--loopback", strconv.Itoa(octet), "--speed", "200", "--seed", "1"}, args...))
 	eventuallyCommand(ts, false, []string{proxyLine.String(), "cat", "sim.log"})
 	log := ts.ReadFile("sim.log")
 	ts.Setenv("AWS_ENDPOINT_URL", endpointLine.FindStringSubmatch(log)[1])
@@ -221,6 +195,19 @@ func repositoryCommand(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(ts.Exec("git", "init", "-q", "--bare", "-b", "main", args[0]+".git"))
 	ts.Check(ts.Exec("git", "init", "-q", "-b", "main", args[0]))
 	ts.Check(ts.Exec("git", "-C", args[0], "remote", "add", "origin", "../"+args[0]+".git"))
+}
+
+// outageCommand is: outage begin|end REPOSITORY
+//
+// It takes a bare repository down, or brings it back, by one rename of its HEAD: without that it is no repository. Do not
+// move the folder instead. A push in flight would create it again, and leave its lock file in the one that was moved.
+func outageCommand(ts *testscript.TestScript, neg bool, args []string) {
+	usage(ts, !neg && len(args) == 2 && (args[0] == "begin" || args[0] == "end"), "outage begin|end REPOSITORY")
+	from, to := ts.MkAbs(args[1]+"/HEAD"), ts.MkAbs(args[1]+"/HEAD.down")
+	if args[0] == "end" {
+		from, to = to, from
+	}
+	ts.Check(os.Rename(from, to))
 }
 
 // pushCommand is: push CLONE MESSAGE [FLAG…]

@@ -22,21 +22,31 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
 
 var (
 	// The default is short, so that nobody waits long for those that are killed.
-	scriptLease = flag.Duration("lease", 4*time.Second, "time of a lease in the scripts; 0 for the product's own")
+	scriptLease = flag.Duration("lease", 6*time.Second, "time of a lease after short-leases; 0 for the product's own")
 	// There is no default: on a busy computer a gap says nothing of the product.
 	longestGap = flag.Duration("longest-gap", 0, "fail if nobody leads for longer after a leader was killed")
 )
 
 func leaseOfScripts() time.Duration { return cmp.Or(*scriptLease, lease.Time) }
 
+// shortLeasesCommand is: short-leases
+//
+// It shortens the leases of programs that start afterwards, for scripts that wait for many to expire. Other scripts keep the
+// product's own: a busy computer can stall a renewal for long enough to lose a short one.
+func shortLeasesCommand(ts *testscript.TestScript, neg bool, args []string) {
+	usage(ts, !neg && len(args) == 0, "short-leases")
+	ts.Setenv(access.LeaseTimeVariable, leaseOfScripts().String())
+}
+
 // outlastCommand is: outlast LEASES
 //
-// It lets a fault last for so many times of a lease. To wait for something, use eventually.
+// It lets a fault last for so many of the leases that short-leases sets. To wait for something, use eventually.
 func outlastCommand(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) == 1, "outlast LEASES")
 	leases, err := strconv.Atoi(args[0])

@@ -69,18 +69,21 @@ func installWithKops(t *testing.T, others map[string]string) func(*testscript.En
 	}
 }
 
-// keysOnce is quorate-kops, which makes the keys of a cluster only once: scripts that begin with the same manifest in the same
-// account get the same ones, and then kops makes the same of it.
-const keysOnce = `#!/bin/sh
-[ "$1" = keys ] || exec '%[1]s' "$@"
-question=$(cat)
-kept='%[2]s'$(printf %%s "$question" | sha256sum | cut -c 1-64)
-if [ ! -e "$kept" ]; then
-	printf %%s "$question" | '%[1]s' keys >"$kept.$$" || exit 1
-	ln "$kept.$$" "$kept" 2>/dev/null # unless another script was faster
-	rm "$kept.$$"
-fi
-exec cat "$kept"
+// sharedRenderer is quorate-kops with its output shared between scripts. Scripts that begin with the same manifest in the same
+// account get the same keys, and so need the same renderings. The lock keeps those that start together from all making them.
+// A refusal is not shared: kops also refuses when it runs out of time.
+const sharedRenderer = `#!/bin/sh
+[ "${1:-keys}" = keys ] || exec '%[1]s' "$@"
+request=$(cat)
+output='%[2]s'-$1-$(printf %%s "$request" | sha256sum | cut -c 1-64)
+{
+	flock 9
+	if [ ! -e "$output" ]; then
+		printf %%s "$request" | '%[1]s' "$@" >"$output.$$" || exit
+		if grep -qF '"problems":' "$output.$$"; then output=$output.$$; else mv "$output.$$" "$output"; fi
+	fi
+} 9>"$output.lock"
+exec cat "$output"
 `
 
 // install puts quorate into a folder with its own kops beside it, as people do, and with other programs. Scripts are
@@ -102,7 +105,7 @@ func install(t testing.TB, others map[string]string) func(*testscript.Env) error
 	}
 }
 
-// installed is the folder with the programs; made is where the keys of clusters are kept.
+// installed is the folder with the programs; made is where the output of quorate-kops is kept.
 func installed(t testing.TB, others map[string]string, made string) string {
 	t.Helper()
 	bin := t.TempDir()
@@ -111,7 +114,12 @@ func installed(t testing.TB, others map[string]string, made string) string {
 			t.Fatal(err)
 		}
 	}
-	renderer := fmt.Sprintf(keysOnce, testprocess.Built(t, "quorate-kops", "build"), filepath.Join(made, "keys-"))
+	program := testprocess.Built(t, "quorate-kops", "build")
+	build, err := os.Stat(program)
+	if err != nil {
+		t.Fatal(err)
+	}
+	renderer := fmt.Sprintf(sharedRenderer, program, filepath.Join(made, fmt.Sprint("output-", build.ModTime().UnixNano())))
 	if err := os.WriteFile(filepath.Join(bin, "quorate-kops"), []byte(renderer), 0o700); err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,7 @@ func annotateCommand(ts *testscript.TestScript, neg bool, args []string) {
 // It waits until the statuses of the head of clusters.git match. They stay in the file statuses, and in stdout.
 func awaitCommand(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) == 1, "await REGEXP")
-	eventuallyCommand(ts, false, []string{args[0], "sh", "-c", "git -C clusters.git notes --ref=quorate show main | tee statuses"})
+	awaitOutput(ts, args[0], []string{"sh", "-c", "git -C clusters.git notes --ref=quorate show main | tee statuses"}, refsOf("clusters.git")...)
 	fmt.Fprint(ts.Stdout(), ts.ReadFile("statuses"))
 }
 
@@ -62,8 +62,7 @@ func captureCommand(ts *testscript.TestScript, neg bool, args []string) {
 func reconcilesCommand(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) == 2, "reconciles NAME COUNT")
 	log := args[0] + ".log"
-	since := fmt.Sprint("+", len(ts.ReadFile(log))+1)
-	eventuallyCommand(ts, false, []string{`(msg=reconciled (?s:.*?)){` + args[1] + `}`, "tail", "-c", since, log})
+	awaitFile(ts, `(msg=reconciled (?s:.*?)){`+args[1]+`}`, log, len(ts.ReadFile(log)))
 }
 
 // alertsCommand is: alerts FILE
