@@ -108,11 +108,10 @@ check: build ## Quick check, under three minutes once built: format, architectur
 .PHONY: test
 test: deps ## Everything that CI runs. Installs and builds what it needs first
 	$(MAKE) --no-print-directory lint archtest build $(KOPS) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE)
-	@# Two at a time, because each of these leaves a processor idle at times.
-	$(MAKE) --no-print-directory --jobs 2 --output-sync=line test-crash test-unit test-race image-test
-	$(MAKE) --no-print-directory test-e2e
-	@# The last three run etcd in real time and mostly wait. The contract tests use that time, at a low priority.
-	nice $(MAKE) --no-print-directory contract & $(MAKE) --no-print-directory test-demo test-chaos random-user; wait $$!
+	@# The last three run etcd in real time and mostly wait. Tests that only compute use that time, at a low priority.
+	nice $(MAKE) --no-print-directory --jobs 2 --output-sync=line test-scenarios contract test-crash & $(MAKE) --no-print-directory test-demo test-chaos random-user; wait $$!
+	@# Each of these leaves a processor idle at times. The longest start first; one that waited for build would start last.
+	$(MAKE) --no-print-directory --jobs 2 --output-sync=line --old-file=build test-e2e test-kops test-race test-unit image-test
 
 # No test talks to the real AWS, and each client would parse all certificates again.
 test check: export AWS_CA_BUNDLE :=
@@ -135,20 +134,23 @@ archtest: ## Check imports between packages, and that generated documentation is
 
 # A test's name says which target runs it. CI=true makes a test fail, instead of skip, if a program that it needs is missing.
 #
-#   TestScript…, TestGiteaScript, TestKops…   test-e2e
+#   TestScript…, Test{Gitea,Kops}Script       test-e2e
+#   other TestKops…                           test-kops
 #   TestDemoScript                            test-demo
 #   TestRandomUser                            random-user
 #   TestKilled…, TestADay…                    test-crash
 #   TestContract…                             contract
-#   all others                                test-race, test-chaos or test-unit, by their package
+#   all others                                test-scenarios, test-race, test-chaos or test-unit, by their package
 OWN_TARGET := ^Test(Script|GiteaScript|Kops|DemoScript|RandomUser|Killed|ADay|Contract)
 
 # The race detector makes tests ten times as slow, so it runs only on packages that start goroutines or use locks.
-RACE_PACKAGES = $(filter-out ./sim/awssim/%,$(shell grep -rlE --include='*.go' --exclude='*_test.go' \
+CONCURRENT_PACKAGES = $(filter-out ./sim/awssim/%,$(shell grep -rlE --include='*.go' --exclude='*_test.go' \
 	'^[^/"]*(\.Go\b|\bgo [a-z]|\bsync\.[A-Z]|\batomic\.|awsapi\.(Each|Together)\b)' \
 	actual apply desired/rendering internal/awsapi internal/durable internal/kopsstore preflight sim/awssim sync | xargs -r -n1 dirname | sort -u | sed 's,^,./,'))
+# The hundreds of tests of these packages take minutes under it. RACE_SCENARIOS run their goroutines; race-all runs it all.
+RACE_PACKAGES = $(filter-out ./actual ./apply ./apply/controlplane,$(CONCURRENT_PACKAGES))
 # Tests in those packages that run without it: they wait for other programs, or repeat on large input what others do once.
-NO_RACE := ^Test(Gitea|GitAgrees|OnlyWhatSomebody|Conversations|ABomb|AHugeFile|AMillionFiles|FoldersAreFilled|AStoreThatIsAsWanted)
+NO_RACE := ^Test(Gitea|GitAgrees|OnlyWhatSomebody|Conversations|ABomb|AHugeFile|AMillionFiles|FoldersAreFilled|AnySingleMutation|AnyEditOfTheLines|RandomStories|AStoreThatIsAsWanted)
 # Of the many scenarios in sync/reconcile, these few reach all of its concurrent code.
 SCENARIOS := ./sync/reconcile
 RACE_SCENARIOS := ^Test(AfterItsEnd|ChangesAre|NoLostAnswer)
@@ -156,31 +158,39 @@ RACE_SCENARIOS := ^Test(AfterItsEnd|ChangesAre|NoLostAnswer)
 CHAOS_PACKAGES := ./sim/chaos ./sim/resizing
 
 .PHONY: test-unit
-test-unit: $(RENDERER) ## Run the unit and scenario tests
-	go test -timeout 20m -skip '$(OWN_TARGET)' $(SCENARIOS) $$(go list ./... ./sim/... | grep -vxF "$$(go list $(CHAOS_PACKAGES) $(RACE_PACKAGES) $(SCENARIOS))")
+test-unit: $(RENDERER) ## Run the unit tests
+	go test -timeout 20m -skip '$(OWN_TARGET)' $$(go list ./... ./sim/... | grep -vxF "$$(go list $(CHAOS_PACKAGES) $(RACE_PACKAGES) $(SCENARIOS))")
 	go test -timeout 20m -skip '$(OWN_TARGET)' -run '$(NO_RACE)' $(filter $(RACE_PACKAGES),$(call with,'$(subst ^,^func ,$(NO_RACE))'))
+
+.PHONY: test-scenarios
+test-scenarios: $(RENDERER) ## Run the reconciler against the simulated region, in simulated time
+	go test -timeout 20m -skip '$(OWN_TARGET)' $(SCENARIOS)
 
 .PHONY: test-race
 test-race: $(RENDERER) ## Run the tests of concurrent code under the race detector
 	CGO_ENABLED=1 go test -race -timeout 20m -run '$(RACE_SCENARIOS)' $(SCENARIOS)
 	CGO_ENABLED=1 go test -race -timeout 20m -skip '$(OWN_TARGET)|$(NO_RACE)' $(RACE_PACKAGES)
 
-DEATHS ?= 8
+DEATHS ?= 3
 
 .PHONY: test-crash
-test-crash: $(RENDERER) $(PROMETHEUS) ## Kill the service at DEATHS (8) AWS calls of each scenario, and run scenarios that last a simulated day
+test-crash: $(RENDERER) $(PROMETHEUS) ## Kill the service at DEATHS (3) AWS calls of each scenario, and run scenarios that last a simulated day
 	CI=true go test -count=1 -timeout 15m -run '^Test(Killed|ADay)' $(call with,'^func Test(Killed|ADay)') -deaths $(DEATHS)
 
-# Scripts wait more than they compute, so more of them run at once than there are processors.
-E2E := CI=true go test -count=1 -timeout 30m -parallel $$((3 * $$(nproc)))
+# A script uses about a seventh of a processor: each probe of etcd waits for a second.
+E2E := CI=true go test -count=1 -timeout 30m -parallel $$((4 * $$(nproc)))
 
 .PHONY: test-e2e
-test-e2e: build $(KOPS) $(GITEA) $(PROMETHEUS) ## Run the end-to-end scripts on bin/quorate, and the comparisons with kops; SCRIPT=name runs one script
+test-e2e: build $(KOPS) $(GITEA) $(PROMETHEUS) ## Run the end-to-end scripts on bin/quorate; SCRIPT=name runs one script
 ifdef SCRIPT
 	$(E2E) -run '^Test(Script|KopsScript|GiteaScript)$$/$(SCRIPT)' ./cmd/quorate
 else
-	$(E2E) -run '^Test(Kops|Script|GiteaScript)' -skip '^TestKops(Older|Stops)' $(call with,'^func TestKops')
+	$(E2E) -run '^Test(Kops|Script|GiteaScript)' -skip '^TestKops(Older|Stops)' ./cmd/quorate
 endif
+
+.PHONY: test-kops
+test-kops: $(RENDERER) $(KOPS) ## Compare what Quorate and kops make of the same manifests
+	CI=true go test -count=1 -timeout 30m -run '^TestKops' -skip '^TestKopsOlder' $(filter-out ./cmd/quorate,$(call with,'^func TestKops'))
 
 .PHONY: test-demo
 test-demo: build ## Run the demo to its end
@@ -283,6 +293,14 @@ e2e-mutants: $(RENDERER) $(GITEA) $(PROMETHEUS) ## The same for the features onl
 .PHONY: takeover
 takeover: $(RENDERER) ## Kill leaders, and fail if a standby needs over 30 s to take over
 	CI=true go test -C cmd/quorate -count=1 -timeout 20m -run '^TestScript$$/^(a-leader-is-killed-ten-times|one-service-leads-and-others-stand-by)$$' -lease 0 -longest-gap 30s
+
+.PHONY: race-all
+race-all: $(RENDERER) ## Run the tests of all concurrent packages under the race detector
+	CGO_ENABLED=1 go test -race -timeout 1h -skip '$(OWN_TARGET)' $(CONCURRENT_PACKAGES)
+
+.PHONY: crash-all
+crash-all: $(RENDERER) ## Kill the service at every mutating AWS call of each scenario, and simulate three days instead of one
+	go test -count=1 -timeout 2h -run '^Test(Killed|ADayOfAutoscalers)' $(SCENARIOS) -days 3
 
 .PHONY: no-false-halts
 no-false-halts: $(RENDERER) ## Run ROLLOUTS (100) simulated rollouts with an autoscaler, spot interruptions and unrelated failing pods

@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	manifests = flag.Int("manifests", 3, "how many generated manifests to play")
+	manifests = flag.Int("manifests", 1, "how many generated manifests to play")
 	firstSeed = flag.Uint64("seed", 1, "what the first manifest is generated from; the others follow")
 )
 

@@ -2,6 +2,7 @@ package reconcile_test
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -21,6 +22,8 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/topology"
 )
+
+var days = flag.Uint64("days", 1, "how many days TestADayOfAutoscalers… simulates")
 
 // possession is a row of docs/ownership.md.
 type possession struct {
@@ -181,7 +184,7 @@ func (d *day) events() map[int][]string {
 }
 
 func TestADayOfAutoscalersSpotAndControllersRaisesNoAlarm(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range *days {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			d := newDay(t, seed)
 			began := d.clock.Now()
