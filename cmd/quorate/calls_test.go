@@ -19,8 +19,6 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
-
-	"github.com/quorate/quorate/sync/access"
 )
 
 var realTime = flag.Bool("real-time", false, "run BenchmarkAWSCalls, which takes over an hour")
@@ -56,13 +54,12 @@ type callCounter struct {
 
 // command is: count-calls setup | start | stop NAME | for DURATION NAME
 //
-// setup starts a region behind the proxy, and restores the default lease time.
+// setup starts a region behind the proxy.
 func (c *callCounter) command(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) > 0, "count-calls setup | start | stop NAME | for DURATION NAME")
 	switch args[0] {
 	case "setup":
 		c.startProxy(ts)
-		ts.Setenv(access.LeaseTimeVariable, "")
 	case "start":
 		c.start()
 	case "for":

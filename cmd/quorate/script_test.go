@@ -171,7 +171,7 @@ func setup(env *testscript.Env) error {
 // claimOctet finds an N so that nobody else on this computer uses 127.N.0.0/16, not even
 // another run of these tests: whoever listens at its last address has it.
 func claimOctet() (octet int, release func(), err error) {
-	const first, last, claims = 40, 120, 9
+	const first, last, claims = 40, 100, 9 // simnet.Reserve hands out the higher ones
 	for octet := first; octet <= last; octet++ {
 		claim, err := net.Listen("tcp", fmt.Sprintf("127.%d.255.254:%d", octet, 10000+claims))
 		if err == nil {
