@@ -80,7 +80,7 @@ output='%[2]s'-$1-$(printf %%s "$request" | sha256sum | cut -c 1-64)
 	flock 9
 	if [ ! -e "$output" ]; then
 		printf %%s "$request" | '%[1]s' "$@" >"$output.$$" || exit
-		if grep -qF '"problems":' "$output.$$"; then output=$output.$$; else mv "$output.$$" "$output"; fi
+		grep -qF '"problems":' "$output.$$" && output=$output.$$ || mv "$output.$$" "$output"
 	fi
 } 9>"$output.lock"
 exec cat "$output"
