@@ -105,13 +105,18 @@ check: build ## Quick check, under three minutes once built: format, architectur
 	go test $(QUICK)
 	go test -run '^Test(EveryDocumentedFeature|ThePageOfCommands|Script$$)/a-commit-is-applied' ./cmd/quorate
 
+# Not empty if this host can run whole clusters.
+CAN_BOOT := $(shell [ "$$(id -u)" = 0 ] && [ -e /sys/fs/cgroup/cpu/cgroup.procs ] && command -v micromamba)
+WHOLE_CLUSTER = $(if $(CAN_BOOT),$(MAKE) --no-print-directory --old-file=machines real-machines SCENARIO=bad-worker-image ZONES=a,\
+	echo "SKIPPED: the whole-cluster test needs root and cgroup v1 and micromamba")
+
 .PHONY: test
 test: deps ## Everything that CI runs. Installs and builds what it needs first
-	$(MAKE) --no-print-directory lint archtest build $(KOPS) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE)
+	$(MAKE) --no-print-directory lint archtest build $(KOPS) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE) $(if $(CAN_BOOT),machines)
 	@# The last three run etcd in real time and mostly wait. Tests that only compute use that time, at a low priority.
 	nice $(MAKE) --no-print-directory --jobs 2 --output-sync=line test-scenarios contract test-crash & $(MAKE) --no-print-directory test-demo test-chaos random-user; wait $$!
 	@# Each of these leaves a processor idle at times. The longest start first; one that waited for build would start last.
-	$(MAKE) --no-print-directory --jobs 2 --output-sync=line --old-file=build test-e2e test-kops test-race test-unit image-test
+	$(WHOLE_CLUSTER) & $(MAKE) --no-print-directory --jobs 2 --output-sync=line --old-file=build test-e2e test-kops test-race test-unit image-test; wait $$!
 
 # No test talks to the real AWS, and each client would parse all certificates again.
 test check: export AWS_CA_BUNDLE :=
