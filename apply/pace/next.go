@@ -142,8 +142,8 @@ func survey(g Group) view {
 	return v
 }
 
-// inTurn sorts the old instances: those in the group before detached ones, which are the surge; blocked
-// ones last; from the zone that has the most of them, the oldest first.
+// inTurn sorts the old instances: blocked ones last; those in the group before detached ones, which are the
+// surge; from the zone that has the most of them, the oldest first.
 func (v *view) inTurn() {
 	perZone := map[string]int{}
 	for _, m := range v.old {
@@ -151,8 +151,8 @@ func (v *view) inTurn() {
 	}
 	slices.SortFunc(v.old, func(a, b Instance) int {
 		return cmp.Or(
-			cmp.Compare(rank(a.Detached), rank(b.Detached)),
 			cmp.Compare(rank(a.Blocked), rank(b.Blocked)),
+			cmp.Compare(rank(a.Detached), rank(b.Detached)),
 			cmp.Compare(rank(a.Ready), rank(b.Ready)), // one that does no work costs nothing
 			cmp.Compare(perZone[b.Zone], perZone[a.Zone]),
 			a.Launched.Compare(b.Launched),
