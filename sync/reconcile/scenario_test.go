@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
@@ -201,8 +202,14 @@ func (n *scenario) instanceBeside(instance string) string {
 
 func (n *scenario) attach(volume, instance string) {
 	n.Helper()
-	_, err := n.EC2.AttachVolume(n.Context(), &ec2.AttachVolumeInput{VolumeId: &volume, InstanceId: &instance, Device: aws.String("/dev/xvdz")})
-	n.must(err)
+	// A terminated instance keeps its volumes until its software has ended, which happens in real time.
+	for deadline := time.Now().Add(crashLimit); ; n.minute() {
+		_, err := n.EC2.AttachVolume(n.Context(), &ec2.AttachVolumeInput{VolumeId: &volume, InstanceId: &instance, Device: aws.String("/dev/xvdz")})
+		if awsapi.Code(err) != "VolumeInUse" || time.Now().After(deadline) {
+			n.must(err)
+			return
+		}
+	}
 }
 
 // strays are the workers that never booted.
