@@ -25,6 +25,9 @@ var (
 // roleVariable tells the test binary why it was started again: to run a test in new namespaces, or to boot an instance.
 const roleVariable = "QUORATE_REAL_MACHINES"
 
+// hostPID is the ID of this process outside its PID namespace.
+var hostPID string
+
 func TestMain(m *testing.M) {
 	if code, is := etcdmanager.Main(); is {
 		os.Exit(code)
@@ -54,6 +57,7 @@ func skipIfUnsupported(t *testing.T) {
 func rerunInNamespaces(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(roleVariable) == "test" {
+		hostPID, _ = os.Readlink("/proc/self") // only for offerShell
 		must(t, unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""))
 		must(t, unix.Mount("proc", "/proc", "proc", 0, ""))
 		return false

@@ -172,11 +172,9 @@ func (w *world) offerShell(t *testing.T) (awaitRemoval func()) {
 	if !*keep {
 		return func() {}
 	}
-	namespace, err := os.Readlink("/proc/self/ns/net")
-	must(t, err)
 	file := filepath.Join(w.dir, "shell")
-	script := fmt.Sprintf("#!/bin/sh\nexec nsenter -t \"$(lsns -no PID %s | head -n1)\" -n -m -p --wdns=%s env -i '%s' \"${@:-bash}\"\n",
-		strings.Trim(namespace, "net:[]"), w.dir, strings.Join(w.env, "' '"))
+	script := fmt.Sprintf("#!/bin/sh\nexec nsenter -t %s -n -m -p --wdns=%s env -i '%s' \"${@:-bash}\"\n",
+		hostPID, w.dir, strings.Join(w.env, "' '"))
 	must(t, os.WriteFile(file, []byte(script), 0o700))
 	t.Logf("run %s for a shell with quorate, kops and kubectl; remove it to end the test", file)
 	return func() {
