@@ -3,6 +3,7 @@ package checkup
 import (
 	"fmt"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -27,8 +28,11 @@ func repairs(f Facts) []Finding {
 			continue
 		}
 		action := "it is repaired by " + who
-		if a.Reason.Until.After(f.At) {
-			action += ", and no action is needed for " + printable.Age(a.Reason.Until.Sub(f.At))
+		switch left := a.Reason.Until.Sub(f.At); {
+		case a.Reason.Code == condition.HealthPending && left > 0:
+			action = "the rollout halts in " + printable.Age(left) + " unless this recovers"
+		case left > 0:
+			action += ", and no action is needed for " + printable.Age(left)
 		}
 		found = append(found, Finding{Severity: Warning, Subject: a.Group.Name, Message: text, Action: action, Code: a.Reason.Code})
 	}

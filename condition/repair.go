@@ -16,7 +16,7 @@ var (
 	NodeInDoubt       = code("NodeInDoubt", Operator, "{what}; {doubt}. Nothing is done on the word of one witness: {do}", "Quorate may be cut off, and the instance well.", "check how Quorate reaches it (--kubeconfig, --proxy), or terminate the instance if you know that it is broken")
 	NodeNotGivenBack  = code("NodeNotGivenBack", AWS, "a node whose replacement was cancelled is not in service again yet", "It was to be replaced, and is needed again.", "")
 	NodeUnhealthy     = code("NodeUnhealthy", AWS, "the control-plane node {instance} in {zone} {is}: {why}", "It gets time to recover, and is replaced then.", "")
-	RollHalted        = code("RollHalted", Author, "{story}; {state}; nothing else is touched: {do}", "An instance of the new launch template did not recover, and no other is risked.", "commit a fix, or set quorate.dev/resume")
+	RollHalted        = code("RollHalted", Author, "{story}; {state}; nothing else is touched: {do}", "A new instance, or a workload or check, did not become healthy while the group was rolling. No other instance is replaced.", "commit a fix, or set quorate.dev/resume")
 	RollHaltedBefore  = code("RollHaltedBefore", Author, "a roll of these manifests halted", "Nothing is replaced until the manifests change.", "commit a fix, or set quorate.dev/resume")
 	RollHalts         = code("RollHalts", Service, "{where} did not recover within {limit} with template version {version}{image} ({why}); the roll halts", "The group goes back to the version that worked.", "")
 	VolumeDetached    = code("VolumeDetached", Service, "{attachment}: it is detached{how}, because the new instance {instance} needs it", "AWS mostly does so by itself within a minute.", "")

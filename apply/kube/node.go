@@ -83,6 +83,9 @@ type Node struct {
 	Marked bool
 	// Tainted is set while the node has the taint of [Cluster.SetTaint].
 	Tainted bool
+	// Labels and Taints are all that the node has. Callers must not change them.
+	Labels map[string]string
+	Taints []corev1.Taint
 
 	// preset lists the parts of a cordon that others had set before the drain, separated by commas.
 	preset string
@@ -130,7 +133,7 @@ func (c Cluster) Nodes(ctx context.Context) (map[string]Node, error) {
 func nodeOf(n corev1.Node) Node {
 	node := Node{
 		Name: n.Name, Instance: instanceOf(n.Spec.ProviderID), Schedulable: !n.Spec.Unschedulable,
-		Version: n.Status.NodeInfo.KubeletVersion, Reason: "its kubelet has not reported yet",
+		Version: n.Status.NodeInfo.KubeletVersion, Reason: "its kubelet has not reported yet", Labels: n.Labels, Taints: n.Spec.Taints,
 	}
 	for _, condition := range n.Status.Conditions {
 		if condition.Type == corev1.NodeReady {

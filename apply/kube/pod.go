@@ -37,6 +37,8 @@ type Pod struct {
 	Problem, State string
 	// Restarting is set if a container has restarted several times and did so recently, even if it runs now.
 	Restarting bool
+	// Placement is set only for a pod that has a Controller.
+	Placement Placement
 }
 
 // Components run as static pods on every control-plane node.
@@ -88,6 +90,9 @@ func podOf(pod corev1.Pod, now time.Time) Pod {
 	default:
 		p.Workload = id(owner.Kind, owner.Name)
 		p.Controller = p.Workload
+	}
+	if p.Controller != "" {
+		p.Placement = Placement{NodeSelector: pod.Spec.NodeSelector, Affinity: pod.Spec.Affinity, Tolerations: pod.Spec.Tolerations}
 	}
 	return p
 }

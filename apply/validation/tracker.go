@@ -124,6 +124,9 @@ func (t *Tracker) findProblems() {
 			t.addProblem(f.Pod.Workload, problemOf(f))
 		}
 	}
+	if t.Record.Active {
+		t.findPlacementProblems()
+	}
 	t.findEvictedProblems()
 	t.findAddonProblems()
 	t.findCheckProblems()
@@ -341,7 +344,7 @@ func (t *Tracker) findCauses() {
 			continue
 		}
 		cause := t.instanceCause(g)
-		if _, rolled := t.Record.Groups[g.Ref]; !cause.Exists() && rolled && t.in.Proceeds {
+		if !cause.Exists() && t.hasTouchedNodes(g) && t.in.Proceeds {
 			cause = t.clusterCause()
 		}
 		if t.overdue[g.Ref] = cause; !g.Halted {
@@ -349,6 +352,14 @@ func (t *Tracker) findCauses() {
 		}
 	}
 	maps.DeleteFunc(t.Record.Causes, func(_ topology.Ref, c Cause) bool { return !c.Exists() })
+}
+
+// hasTouchedNodes reports whether the group's roll has launched or drained a node. Until then, it has not broken anything.
+func (t *Tracker) hasTouchedNodes(g Group) bool {
+	_, rolls := t.Record.Groups[g.Ref]
+	return rolls && slices.ContainsFunc(t.in.Instances, func(m topology.Instance) bool {
+		return t.groupOf(m).Ref == g.Ref && (m.Gone() || !t.Record.Baseline.Instances[m.ID] || !t.in.Nodes[m.ID].Draining.IsZero())
+	})
 }
 
 // instanceCause blames the group's template if more of its new instances are overdue than healthy. One bad instance beside a

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
@@ -288,4 +290,64 @@ func TestTheBaselineOutlivesTheRolloutForSoak(t *testing.T) {
 	if r.reconcile(1); r.Summarize().Problem.Code != condition.Degraded || r.Summarize().Transient {
 		t.Errorf("after: %+v", r.Summarize())
 	}
+}
+
+func TestANewNodeMustAcceptThePodsThatItReplaces(t *testing.T) {
+	batch := corev1.Taint{Key: "dedicated", Value: "batch", Effect: corev1.TaintEffectNoSchedule}
+	shop := map[string]string{"team": "shop"}
+	const stranded = "shop/Deployment/web does not fit on new nodes"
+	for name, c := range map[string]struct {
+		placement kube.Placement
+		// The old nodes of group a have the label of the shop, and are in zone a. Those of group b have the taint for batch jobs.
+		newNode kube.Node
+		ignore  string
+		cause   string
+	}{
+		"a new taint":                   {newNode: kube.Node{Taints: []corev1.Taint{batch}}, cause: stranded},
+		"a new taint that is ignored":   {newNode: kube.Node{Taints: []corev1.Taint{batch}}, ignore: "shop/Deployment/web"},
+		"a taint of the node's state":   {newNode: kube.Node{Taints: []corev1.Taint{{Key: corev1.TaintNodeDiskPressure, Effect: batch.Effect}}}},
+		"a label that was removed":      {placement: kube.Placement{NodeSelector: shop}, cause: stranded},
+		"a label that stays":            {placement: kube.Placement{NodeSelector: shop}, newNode: kube.Node{Labels: shop}},
+		"a label that no node ever had": {placement: kube.Placement{NodeSelector: map[string]string{"no": "such"}}},
+		"the new node is in zone b":     {placement: kube.Placement{NodeSelector: map[string]string{corev1.LabelTopologyZone: "a"}}},
+		"another group can take the pod": {
+			placement: kube.Placement{Tolerations: []corev1.Toleration{{Key: "dedicated", Value: "batch"}}},
+			newNode:   kube.Node{Taints: []corev1.Taint{{Key: "gpu", Effect: batch.Effect}}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout(t)
+			r.in.Ignore = []string{c.ignore}
+			for id, node := range r.in.Nodes {
+				if strings.HasPrefix(id, "i-a") {
+					node.Labels = map[string]string{"team": "shop", corev1.LabelTopologyZone: "a"}
+				} else {
+					node.Taints = []corev1.Taint{batch}
+				}
+				r.in.Nodes[id] = node
+			}
+			r.deploy("web-1", "i-a2", false)
+			r.in.Pods[len(r.in.Pods)-1].Placement = c.placement
+			r.reconcile(1)
+			r.pin()
+			c.newNode.Name, c.newNode.Ready = "i-new", true
+			r.in.Nodes["i-new"] = c.newNode
+			r.reconcile(12)
+			r.wantCause(c.cause)
+			if r.IsValidated("i-new") != (c.cause == "") {
+				t.Errorf("validated is %t", r.IsValidated("i-new"))
+			}
+		})
+	}
+}
+
+func TestAGroupThatHasTouchedNoNodeIsNotBlamed(t *testing.T) {
+	r := newRollout(t)
+	r.deploy("dns-1", "i-a1", true)
+	r.reconcile(1)
+	r.in.Groups[0].Template, r.in.Groups[0].Begun = "new", true
+	r.set("ImagePullBackOff", "dns")
+	r.reconcile(12)
+	r.wantCause("")
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
 }
