@@ -55,7 +55,7 @@ func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 	n.commits(newer, "newer")
 	n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
 	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-	n.wantHeard("halted: us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; it runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; nothing else is touched: commit a fix, or set quorate.dev/resume")
+	n.wantHeard("halted: us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; nothing else is touched: commit a fix, or set quorate.dev/resume")
 	lost := len(n.sim.lost)
 	for range 60 {
 		n.minute()
@@ -152,7 +152,7 @@ func TestABadCanaryStopsTheRollOfTheWorkers(t *testing.T) {
 	n.commits(newer, "newer")
 	n.until("the roll halts and steps back", 3*time.Hour, n.stopped)
 	n.wantVersions("2 [2]", "2 [2]", "2 [2]", "1 [1 1 1]")
-	n.wantHeard("halted: autoscaling-group/nodes.ha.example.com did not recover within 15 min with template version 2…it runs version 1 again")
+	n.wantHeard("halted: autoscaling-group/nodes.ha.example.com did not recover within 15 min with template version 2…the group runs version 1 again")
 	if attached, detached := n.running(); attached != 3 || detached != 0 {
 		t.Errorf("%d workers run, and %d beside them", attached, detached)
 	}

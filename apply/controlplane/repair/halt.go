@@ -82,7 +82,7 @@ func (n Node) halted() Advice {
 	}
 	state := "it recovered later, and stays on that version"
 	if instance.Version == good {
-		state = "it runs version " + good + " again"
+		state = "the group runs version " + good + " again"
 	}
 	return n.Group.haltAdvice(n.Zone, n.andOthers(state))
 }

@@ -157,7 +157,7 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 		{"but not for ever", master(time.Hour, rolledFrom6, haltedAt7, pinned6, instanceOf6), Wait, "", "it goes back to version 6: member b", condition.Author},
 		{"a group that stepped back gets time for any instance", master(time.Minute, rolledFrom6, haltedAt7, pinned6, alone), Wait, "", "it goes back to version 6: member b", condition.AWS},
 		{"one word does not end the bad instance", master(time.Hour, rolledFrom6, haltedAt7, pinned6, alone), Wait, "", "until a second witness is against it", condition.Author},
-		{"then people are told", master(time.Hour, rolledFrom6, haltedAt7, pinned6, instanceOf6, back), Wait, "", "halted: b did not recover within 15 min with template version 7 (image ami-7); it runs version 6 again, c runs version 4; nothing else is touched: commit a fix, or set quorate.dev/resume", condition.Author},
+		{"then people are told", master(time.Hour, rolledFrom6, haltedAt7, pinned6, instanceOf6, back), Wait, "", "halted: b did not recover within 15 min with template version 7 (image ami-7); the group runs version 6 again, c runs version 4; nothing else is touched: commit a fix, or set quorate.dev/resume", condition.Author},
 		{"a group that never had a good one stays", master(time.Hour, haltedAt7, neverGood, back), Wait, "", "there is none to roll back to", condition.Author},
 		{"a volume is let go of all the same", master(6*time.Minute, haltedAt7, pinned6, instanceOf6, held("terminated", "attached")), Detach, "vol-1", "it is detached", condition.Service},
 

@@ -75,7 +75,7 @@ func (w Workers) halted() Advice {
 		reason := condition.Of(condition.WorkersStepBack, "story", w.describeHalt(w.where()), "version", h.Good)
 		return Advice{Verb: Return, Reason: reason.Begun(h.At)}
 	}
-	return w.haltAdvice(w.where(), "it runs version "+h.Good+" again")
+	return w.haltAdvice(w.where(), "the group runs version "+h.Good+" again")
 }
 
 func (w Workers) fails() Advice {
