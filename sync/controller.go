@@ -133,6 +133,8 @@ type member struct {
 	unobserved int
 	// observed says that a reconcile was made since the service started. Only the reconcile at work touches it.
 	observed bool
+	// final is set if the last reconcile ended in a status that is not pending.
+	final bool
 }
 
 func newController(cfg controllerConfig) *controller {
@@ -252,7 +254,7 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	m.memo = result.Memo
 	s.recordAccepted(m, t, result)
 	state, text := s.reportResult(ctx, m, t, result)
-	m.observed = true
+	m.observed, m.final = true, state != commitstatus.Pending
 	head.Hash = cmp.Or(head.Hash, entry.Commit) // a repair is audited also without Git
 	s.audit(ctx, head, reason, want, result, began)
 	s.scheduleNext(want.Name, result)
@@ -286,7 +288,7 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	switch stopping := ctx.Err() != nil && state != commitstatus.Success && commit != ""; {
 	case stopping && m.succeeded == commit:
 		return state, text
-	case stopping && !m.observed && !result.Report.Acted(): // the result may be from before a restart
+	case stopping && (m.final || !m.observed) && !result.Report.Acted(): // the result may be from before a restart
 		s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: applyContext(want.Name), State: state, Description: text, First: true})
 		return state, text
 	}
