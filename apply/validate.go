@@ -122,7 +122,7 @@ func (r *run) validationGroup(want topology.AutoScalingGroup) validation.Group {
 	return validation.Group{
 		Ref: ref, Role: want.Role, Template: pinned.Template, Min: strength(have, want, change), Desired: r.in.Desired[ref], Limit: settings.RecoveryLimit(),
 		Replaces: slices.ContainsFunc(change.Old, replaced) && !settings.SurgeOnly && want.Role != topology.Bastion,
-		Begun:    marks.From.Set(), Halted: marks.Halt.Set(),
+		Begun:    marks.From.Set(), Halted: marks.Halt.Set(), Parallel: settings.ParallelGroups,
 	}
 }
 

@@ -23,14 +23,37 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 	if t.isLeftover(m) && len(t.problems) > 0 {
 		return condition.Condition{} // this may be the fix, and no canary can succeed before it is complete
 	}
+	if wait := t.awaitOtherGroups(g); wait.Code != "" {
+		return wait
+	}
+	return t.awaitCanary(g, id, drains)
+}
+
+// awaitOtherGroups waits for groups that have left the plan, and whose last replacement is not healthy yet. Worker groups still
+// count as rolling then, and only hold up others if quorate.dev/parallel-groups is used up.
+func (t *Tracker) awaitOtherGroups(g Group) condition.Condition {
+	var first condition.Condition
+	rolling := 1
 	for _, other := range t.in.Groups {
-		if other.Ref != group && !other.Replaces {
-			if wait := t.shortage(other, 0); wait.Code != "" {
-				return wait
+		switch wait := t.shortage(other, 0); {
+		case other.Ref == g.Ref:
+		case other.Replaces:
+			if other.Begun {
+				rolling++
+			}
+		case wait.Code == "":
+		case other.Role != topology.Worker || g.Role != topology.Worker:
+			return wait
+		default:
+			if rolling++; first.Code == "" {
+				first = wait
 			}
 		}
 	}
-	return t.awaitCanary(g, id, drains)
+	if rolling <= g.Parallel {
+		return condition.Condition{}
+	}
+	return first
 }
 
 func (t *Tracker) unknown() condition.Condition {

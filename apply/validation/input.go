@@ -44,6 +44,8 @@ type Group struct {
 	Min, Desired int
 	// Limit is quorate.dev/ready-within.
 	Limit time.Duration
+	// Parallel is quorate.dev/parallel-groups. Zero is one.
+	Parallel int
 	// Replaces is set if the plan drains and replaces instances of it.
 	Replaces bool
 	// Begun is set from the start of its roll until it is validated, and Halted if that roll has halted.

@@ -351,3 +351,20 @@ func TestAGroupThatHasTouchedNoNodeIsNotBlamed(t *testing.T) {
 	r.wantCause("")
 	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
 }
+
+func TestAGroupWhoseLastNodeIsBootingUsesOneOfTheParallelGroups(t *testing.T) {
+	for parallel, want := range map[int]condition.Code{0: condition.HealthPending, 1: condition.HealthPending, 2: ""} {
+		r := newRollout(t)
+		r.in.Groups[1].Parallel = parallel
+		r.reconcile(1)
+		r.pin()
+		r.replace("i-a1")
+		r.reconcile(4)
+		r.replace("i-a2")
+		r.in.Groups[0].Replaces = false
+		r.launch(groupA, "i-last", "new")
+		delete(r.in.Nodes, "i-last")
+		r.reconcile(1)
+		r.wantWait(groupB, "i-b1", want)
+	}
+}
