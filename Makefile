@@ -113,10 +113,12 @@ WHOLE_CLUSTER = $(if $(CAN_BOOT),$(MAKE) --no-print-directory --old-file=machine
 .PHONY: test
 test: deps ## Everything that CI runs. Installs and builds what it needs first
 	$(MAKE) --no-print-directory lint archtest build $(KOPS) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE) $(if $(CAN_BOOT),machines)
-	@# The last three run etcd in real time and mostly wait. Tests that only compute use that time, at a low priority.
-	nice $(MAKE) --no-print-directory --jobs 2 --output-sync=line test-scenarios contract test-crash & $(MAKE) --no-print-directory test-demo test-chaos random-user; wait $$!
-	@# Each of these leaves a processor idle at times. The longest start first; one that waited for build would start last.
-	$(WHOLE_CLUSTER) & $(MAKE) --no-print-directory --jobs 2 --output-sync=line --old-file=build test-e2e test-kops test-race test-unit image-test; wait $$!
+	@# The whole cluster and the three after the & run etcd in real time and mostly wait. Tests that only compute use that time.
+	$(WHOLE_CLUSTER) & cluster=$$!; \
+	nice $(MAKE) --no-print-directory --jobs 2 --output-sync=line test-scenarios contract test-crash & $(MAKE) --no-print-directory test-demo test-chaos random-user; wait $$!; \
+	$(MAKE) --no-print-directory --jobs 2 --output-sync=line test-race test-unit image-test; wait $$cluster
+	@# Scripts time out if they share the processors with more than this.
+	$(MAKE) --no-print-directory --jobs 2 --output-sync=line --old-file=build test-e2e test-kops
 
 # No test talks to the real AWS, and each client would parse all certificates again.
 test check: export AWS_CA_BUNDLE :=
@@ -182,8 +184,8 @@ DEATHS ?= 3
 test-crash: $(RENDERER) $(PROMETHEUS) ## Kill the service at DEATHS (3) AWS calls of each scenario, and run scenarios that last a simulated day
 	CI=true go test -count=1 -timeout 15m -run '^Test(Killed|ADay)' $(call with,'^func Test(Killed|ADay)') -deaths $(DEATHS)
 
-# A script uses about a seventh of a processor: each probe of etcd waits for a second.
-E2E := CI=true go test -count=1 -timeout 30m -parallel $$((4 * $$(nproc)))
+# Scripts wait more than they compute, so more of them run at once than there are processors.
+E2E := CI=true go test -count=1 -timeout 30m -parallel $$((3 * $$(nproc)))
 
 .PHONY: test-e2e
 test-e2e: build $(KOPS) $(GITEA) $(PROMETHEUS) ## Run the end-to-end scripts on bin/quorate; SCRIPT=name runs one script

@@ -31,7 +31,7 @@ func TestScript(t *testing.T) {
 	params := conversations("", install(t, nil))
 	params.Files = longestFirst(t, "testdata/script/*.txtar")
 	params.Deadline, _ = t.Deadline()
-	queue := scriptQueue{T: t, slots: make(chan struct{}, flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int)), running: new(sync.WaitGroup)}
+	queue := scriptQueue{T: t, running: new(sync.WaitGroup)}
 	testscript.RunT(queue, params)
 	queue.running.Wait()
 }
@@ -61,17 +61,21 @@ func longestFirst(t *testing.T, glob string) []string {
 	return files
 }
 
-// A scriptQueue starts scripts in their order, as many at once as it has slots. t.Parallel would start them in any order.
+// scriptSlots limits the scripts of all tests together to -parallel. With more, their etcd members and leases time out.
+var scriptSlots = sync.OnceValue(func() chan struct{} {
+	return make(chan struct{}, flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int))
+})
+
+// A scriptQueue starts scripts in their order, as scriptSlots become free. t.Parallel would start them in any order.
 type scriptQueue struct {
 	*testing.T
-	slots   chan struct{}
 	running *sync.WaitGroup
 }
 
 func (q scriptQueue) Run(name string, script func(testscript.T)) {
-	q.slots <- struct{}{}
+	scriptSlots() <- struct{}{}
 	q.running.Go(func() {
-		defer func() { <-q.slots }()
+		defer func() { <-scriptSlots() }()
 		q.T.Run(name, func(t *testing.T) { script(scriptQueue{T: t}) })
 	})
 }
@@ -92,7 +96,13 @@ func conversations(dir string, setup func(*testscript.Env) error) testscript.Par
 		UpdateScripts:       *update,
 		RequireUniqueNames:  true,
 		RequireExplicitExec: true,
-		Setup:               setup,
+		Setup: func(env *testscript.Env) error {
+			if _, hasSlot := env.T().(scriptQueue); !hasSlot {
+				scriptSlots() <- struct{}{}
+				env.Defer(func() { <-scriptSlots() })
+			}
+			return setup(env)
+		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"sim":                    simCommandOfScript,
 			"faults":                 faultsCommandOfScript,

@@ -112,7 +112,7 @@ func (w *World) Run(t testing.TB, args ...string) string {
 }
 
 // patience is far above what the command takes, also on a busy computer. It tries for ten minutes what AWS refuses.
-const patience = time.Minute
+const patience = 5 * time.Minute
 
 // Try runs the command. The error holds all that the command said.
 func (w *World) Try(t testing.TB, args ...string) (string, error) {
