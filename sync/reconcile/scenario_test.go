@@ -16,7 +16,6 @@ import (
 
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
@@ -178,6 +177,7 @@ func (n *scenario) terminate(instance string) {
 	n.Helper()
 	_, err := n.EC2.TerminateInstances(n.Context(), &ec2.TerminateInstancesInput{InstanceIds: []string{instance}})
 	n.must(err)
+	n.sim.region.KillInstance(instance) // waits for its software, which ends in real time
 }
 
 func (n *scenario) suspend(group, process string) {
@@ -202,14 +202,8 @@ func (n *scenario) instanceBeside(instance string) string {
 
 func (n *scenario) attach(volume, instance string) {
 	n.Helper()
-	// A terminated instance keeps its volumes until its software has ended, which happens in real time.
-	for deadline := time.Now().Add(crashLimit); ; n.minute() {
-		_, err := n.EC2.AttachVolume(n.Context(), &ec2.AttachVolumeInput{VolumeId: &volume, InstanceId: &instance, Device: aws.String("/dev/xvdz")})
-		if awsapi.Code(err) != "VolumeInUse" || time.Now().After(deadline) {
-			n.must(err)
-			return
-		}
-	}
+	_, err := n.EC2.AttachVolume(n.Context(), &ec2.AttachVolumeInput{VolumeId: &volume, InstanceId: &instance, Device: aws.String("/dev/xvdz")})
+	n.must(err)
 }
 
 // strays are the workers that never booted.
@@ -242,7 +236,7 @@ func (n *scenario) volumesOf(instance string) []string {
 }
 
 // settle waits until every instance that runs has done what it can: it is up, or it looked for its
-// volumes since the last minute in vain.
+// volumes since the last minute in vain. It also waits until the software of all others has ended, which frees their volumes.
 func (g *sim) settle(t testing.TB) {
 	t.Helper()
 	deadline := time.Now().Add(crashLimit)
@@ -252,7 +246,7 @@ func (g *sim) settle(t testing.TB) {
 	for {
 		settled := true
 		for _, i := range g.region.Instances() {
-			settled = settled && (i.State != "running" || !i.Up || g.settled(i.ID, before[i.ID]))
+			settled = settled && (!i.Up || i.State == "running" && g.settled(i.ID, before[i.ID]))
 		}
 		if settled {
 			return
