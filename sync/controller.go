@@ -265,7 +265,7 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
 	}
 	code := result.Why().Code
-	if interrupted(ctx, result) {
+	if wasCancelledByShutdown(ctx, result) {
 		code = condition.ServiceStopping
 	}
 	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", head.Hash, "trigger", reason, "mode", result.Mode, "state", state,
@@ -281,7 +281,7 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	want, commit := t.cluster, t.commit
 	m.wait = m.wait.after(result, time.Now())
 	state, text := result.Status(time.Since(m.wait.since))
-	if interrupted(ctx, result) {
+	if wasCancelledByShutdown(ctx, result) {
 		state, text = commitstatus.Pending, commitstatus.Describe(condition.Of(condition.ServiceStopping))
 	}
 	// A shutdown also fails probes and steps without an error of the reconcile. None of that replaces a result of the commit.
@@ -321,8 +321,8 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	return state, m.changes + text
 }
 
-// interrupted reports whether the shutdown of the service cancelled the reconcile.
-func interrupted(ctx context.Context, r reconcile.Result) bool {
+// wasCancelledByShutdown reports whether the shutdown of the service cancelled the reconcile.
+func wasCancelledByShutdown(ctx context.Context, r reconcile.Result) bool {
 	return ctx.Err() != nil && errors.Is(r.Err, context.Canceled)
 }
 

@@ -186,13 +186,13 @@ func (a *application) reconciles(ctx context.Context, session *sync.Session) (re
 			return result, fmt.Errorf("nothing has moved for %s: %s", printable.Duration(a.stuck), why)
 		}
 		if report.State() != apply.Done {
-			wait(ctx, a.interval(result.Memo))
+			wait(ctx, a.reconcileDelay(result.Memo))
 		}
 	}
 }
 
-// interval is the time until the next reconcile.
-func (a *application) interval(memo *reconcile.Memo) time.Duration {
+// reconcileDelay is the time until the next reconcile.
+func (a *application) reconcileDelay(memo *reconcile.Memo) time.Duration {
 	if memo.Rolls() {
 		return schedule.Backoff(rolloutInterval(a.c, "pause", a.pause), memo.Unchanged())
 	}
