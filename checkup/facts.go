@@ -35,6 +35,8 @@ type Facts struct {
 	Steps []order.Step
 	// PlanFailure is why there is no plan, if the cluster was only observed.
 	PlanFailure condition.Condition
+	// Unconfirmed is set for a first plan that waits for its confirmation in Git.
+	Unconfirmed condition.Condition
 	Control     Fact[Control]
 	// Holder says who holds the cluster's lease; empty if it is free.
 	Holder Fact[string]

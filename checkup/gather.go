@@ -69,7 +69,7 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 		return Facts{}, err
 	}
 	state := planned.State
-	f := Facts{Cluster: planned.Cluster, State: state, Plan: planned.Plan, Steps: planned.Steps, PlanFailure: planned.PlanFailure}
+	f := Facts{Cluster: planned.Cluster, State: state, Plan: planned.Plan, Steps: planned.Steps, PlanFailure: planned.PlanFailure, Unconfirmed: planned.AwaitsConfirmation()}
 	var all gosync.WaitGroup
 	ask := func(question func(), checks ...string) {
 		if slices.ContainsFunc(checks, func(name string) bool { return !slices.Contains(without, name) }) {

@@ -32,6 +32,9 @@ var (
 		"resume":    {isSentence, "any new text", "a roll that halted goes on"}, // any new text changes the digest, which ends a halt
 		alarmsTopic: {isTopic, "the ARN of an SNS topic in the cluster's region", "the cluster gets CloudWatch alarms, which notify this topic"},
 
+		confirmPlan: {isPlanID, "the id that `quorate plan` prints: `\"3f9a0c51be72\"`",
+			"the service may carry out the first plan of an adopted cluster, although it removes or replaces something. It confirms no other plan, and can be removed afterwards ([adopting](adopting.md))"},
+
 		driftModes: {isDriftPolicy, "`fix` (default), `ask`, `report`, and classes: `\"fix, rolling=ask, destructive=report\"`",
 			"what is done about drift: differences that appear after a commit was applied ([drift](drift.md))"},
 		driftSchedule: {isDriftSchedule, "a cron line: `\"CRON_TZ=Europe/Berlin */30 6-20 * * *\"`",
@@ -102,6 +105,8 @@ type Policy struct {
 	Lost []string
 	// Answer is the number of the drift that is to be put back: quorate.dev/correct-drift, where it is one.
 	Answer string
+	// ConfirmedPlan is the id of the first plan that may be carried out: quorate.dev/confirm-plan.
+	ConfirmedPlan string
 }
 
 // policy reads annotations that the rules have found to be well-formed.
@@ -118,6 +123,7 @@ func (m manifest) policy() Policy {
 		KopsVersion:   m.Metadata.Annotations[annotationPrefix+kopsVersion],
 		Lost:          splitList(m.Metadata.Annotations[annotationPrefix+lost]),
 		Answer:        answer(m.Cluster),
+		ConfirmedPlan: m.Metadata.Annotations[annotationPrefix+confirmPlan],
 	}
 }
 
@@ -127,6 +133,17 @@ func isOwnName(m manifest, value string) string {
 		return ""
 	}
 	return strconv.Quote(value) + " is not the name of this cluster; to delete the cluster and all that it owns write " + strconv.Quote(m.Name()) + ", to keep it remove the annotation"
+}
+
+const confirmPlan = "confirm-plan"
+
+var planID = regexp.MustCompile(`^[0-9a-f]{12}$`)
+
+func isPlanID(_ manifest, value string) string {
+	if planID.MatchString(value) {
+		return ""
+	}
+	return strconv.Quote(value) + " is not the id of a plan; copy the line that quorate plan prints, or remove the annotation"
 }
 
 const switchNetwork = "switch-network"

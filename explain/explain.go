@@ -41,7 +41,7 @@ type Drain struct {
 // Of lists what the cluster waits for: first what users have ordered or must decide, then what is down, then
 // what is in progress, then what is only to be done.
 func Of(f Facts) Report {
-	waiting := append([]condition.Condition{}, slices.Concat(f.paused(), f.unheld(), f.forbidden(), f.withoutQuorum(), f.broken(), f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest())...) // JSON has a list, also of none
+	waiting := append([]condition.Condition{}, slices.Concat(f.paused(), f.unheld(), f.forbidden(), f.unconfirmed(), f.withoutQuorum(), f.broken(), f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest())...) // JSON has a list, also of none
 	return Report{Cluster: f.Cluster.Name, At: f.At, Waiting: waiting}
 }
 
@@ -69,6 +69,13 @@ func (f Facts) forbidden() []condition.Condition {
 		all = append(all, c.Reason.On(c.Ref).Prefix("forbidden: "+c.Ref.String()+": "))
 	}
 	return all
+}
+
+func (f Facts) unconfirmed() []condition.Condition {
+	if f.Unconfirmed.Code == "" || len(f.Plan.Forbidden()) > 0 {
+		return nil
+	}
+	return []condition.Condition{f.Unconfirmed}
 }
 
 // withoutQuorum are the etcd clusters that show no majority while a node is down. That is expected of a new cluster, and of one
@@ -303,7 +310,7 @@ func (f Facts) rest() []condition.Condition {
 	if f.halted() {
 		steps = slices.DeleteFunc(slices.Clone(steps), func(s order.Step) bool { return s.Change.Effect == diff.Roll })
 	}
-	if len(steps) == 0 || len(f.Plan.Forbidden()) > 0 || f.Cluster.Policy.Paused != "" {
+	if len(steps) == 0 || len(f.Plan.Forbidden()) > 0 || f.Cluster.Policy.Paused != "" || f.Unconfirmed.Code != "" {
 		return nil
 	}
 	what := fmt.Sprintf("%d changes are to be made, first %s", len(steps), steps[0].Change.Ref)

@@ -16,11 +16,21 @@ func Markdown(w io.Writer, p Plan) error {
 	for _, warning := range p.Warnings {
 		fmt.Fprintf(b, "\n> **Warning:** %s\n", cell(warning))
 	}
+	sentences, annotation := p.firstPlanText()
+	for _, sentence := range sentences {
+		fmt.Fprintf(b, "\n%s\n", sentence)
+	}
+	if annotation != "" {
+		fmt.Fprintf(b, "\n`%s`\n", annotation)
+	}
 	if len(p.Lines) > 0 {
 		b.WriteString("\n| # | effect | resource | change | why |\n| --- | --- | --- | --- | --- |\n")
 	}
 	for i, l := range p.Lines {
 		why := cell(l.reason())
+		if cause := p.FirstPlan.cause(l.Change.Ref); cause != "" {
+			why += "<br>" + cause
+		}
 		if l.Irreversible {
 			why += "<br>**Cannot be undone:** " + irreversibleNote
 		}

@@ -29,6 +29,8 @@ type Plan struct {
 	Notes []diff.Note
 	// Warnings are sentences about the manifest that stop nothing.
 	Warnings []string
+	// FirstPlan is nil for a cluster that is new, or that Quorate has applied before.
+	FirstPlan *FirstPlan
 	// Rollout is how instances are replaced; without stages none is.
 	Rollout Rollout
 	// Cost is zero if the plan was not priced; Bill asks Text for its lines.
@@ -149,6 +151,8 @@ type jsonChange struct {
 	// Code is that of the reason, where it is a condition.
 	Code         condition.Code `json:"code,omitempty"`
 	Irreversible bool           `json:"irreversible,omitempty"`
+	// Cause is why the resource differs; only a first plan has it.
+	Cause string `json:"cause,omitempty"`
 }
 
 type jsonPlan struct {
@@ -161,6 +165,7 @@ type jsonPlan struct {
 	Notes     []diff.Note    `json:"notes,omitempty"`
 	Leftover  []Leftover     `json:"leftovers,omitempty"`
 	Warnings  []string       `json:"warnings,omitempty"`
+	FirstPlan *FirstPlan     `json:"firstPlan,omitempty"`
 	Cost      *jsonCost      `json:"cost,omitempty"`
 	Summary   map[string]int `json:"summary"`
 }
@@ -169,13 +174,16 @@ type jsonPlan struct {
 func JSON(w io.Writer, p Plan) error {
 	out := jsonPlan{
 		Cluster: p.Cluster, Region: p.Region, Changes: []jsonChange{}, Kept: p.Kept, Notes: p.Notes, Leftover: p.aged(), Warnings: p.Warnings,
-		Cost: costJSON(p.Cost), Summary: map[string]int{},
+		Cost: costJSON(p.Cost), Summary: map[string]int{}, FirstPlan: p.FirstPlan,
 	}
 	for _, l := range p.Lines {
 		out.Changes = append(out.Changes, jsonChange{
 			Ref: l.Change.Ref, Effect: l.Change.Effect, Zone: l.Zone,
 			Fields: orEmpty(l.Change.Fields), After: orEmpty(l.After), Reason: l.reason(), Code: l.Change.Reason.Code, Irreversible: l.Irreversible,
 		})
+		if p.FirstPlan != nil {
+			out.Changes[len(out.Changes)-1].Cause = p.FirstPlan.Causes[l.Change.Ref]
+		}
 	}
 	if len(p.Rollout.Stages) > 0 || p.Rollout.UpgradeStep != nil {
 		out.Rollout = &p.Rollout

@@ -31,6 +31,9 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 	}
 	for _, l := range p.Lines {
 		textLine(b, l, paint)
+		if cause := p.FirstPlan.cause(l.Change.Ref); cause != "" {
+			fmt.Fprintf(b, "      %s\n", cause)
+		}
 	}
 	textRollout(b, p.Rollout)
 	for _, k := range p.Kept {
@@ -51,8 +54,19 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 	if p.Bill {
 		textCost(b, p.Cost)
 	}
+	textFirstPlan(b, p)
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func textFirstPlan(b *strings.Builder, p Plan) {
+	sentences, annotation := p.firstPlanText()
+	for _, sentence := range sentences {
+		fmt.Fprintln(b, sentence)
+	}
+	if annotation != "" {
+		fmt.Fprintln(b, "    "+annotation)
+	}
 }
 
 func textLine(b *strings.Builder, l Line, paint Painter) {

@@ -57,7 +57,8 @@ func (r *repository) takeLease(ctx context.Context, c desired.Cluster, commit st
 		}
 		return r.checkCommitOrder(ctx, c, commit, before)
 	}})
-	if err != nil && !errors.Is(err, lease.ErrHeld) && ctx.Err() == nil {
+	// A status has no room for the prefix beside the remedy of CommitOfAnother.
+	if err != nil && !errors.Is(err, lease.ErrHeld) && ctx.Err() == nil && apply.ReasonOf(err).Code != condition.CommitOfAnother {
 		err = condition.Fail(apply.ReasonOf(err).Prefix("nothing is changed without the cluster's lease: "))
 	}
 	return held, err
@@ -78,7 +79,9 @@ func (r *repository) checkCommitOrder(ctx context.Context, c desired.Cluster, co
 		return err
 	}
 	return condition.Fail(condition.Of(condition.CommitOfAnother, "holder", before.Holder, "commit", fmt.Sprintf("%.10s", before.Commit),
-		"source", strings.Join(strings.Fields(before.Source), " "), "lease", topology.NoteURL(c.ConfigBase, c.Name+"/lease.json")))
+		"source", strings.Join(strings.Fields(before.Source), " "), "lease", condition.Long{
+			Whole: "its lease: aws s3 rm " + topology.NoteURL(c.ConfigBase, c.Name+"/lease.json"), Short: "lease.json (quorate doctor prints the command)",
+		}))
 }
 
 // releaseLease gives a lease back after a reconcile. While work is in progress it is kept, so that no other process gets

@@ -117,6 +117,9 @@ func (r *repository) AuditedIdentity(ctx context.Context, cluster string) (ident
 // TracksDrift is true for every repository.
 func (*repository) TracksDrift() bool { return true }
 
+// ConfirmsPlans is false: a commit says what is wanted, and not what may be removed to get there.
+func (*repository) ConfirmsPlans() bool { return false }
+
 func (s *Service) onPlan(p reconcile.Planned) {
 	s.board.Planned(p)
 	s.cfg.Listeners.OnPlan(p)

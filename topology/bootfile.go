@@ -18,12 +18,17 @@ type BootFile struct {
 // Configures reports whether the file is the one whose hash instances compare.
 func (f BootFile) Configures() bool { return strings.HasSuffix(f.Path, "/nodeupconfig.yaml") }
 
+// Hash is the file's SHA-256 in base64, as user data has it.
+func (f BootFile) Hash() string {
+	sum := sha256.Sum256([]byte(f.Content))
+	return base64.StdEncoding.EncodeToString(sum[:])
+}
+
 // Boots reports whether new instances of the group find the configuration that their user data ask for. Others
 // wait for it, for as long as it takes.
 func (g AutoScalingGroup) Boots() bool {
 	for _, f := range g.BootFiles {
-		sum := sha256.Sum256([]byte(f.Content))
-		if f.Configures() && g.BootHash != "" && g.BootHash != base64.StdEncoding.EncodeToString(sum[:]) {
+		if f.Configures() && g.BootHash != "" && g.BootHash != f.Hash() {
 			return false
 		}
 	}

@@ -33,7 +33,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), explainCommand()}},
 		{"Stop and continue changes:", []*cobra.Command{pauseCommand(), resumeCommand()}},
 		{"Edit keys and secrets:", []*cobra.Command{secretCommand(), rotateCommand()}},
-		{"Get started:", []*cobra.Command{demoCommand(), simCommand(), iamPolicyCommand()}},
+		{"Get started:", []*cobra.Command{demoCommand(), simCommand(), iamPolicyCommand(), doctorCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
 		for _, c := range g.commands {

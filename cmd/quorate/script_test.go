@@ -39,6 +39,9 @@ func TestScript(t *testing.T) {
 // waitingLine matches the commands that a script spends its time in.
 var waitingLine = regexp.MustCompile(`(?m)^(await|eventually|capture|reconciles|expire|hunt|outlast|exec quorate apply) `)
 
+// pageName matches the pages of docs/ that a script runs. Each waits many times.
+var pageName = regexp.MustCompile(`(?m)(^page |,)[a-z-]+\.md`)
+
 // longestFirst sorts scripts by how often they wait, so that no long one starts when all others have ended.
 func longestFirst(t *testing.T, glob string) []string {
 	t.Helper()
@@ -56,6 +59,7 @@ func longestFirst(t *testing.T, glob string) []string {
 		if bytes.Contains(text, []byte("ha.yaml")) { // three control-plane nodes take longer for everything
 			weights[file] *= 2
 		}
+		weights[file] += 10 * len(pageName.FindAll(text, -1))
 	}
 	slices.SortStableFunc(files, func(a, b string) int { return weights[b] - weights[a] })
 	return files

@@ -220,16 +220,15 @@ func pushCommand(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(ts.Exec("git", append([]string{"-C", args[0], "push", "-q", "origin", "HEAD:main"}, args[2:]...)...))
 }
 
-// pageCommand is: page FILE [PROGRAM…]
+// pageCommand is: page FILE[:-STEP][,FILE[:-STEP]…] [PROGRAM…]
 //
-// It runs every command of a page of docs/, as a reader types them one after another: the code blocks marked sh. Each must
+// It runs every command of pages of docs/ in one shell, as a reader types them one after another: the code blocks marked sh, except
+// those of the numbered STEP. Each must
 // succeed, but quorate plan may exit 2. make only has to know what it is asked to build, for the programs are there.
 // PROGRAM runs the shell that does all this. A region lives faster than for people.
 func pageCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) >= 1, "page FILE [PROGRAM…]")
+	usage(ts, !neg && len(args) >= 1, "page FILE[:-STEP][,FILE[:-STEP]…] [PROGRAM…]")
 	root, err := filepath.Abs("../..")
-	ts.Check(err)
-	page, err := os.ReadFile(filepath.Join(root, "docs", args[0]))
 	ts.Check(err)
 	script := `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 set -E; trap 'echo "exit $?: $BASH_COMMAND" >&2; exit 1' ERR
@@ -244,18 +243,33 @@ quorate() {
 	command quorate "$@" || { local code=$?; [ "$1 $code" = "plan 2" ] || { echo "failed: quorate $*" >&2; return $code; }; }
 }
 `
-	blocks := regexp.MustCompile("(?ms)^```sh\n(.*?)^```$").FindAllStringSubmatch(string(page), -1)
-	if len(blocks) == 0 {
-		ts.Fatalf("%s has no commands", args[0])
-	}
-	if bytes.Contains(page, []byte("\n\n    ")) {
-		ts.Fatalf("%s has an indented block, which would not be run: mark it as sh", args[0])
-	}
-	for _, block := range blocks {
-		script += block[1]
+	for page := range strings.SplitSeq(args[0], ",") {
+		file, skipped, _ := strings.Cut(page, ":-")
+		script += readCommands(ts, filepath.Join(root, "docs", file), skipped)
 	}
 	shell := append(args[1:], "bash", "-c", script)
 	ts.Check(ts.Exec(shell[0], shell[1:]...))
+}
+
+// readCommands returns the sh blocks of a page, without those below the heading "## SKIPPED. …".
+func readCommands(ts *testscript.TestScript, file, skipped string) (commands string) {
+	page, err := os.ReadFile(file)
+	ts.Check(err)
+	if bytes.Contains(page, []byte("\n\n    ")) {
+		ts.Fatalf("%s has an indented block, which would not be run: mark it as sh", file)
+	}
+	for section := range strings.SplitSeq(string(page), "\n## ") {
+		if skipped != "" && strings.HasPrefix(section, skipped+". ") {
+			continue
+		}
+		for _, block := range regexp.MustCompile("(?ms)^```sh\n(.*?)^```$").FindAllStringSubmatch(section, -1) {
+			commands += block[1]
+		}
+	}
+	if commands == "" {
+		ts.Fatalf("%s has no commands", file)
+	}
+	return commands
 }
 
 // editCommand is: edit FILE OLD NEW

@@ -58,8 +58,8 @@ var table = map[string]row{
 	},
 	"sync/access": {
 		[]string{
-			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/rendering", "explain",
-			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "preflight", "sync/approval/rules", "sync/reconcile/...", "sync/state", "topology",
+			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/rendering", "explain",
+			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
 	},

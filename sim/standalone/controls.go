@@ -12,6 +12,8 @@ const (
 	// agePath takes a POST with the parameters id, of an instance, and by, a duration. It moves the launch time
 	// that far into the past, so that a user need not wait for a time limit.
 	agePath = "/_age"
+	// callsPath lists how often each AWS operation was called (GET), or starts counting anew (DELETE).
+	callsPath = "/_calls"
 	// kubernetesPath, followed by a cluster's name, leads to its Kubernetes API without a certificate.
 	kubernetesPath = "/_kubernetes/"
 )
@@ -25,6 +27,20 @@ func (r *Running) serveAge(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "age: by: "+err.Error(), http.StatusBadRequest)
 	case !r.Region.Backdate(req.FormValue("id"), by):
 		http.Error(w, fmt.Sprintf("age: there is no instance %q", req.FormValue("id")), http.StatusNotFound)
+	}
+}
+
+// serveCalls prints lines such as "ec2:CreateVpc write 1". A dry run counts as a write.
+func (r *Running) serveCalls(w http.ResponseWriter, req *http.Request) {
+	if req.Method == http.MethodDelete {
+		r.Region.ResetCalls()
+	}
+	for _, c := range r.Region.Calls() {
+		kind := "read"
+		if c.Mutating {
+			kind = "write"
+		}
+		fmt.Fprintf(w, "%s:%s %s %d\n", c.Service, c.Operation, kind, c.Count)
 	}
 }
 

@@ -189,6 +189,8 @@ func (s Simulation) serve(r *Running) error {
 		switch path := req.URL.Path; {
 		case path == FaultsPath:
 			switches.ServeHTTP(w, req)
+		case path == callsPath:
+			r.serveCalls(w, req)
 		case path == agePath:
 			r.serveAge(w, req)
 		case strings.HasPrefix(path, kubernetesPath):

@@ -62,6 +62,8 @@ func (r Result) trouble() (why string, transient bool) {
 		return "unknown: " + r.Reason(), true
 	case len(r.Planned.Plan.Forbidden()) > 0:
 		return "refused: " + r.Planned.Plan.Forbidden()[0].Reason.String(), false
+	case r.Hold.Code == condition.PlanUnconfirmed:
+		return r.Hold.String(), false
 	case r.BlockedByRules() && r.Report.State() != apply.Failed:
 		return "it has drifted: " + r.Decision.Reason.String(), false
 	case r.Converged():

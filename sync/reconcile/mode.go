@@ -30,7 +30,7 @@ func (m Mode) Proceeds() bool { return m == Apply || m == Teardown }
 func decideMode(r Result, writable bool) (Mode, condition.Condition) {
 	p, reason := r.Planned, holdReason(r)
 	switch {
-	case !writable:
+	case !writable, r.Decision != nil && r.Decision.Reason.Code == condition.PlanUnconfirmed:
 		return PlanOnly, reason
 	case reason.Code == "" && p.Plan.EndsCluster():
 		return Teardown, reason

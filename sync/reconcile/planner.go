@@ -68,6 +68,8 @@ type Planned struct {
 	Drift *drift.Report
 	// Identity is where the cluster was seen.
 	Identity identity.Result
+	// FirstPlan is nil unless the cluster exists in AWS, and Quorate has never applied it.
+	FirstPlan *render.FirstPlan
 	// PlanFailure is set by [Planner.Inspect] if the cluster was observed, but not compared with its manifests.
 	PlanFailure condition.Condition
 	// Rollout is how the instances of the plan are replaced.
@@ -142,6 +144,7 @@ func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned
 	if err := p.applyDriftPolicy(ctx, c, planned); err != nil {
 		return err
 	}
+	planned.FirstPlan = reviewFirstPlan(*planned, c.Policy.ConfirmedPlan)
 	if err := p.check(ctx, planned, known); err != nil {
 		return err
 	}
@@ -313,6 +316,7 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		warnings = append(warnings, w.String())
 	}
 	out := render.Plan{Cluster: p.Plan.Cluster, Region: p.Plan.Region, Kept: p.Plan.Kept, Notes: p.Plan.Notes, Warnings: slices.Concat(warnings, p.Cluster.Warnings, p.Warnings), Cost: p.Cost, Rollout: p.Rollout, Instances: p.Plan.Instances, At: p.At}
+	out.FirstPlan = p.FirstPlan
 	for _, l := range p.State.Leftovers {
 		out.Leftovers = append(out.Leftovers, render.Leftover{Kind: l.Kind, ID: l.ID, Name: l.Name, Created: l.Created, Reason: l.Reason, InTheWay: l.InTheWay})
 	}

@@ -147,7 +147,7 @@ func (r *Reconciler) plan(ctx context.Context, req Request, accept func(Planned)
 	r.cfg.OnPlan(result.Planned)
 	if w.applier == nil {
 		result.Decision = onlyPlanned(result.Planned)
-	} else {
+	} else if result.Decision = requireConfirmation(req.Source, result.Planned); result.Decision == nil {
 		result.Decision = evaluateRules(ctx, req, result.Planned)
 	}
 	return w, result

@@ -25,6 +25,8 @@ type Source interface {
 	AuditedIdentity(ctx context.Context, cluster string) (identity.Identity, error)
 	// TracksDrift reports that differences which appear after the manifests were applied follow the drift policy.
 	TracksDrift() bool
+	// ConfirmsPlans reports that a person has agreed to the plan itself, so that a first plan needs no annotation.
+	ConfirmsPlans() bool
 }
 
 // Operator is the source of quorate apply. The operator has confirmed the plan, with every difference in it.
@@ -51,3 +53,6 @@ func (Operator) AuditedIdentity(context.Context, string) (identity.Identity, err
 
 // TracksDrift is false.
 func (Operator) TracksDrift() bool { return false }
+
+// ConfirmsPlans is true.
+func (Operator) ConfirmsPlans() bool { return true }

@@ -87,7 +87,10 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 	for folder, url := range c.Elsewhere() {
 		state.Bindings[topology.Ref{Kind: topology.KindStateStore, Name: folder}] = url
 	}
-	if c.Topology, err = revised(c.Topology, state); err != nil {
+	if c.Topology, err = revised(c.Topology, state); err == nil && c.API != "" {
+		c.Topology, err = deferBalancerName(c.Topology, state)
+	}
+	if err != nil {
 		return c, state, err
 	}
 	c.Topology, state.Topology, err = bundled(c.Topology, state.Topology, karpenterFiles(result))

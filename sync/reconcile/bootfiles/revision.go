@@ -31,6 +31,16 @@ func etcdSetup(t topology.Topology, group topology.AutoScalingGroup) map[string]
 	return setup
 }
 
+// hasEtcdSetup reports that the state store has nothing else for the group than the wanted setup.
+func hasEtcdSetup(have topology.Topology, group topology.AutoScalingGroup, want map[string]string) bool {
+	for path, text := range etcdSetup(have, group) {
+		if text != want[path] {
+			return false
+		}
+	}
+	return true
+}
+
 // revised gives the templates of the control plane their [topology.LaunchTemplate.EtcdSetup]. A version that kops made has
 // none, and gets none while it is in use and nothing differs: neither adopting a cluster nor a revert replaces an instance.
 func revised(want topology.Topology, state actual.State) (topology.Topology, error) {
@@ -47,9 +57,7 @@ func revised(want topology.Topology, state actual.State) (topology.Topology, err
 		stays := now.Template == group.Template || slices.ContainsFunc(topology.Members(group.Ref(), state.Instances), func(m topology.Instance) bool {
 			return m.Template == group.Template
 		})
-		for path, text := range etcdSetup(state.Topology, now) {
-			stays = stays && text == setup[path]
-		}
+		stays = stays && hasEtcdSetup(state.Topology, now, setup)
 		// The version of etcd is written before the group's turn. From then on only the newest template version tells of it.
 		if newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate); !stays || newest.Digest() == template.Digest() {
 			group.Template = template.Digest()

@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/checkup"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/access"
+)
+
+func doctorCommand() *cobra.Command {
+	var d diagnosis
+	c := &cobra.Command{
+		Use:   "doctor [PATH…]",
+		Short: "Check that Quorate has the access that it needs to manage clusters",
+		Example: `  quorate doctor clusters --role-arn arn:aws:iam::123456789012:role/quorate
+  quorate doctor clusters --plan-only`,
+		Long: `Check the AWS credentials, their permissions, the state store's bucket, the
+lease, the version of kops, the paths to Kubernetes and etcd, and that a plan
+can be made. All problems are listed at once, each with a remedy. Nothing is
+changed: reads are made, and IAM's simulator is asked about writes.
+
+Run it where the service will run, with the same credentials and flags.
+
+Exits 0 if there are at most warnings, 1 if a check failed or could not run,
+and 2 if the command line or a manifest is wrong.`,
+	}
+	d.selection.flags(c)
+	config := accessFlags(c, true)
+	d.access = func() *access.Provider {
+		cfg := config()
+		cfg.ReadOnly = true
+		return access.New(cfg)
+	}
+	c.Flags().BoolVar(&d.planOnly, "plan-only", false, "check only what quorate plan and quorate run --plan-only need")
+	cli.AddOutputFlag(c, &d.output, "text", "json")
+	d.judge(c, d.run)
+	return c
+}
+
+// diagnosis is one run of the doctor command.
+type diagnosis struct {
+	chosen
+	output   string
+	planOnly bool
+}
+
+func (d *diagnosis) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
+	provider := d.access()
+	report := checkup.Report{Cluster: cluster.Name, Region: cluster.Region, Findings: provider.Diagnose(ctx, cluster, d.planOnly), At: provider.Now()}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	report.Healthy = !slices.ContainsFunc(report.Findings, func(f checkup.Finding) bool { return f.Severity == checkup.Failure || f.Severity == checkup.Unknown })
+	if err := d.print(c, report); err != nil || report.Healthy {
+		return err
+	}
+	return exitError(codeError)
+}
+
+func (d *diagnosis) print(c *cobra.Command, report checkup.Report) error {
+	w := c.OutOrStdout()
+	if d.output == "json" {
+		return writeJSON(w, report)
+	}
+	for _, f := range report.Findings {
+		fmt.Fprintf(w, "%s  %-11s  %s\n", ink(c, severityColors[f.Severity], fmt.Sprintf("%-7s", f.Severity)), f.Check, printable.Line(f.Message))
+		if f.Action != "" {
+			fmt.Fprintf(w, "%22s→ %s\n", "", printable.Line(f.Action))
+		}
+	}
+	verdict := "can"
+	if !report.Healthy {
+		verdict = "cannot yet"
+	}
+	task := "manage"
+	if d.planOnly {
+		task = "plan for"
+	}
+	_, err := fmt.Fprintf(w, "\nQuorate %s %s %s from here: %s, %s.\n", verdict, task, report.Cluster,
+		printable.Count(report.Count(checkup.Failure), "failure"), printable.Count(report.Count(checkup.Warning), "warning"))
+	return err
+}

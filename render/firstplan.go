@@ -1,0 +1,58 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// FirstPlan explains the plan of a cluster that exists in AWS, and that Quorate has never applied.
+type FirstPlan struct {
+	// Terraform says that the cluster looks like one made with kops update cluster --target terraform.
+	Terraform bool `json:"terraform"`
+	// Causes say why each resource differs. JSON has them with the changes.
+	Causes map[topology.Ref]string `json:"-"`
+	// Disruptive are the changes that remove, replace or overwrite something.
+	Disruptive []topology.Ref `json:"disruptive,omitempty"`
+	// ID is the value of quorate.dev/confirm-plan that confirms them; empty if there are none.
+	ID        string `json:"id,omitempty"`
+	Confirmed bool   `json:"confirmed,omitempty"`
+}
+
+// cause is empty for any other plan.
+func (f *FirstPlan) cause(ref topology.Ref) string {
+	switch {
+	case f == nil || f.Causes[ref] == "":
+		return ""
+	case slices.Contains(f.Disruptive, ref):
+		return "disruptive; cause: " + f.Causes[ref]
+	}
+	return "cause: " + f.Causes[ref]
+}
+
+// firstPlanText is what is said below the plan, and the annotation that is missing; both may be empty.
+func (p Plan) firstPlanText() (sentences []string, annotation string) {
+	f := p.FirstPlan
+	if f == nil {
+		return nil, ""
+	}
+	if f.Terraform {
+		sentences = append(sentences, "This cluster seems to be made with kops update cluster --target terraform. Once Quorate manages it, do not run terraform apply or destroy on it: see docs/terraform.md.")
+	}
+	const intro = "Quorate has never applied this cluster, and this first plan "
+	disrupts := intro + "removes, replaces or overwrites something in " + printable.Count(len(f.Disruptive), "change") + "."
+	switch {
+	case len(p.Lines) == 0 || p.counts()[diff.Forbid] > 0:
+	case f.ID == "":
+		sentences = append(sentences, intro+"only adds, so it needs no confirmation.")
+	case f.Confirmed:
+		sentences = append(sentences, disrupts+" quorate.dev/confirm-plan confirms that.")
+	default:
+		sentences = append(sentences, disrupts, "To keep something as it is, write it into the manifests. To let the service go ahead, commit this under metadata.annotations of the Cluster:")
+		annotation = fmt.Sprintf("quorate.dev/confirm-plan: %q", f.ID)
+	}
+	return sentences, annotation
+}

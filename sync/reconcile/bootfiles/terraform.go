@@ -1,0 +1,39 @@
+package bootfiles
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/topology"
+)
+
+// deferBalancerName keeps the API servers of a cluster that was made with kops update cluster --target terraform as they are.
+// kops wrote their configuration before the load balancer existed, so their certificates lack its DNS name. Clients of a cluster
+// with DNS records do not use that name, so it alone replaces no instance: it comes with the group's next roll.
+func deferBalancerName(want topology.Topology, state actual.State) (topology.Topology, error) {
+	setting := "ApiserverAdditionalIPs:\n- " + state.Facts.API.DNSName + "\n"
+	var kept []topology.Resource
+	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
+		i := slices.IndexFunc(group.BootFiles, func(f topology.BootFile) bool { return f.Configures() && strings.Contains(f.Content, setting) })
+		if i < 0 {
+			continue
+		}
+		template, _ := topology.Find[topology.LaunchTemplate](want, group.LaunchTemplate)
+		if newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate); newest.Digest() == template.Digest() {
+			continue // a roll has begun
+		}
+		with := group.BootFiles[i]
+		without := topology.BootFile{Path: with.Path, Content: strings.Replace(with.Content, setting, "", 1)}
+		template.UserData, template.EtcdSetup = strings.Replace(template.UserData, with.Hash(), without.Hash(), 1), ""
+		now, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
+		if now.Template == template.Digest() && slices.Contains(now.BootFiles, without) && hasEtcdSetup(state.Topology, now, etcdSetup(want, group)) {
+			group.Template, group.BootFiles = template.Digest(), slices.Replace(slices.Clone(group.BootFiles), i, i+1, without)
+			kept = append(kept, template, group)
+		}
+	}
+	if len(kept) == 0 {
+		return want, nil
+	}
+	return replaced(want, nil, kept...)
+}
