@@ -192,7 +192,7 @@ test-e2e: build $(KOPS) $(GITEA) $(PROMETHEUS) ## Run the end-to-end scripts on 
 ifdef SCRIPT
 	$(E2E) -run '^Test(Script|KopsScript|GiteaScript)$$/$(SCRIPT)' ./cmd/quorate
 else
-	$(E2E) -run '^Test(Kops|Script|GiteaScript)' -skip '^TestKops(Older|Stops)' ./cmd/quorate
+	$(E2E) -run '^Test(Kops|Script|GiteaScript)' -skip '^TestKops(Older|Slow|Stops)' ./cmd/quorate
 endif
 
 .PHONY: test-kops
@@ -248,7 +248,7 @@ $(KOPS): desired/kops/go.mod desired/kops/go.sum
 
 .PHONY: kops
 kops: build $(KOPS) ## Build kops, and run the tests that use it
-	$(E2E) -run '^TestKops' -skip '^TestKopsOlder' $(call with,'^func TestKops')
+	$(E2E) -run '^TestKops' -skip '^TestKops(Older|Slow)' $(call with,'^func TestKops')
 
 # The tests called TestHelm… run the real one on the chart.
 $(HELM): sim/helmtest/cli/go.mod sim/helmtest/cli/go.sum
@@ -326,6 +326,24 @@ kops-faults: build $(KOPS) ## Give kops and Quorate the same ten faults, and com
 .PHONY: kops-upgrade
 kops-upgrade: $(KOPS) $(RENDERER) $(OLDER) ## Create a cluster with kops 1.35.1, and upgrade it to the current kops
 	CI=true go test -count=1 -timeout 10m -run '^TestKopsOlderScript$$' ./cmd/quorate
+
+TERRAFORM_PROVIDER_VERSION := 6.46.0
+TERRAFORM := bin/terraform-aws-$(TERRAFORM_PROVIDER_VERSION)
+
+.PHONY: terraform
+terraform: build $(KOPS) $(TERRAFORM) ## Adopt a cluster that the real kops and Terraform made; needs terraform and micromamba
+	TERRAFORM_PROVIDER=$$(dirname "$$(find $(CURDIR)/$(TERRAFORM)/plugins -name 'terraform-provider-aws_*')") $(E2E) -run '^TestKopsSlowScript$$/terraform' ./cmd/quorate
+
+$(TERRAFORM):
+	micromamba create --quiet --yes --prefix $(CURDIR)/$@ --channel conda-forge terraform-provider-aws=$(TERRAFORM_PROVIDER_VERSION) || { rm -rf $@; exit 1; }
+
+.PHONY: e2e-aws
+e2e-aws: build $(KOPS) ## In a real AWS account, for about a dollar: create, roll and delete a cluster; ACCOUNT=123456789012 STATE_STORE=s3://bucket
+	@PATH="$(CURDIR)/bin:$(CURDIR)/$(dir $(KOPS)):$$PATH" exec hack/e2e-aws.sh
+
+.PHONY: e2e-aws-sim
+e2e-aws-sim: build $(KOPS) ## Run e2e-aws against the simulated region, also with Ctrl-C and with a step that fails
+	$(E2E) -run '^TestKopsSlowScript$$/e2e-aws' ./cmd/quorate
 
 # Whole clusters: each instance is a container that boots with nodeup. See sim/realmachines/doc.go.
 .PHONY: real-machines

@@ -20,7 +20,8 @@ func TestMain(m *testing.M) {
 	flag.DurationVar(&patience, "patience", patience, "how long a script waits for a condition before it fails")
 	testscript.Main(m, map[string]func(){"get": getMain, "receive": receiveMain,
 		"awscall": awscallMain, "alarm": alarmMain, "request": requestMain, "show": showMain,
-		"api": apiMain, "statuses": statusesMain, "comments": commentsMain, "largest": largestMain, "region": regionMain, "write": writeMain, "alone": aloneMain})
+		"api": apiMain, "statuses": statusesMain, "comments": commentsMain, "largest": largestMain, "region": regionMain, "write": writeMain, "alone": aloneMain,
+		"terraform-front": terraformFrontMain})
 }
 
 // TestScript runs the conversations in testdata/script, each with a folder, a simulated
@@ -162,6 +163,11 @@ func setup(env *testscript.Env) error {
 			return err
 		}
 	}
+	root, err := filepath.Abs(repositoryRoot)
+	if err != nil {
+		return err
+	}
+	env.Setenv("REPOSITORY", root)
 	home := filepath.Join(env.WorkDir, ".home")
 	for key, value := range map[string]string{
 		"HOME": home, "XDG_CACHE_HOME": filepath.Join(home, "cache"), "XDG_CONFIG_HOME": filepath.Join(home, "config"),
