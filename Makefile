@@ -178,6 +178,10 @@ test-race: $(RENDERER) ## Run the tests of concurrent code under the race detect
 	CGO_ENABLED=1 go test -race -timeout 20m -run '$(RACE_SCENARIOS)' $(SCENARIOS)
 	CGO_ENABLED=1 go test -race -timeout 20m -skip '$(OWN_TARGET)|$(NO_RACE)' $(RACE_PACKAGES)
 
+.PHONY: stale-reads
+stale-reads: $(RENDERER) ## Create 20 clusters while AWS's reads lag by up to five minutes; make test creates two
+	go test -count=1 -timeout 20m -run '^TestStaleReadsCreateNothingTwice$$' $(SCENARIOS) -stale-seeds 20
+
 DEATHS ?= 3
 
 .PHONY: test-crash

@@ -18,7 +18,8 @@ import (
 // files that name it.
 type APIEndpoint struct {
 	DNSName string
-	// Addresses are the private ones, and those of IPv6, sorted; only observed if [Scope.APIAddresses].
+	// Addresses are the private ones, and those of IPv6, sorted; only observed if [Scope.APIAddresses]. There are
+	// none until the load balancer is active and has all of them.
 	Addresses []string
 	// Classic tells a load balancer of the first generation.
 	Classic bool
@@ -28,13 +29,14 @@ type APIEndpoint struct {
 // the addresses that EC2 chose for it.
 func observeAPIAddresses(ctx context.Context, o *observation) error {
 	own := o.apiBalancer()
-	if !o.scope.APIAddresses || own == nil {
+	if !o.scope.APIAddresses || own == nil || own.State != nil && own.State.Code == elbtypes.LoadBalancerStateEnumProvisioning {
 		return nil
 	}
 	pages := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
 		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", aws.ToString(own.VpcId)), awsapi.Filter("interface-type", "network_load_balancer")},
 	})
 	cards, err := awsapi.All(ctx, pages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface { return p.NetworkInterfaces })
+	ready := map[string]bool{} // by subnet
 	for _, card := range cards {
 		if !strings.HasPrefix(aws.ToString(card.Description), "ELB net/"+aws.ToString(own.LoadBalancerName)+"/") {
 			continue
@@ -42,9 +44,14 @@ func observeAPIAddresses(ctx context.Context, o *observation) error {
 		if address := aws.ToString(card.PrivateIpAddress); address != "" {
 			o.apiAddresses = append(o.apiAddresses, address)
 		}
+		ready[aws.ToString(card.SubnetId)] = card.PrivateIpAddress != nil && (own.IpAddressType != elbtypes.IpAddressTypeDualstack || len(card.Ipv6Addresses) > 0)
 		for _, address := range card.Ipv6Addresses {
 			o.apiAddresses = append(o.apiAddresses, aws.ToString(address.Ipv6Address))
 		}
+	}
+	// The interfaces appear one after another. Instances that booted with some of the addresses would all be replaced.
+	if slices.ContainsFunc(own.AvailabilityZones, func(z elbtypes.AvailabilityZone) bool { return !ready[aws.ToString(z.SubnetId)] }) {
+		o.apiAddresses = nil
 	}
 	slices.Sort(o.apiAddresses)
 	return err

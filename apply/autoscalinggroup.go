@@ -101,7 +101,7 @@ func lagging(err error) bool {
 	if strings.Contains(text, "image id") || strings.Contains(text, "ami id") {
 		return false // images are not the cluster's to make
 	}
-	return strings.Contains(text, "instance profile") || strings.Contains(text, "iaminstanceprofile") || strings.Contains(text, "does not exist")
+	return awsapi.Propagating(err) || strings.Contains(text, "does not exist")
 }
 
 // takeUp tells whose the group of that name is. Ours may be one that AWS is still

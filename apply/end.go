@@ -25,6 +25,9 @@ func (r *run) end(ctx context.Context) Report {
 	if report.State() == Done && len(r.in.Plan.Instances) > 0 {
 		report.Settling = []condition.Condition{instancesRemain(r.in.Plan.Instances)}
 	}
+	if stale := r.in.StaleRead(); stale.Code != "" {
+		report.Settling = append(report.Settling, stale)
+	}
 	return report
 }
 

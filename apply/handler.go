@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -137,6 +139,9 @@ func (h handler[T]) bring(ctx context.Context, t task[T]) (string, error) {
 	id, err := h.make(ctx, t)
 	if err != nil && h.takeUp != nil && awsapi.AlreadyExists(err) {
 		return h.takeUp(ctx, t, err)
+	}
+	if wait, waits := errors.AsType[*condition.WaitError](err); err != nil && (!waits || wait.Refused) && !creation.Repeatable(t.want.Ref().Kind) {
+		return "", err // a name is no proof that the resource exists
 	}
 	return id, err
 }

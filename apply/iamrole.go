@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	iamtypes "github.com/aws/aws-sdk-go-v2/service/iam/types"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -21,7 +22,7 @@ func (e env) iamRoles() row {
 				RoleName: &t.want.Name, AssumeRolePolicyDocument: trustPolicy(t),
 				PermissionsBoundary: awsapi.Present(t.want.PermissionsBoundary), Tags: iamTags(t.want.Tags),
 			})
-			return t.want.Name, err
+			return t.want.Name, awaitPrincipal(t.want, err)
 		},
 		takeUp: func(ctx context.Context, t task[topology.IAMRole], conflict error) (string, error) {
 			out, err := r.clients.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: &t.want.Name})
@@ -57,6 +58,15 @@ func trustPolicy(t task[topology.IAMRole]) *string {
 
 func (r iamRoles) setTrust(ctx context.Context, t task[topology.IAMRole]) error {
 	_, err := r.clients.IAM.UpdateAssumeRolePolicy(ctx, &iam.UpdateAssumeRolePolicyInput{RoleName: &t.id, PolicyDocument: trustPolicy(t)})
+	return awaitPrincipal(t.want, err)
+}
+
+// awaitPrincipal waits while IAM does not accept the cluster's OIDC provider as a principal. Any other principal that IAM
+// refuses is an error of the policy.
+func awaitPrincipal(role topology.IAMRole, err error) error {
+	if !role.Provider.IsZero() && awsapi.UnknownPrincipal(err) {
+		return &condition.WaitError{Reason: notKnown("the new OIDC provider"), Refused: true}
+	}
 	return err
 }
 

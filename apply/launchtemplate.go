@@ -125,7 +125,7 @@ func (l launchTemplates) meant(ctx context.Context, id, word, newest string) (st
 // a user may have put anything.
 func (l launchTemplates) makeVersion(ctx context.Context, t task[topology.LaunchTemplate], data *ec2types.RequestLaunchTemplateData) (string, error) {
 	in := &ec2.CreateLaunchTemplateVersionInput{LaunchTemplateId: &t.id, LaunchTemplateData: data, VersionDescription: descriptionOf(t.want)}
-	token, err := l.tokens().token(ctx, t.want.Ref(), in, "after version", t.ids[versionOf(t.want.Ref())])
+	token, err := l.tokens().token(t.want.Ref(), in, "after version", t.ids[versionOf(t.want.Ref())])
 	if err != nil {
 		return "", err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/order"
@@ -110,9 +111,10 @@ type Input struct {
 	// Status is how the control plane was seen when the steps were put in order; nil if it was not observed. It is believed
 	// for as long as what the run sees itself.
 	Status *controlplane.Status
-	// Observed is when AWS began to be checked for the plan, by the Applier's clock; zero
-	// means now.
-	Observed time.Time
+	// Created are the recent creations that Have lacks. SaveCreated merges changes into the stored log; it is not called
+	// concurrently. Without it no creation is remembered.
+	Created     creation.Log
+	SaveCreated func(ctx context.Context, changes creation.Log) error
 	// Rolling is the pace of each group, and Approved is that of the last manifests that were allowed to proceed.
 	Rolling, Approved map[topology.Ref]topology.RollingUpdate
 	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun; see desired.Policy.
@@ -135,7 +137,7 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	if forbidden := in.Plan.Forbidden(); len(forbidden) > 0 {
 		return a.refuse(ctx, in, forbidden)
 	}
-	ctx = awsapi.WithoutPermit(withObservedAt(ctx, in.Observed))
+	ctx = awsapi.WithoutPermit(ctx)
 	if in.Steps == nil {
 		in.Steps = order.Steps(in.Plan, nil)
 	}
@@ -185,6 +187,10 @@ func (a *Applier) Recover(ctx context.Context, in Input) Report {
 // refuse fails every forbidden change, and otherwise only recovers.
 func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change) Report {
 	report := a.Recover(ctx, in)
+	if stale := in.StaleRead(); stale.Code != "" { // the next observation may refuse nothing
+		report.Recovering, report.Settling = true, slices.Insert(report.Settling, 0, stale)
+		return report
+	}
 	for _, c := range forbidden {
 		report.Outcomes = append(report.Outcomes, Outcome{Ref: c.Ref, Effect: c.Effect, State: Failed, Reason: c.Reason.Prefix("not allowed: ")})
 	}
@@ -258,6 +264,8 @@ type run struct {
 	// etcdChange checks once for all steps whether etcd may get new members or a new version.
 	etcdChange    sync.Once
 	etcdChangeErr error
+
+	creations creations
 
 	mu  sync.Mutex
 	ids topology.Bindings

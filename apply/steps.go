@@ -23,6 +23,8 @@ const (
 	parallel = 8
 	// stepLimit is the time one step may take in calls; a step never waits.
 	stepLimit = 2 * time.Minute
+	// saveLimit bounds the write of the creation log after the last step, which also happens while the service stops.
+	saveLimit = 10 * time.Second
 )
 
 // steps runs every step as soon as all that it stands behind is done.
@@ -51,6 +53,7 @@ func (r *run) steps(ctx context.Context, steps []order.Step) []Outcome {
 		})
 	}
 	all.Wait()
+	r.finishCreations(ctx)
 	return outcomes
 }
 
@@ -124,6 +127,8 @@ func (o *Outcome) settle(c diff.Change, err error) {
 	case waits:
 		o.State, o.Reason = Waiting, wait.Reason
 		o.Acted = o.Acted && !wait.Idle && !(wait.Refused && c.Effect == diff.Delete)
+	case awsapi.Propagating(err):
+		o.State, o.Reason = Waiting, notKnown("the new instance profile or role")
 	case awsapi.Postponed(err):
 		o.State, o.Reason = Waiting, ReasonOf(err)
 	default:
@@ -135,6 +140,9 @@ func (o *Outcome) settle(c diff.Change, err error) {
 func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) (err error) {
 	defer condition.Recover(&err)
 	c, row := s.Change, r.applier.rows[s.Change.Ref.Kind]
+	if err := r.checkStaleRead(c); err != nil {
+		return err
+	}
 	if err := r.mayBegin(ctx, c); err != nil {
 		return err
 	}
@@ -157,7 +165,7 @@ func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) (err err
 		if err := r.beforeInstances(ctx, c.Want); err != nil {
 			return err
 		}
-		return r.learn(row.create(ctx, c.Want, r.known()))
+		return r.create(ctx, c)
 	case diff.InPlace:
 		if err := r.correct(ctx, c); err != nil {
 			return err

@@ -1,17 +1,13 @@
 package apply
 
 import (
-	"encoding/base64"
-
-	"github.com/aws/aws-sdk-go-v2/aws"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/launchtemplate"
 	"github.com/quorate/quorate/topology"
 )
 
-// data writes the whole content of a template version, when all of it is known. Reading it back gives the same content, and
-// with it the same digest. What is said and what is left out is as with kops, which compares that too.
+// data is the content of a template version, once all of it is known. Reading it back gives the same digest.
 func (l launchTemplates) data(t task[topology.LaunchTemplate]) (*ec2types.RequestLaunchTemplateData, error) {
 	want := t.want
 	if want.UserDataPending != "" {
@@ -21,90 +17,5 @@ func (l launchTemplates) data(t task[topology.LaunchTemplate]) (*ec2types.Reques
 	if err != nil {
 		return nil, err
 	}
-	data := &ec2types.RequestLaunchTemplateData{
-		ImageId:      &ami,
-		InstanceType: ec2types.InstanceType(want.InstanceType),
-		KeyName:      t.idOf(want.KeyPair),
-		NetworkInterfaces: []ec2types.LaunchTemplateInstanceNetworkInterfaceSpecificationRequest{{
-			DeviceIndex: aws.Int32(0), DeleteOnTermination: aws.Bool(true), AssociatePublicIpAddress: &want.AssociatePublicIP,
-			Groups: t.idsOf(want.SecurityGroups), Ipv6AddressCount: aws.Int32(int32(want.IPv6Addresses)),
-		}},
-		BlockDeviceMappings: blockDevices(want.BlockDevices, root),
-		MetadataOptions:     metadataOptions(want),
-		Monitoring:          &ec2types.LaunchTemplatesMonitoringRequest{Enabled: aws.Bool(want.Monitoring)},
-		TagSpecifications:   instanceTags(want.Tags),
-		UserData:            awsapi.Present(base64.StdEncoding.EncodeToString([]byte(want.UserData))),
-	}
-	if want.EBSOptimized {
-		data.EbsOptimized = aws.Bool(true) // kops, too, says nothing else
-	}
-	if want.CPUCredits != "" {
-		data.CreditSpecification = &ec2types.CreditSpecificationRequest{CpuCredits: aws.String(want.CPUCredits)}
-	}
-	if want.Tenancy != "" {
-		data.Placement = &ec2types.LaunchTemplatePlacementRequest{Tenancy: ec2types.Tenancy(want.Tenancy)}
-	}
-	if profile := t.idOf(want.InstanceProfile); profile != nil {
-		data.IamInstanceProfile = &ec2types.LaunchTemplateIamInstanceProfileSpecificationRequest{Name: profile}
-	}
-	data.InstanceMarketOptions = marketOptions(want.Spot)
-	return data, nil
-}
-
-// marketOptions are nil for instances on demand.
-func marketOptions(spot topology.SpotOptions) *ec2types.LaunchTemplateInstanceMarketOptionsRequest {
-	if spot == (topology.SpotOptions{}) {
-		return nil
-	}
-	return &ec2types.LaunchTemplateInstanceMarketOptionsRequest{
-		MarketType: ec2types.MarketTypeSpot,
-		SpotOptions: &ec2types.LaunchTemplateSpotMarketOptionsRequest{
-			MaxPrice: aws.String(spot.MaxPrice), BlockDurationMinutes: awsapi.Positive(spot.DurationMinutes),
-			InstanceInterruptionBehavior: ec2types.InstanceInterruptionBehavior(spot.Interruption),
-		},
-	}
-}
-
-func metadataOptions(want topology.LaunchTemplate) *ec2types.LaunchTemplateInstanceMetadataOptionsRequest {
-	ipv6 := ec2types.LaunchTemplateInstanceMetadataProtocolIpv6Disabled
-	if want.MetadataIPv6 {
-		ipv6 = ec2types.LaunchTemplateInstanceMetadataProtocolIpv6Enabled
-	}
-	return &ec2types.LaunchTemplateInstanceMetadataOptionsRequest{
-		HttpEndpoint: ec2types.LaunchTemplateInstanceMetadataEndpointStateEnabled, HttpProtocolIpv6: ipv6,
-		HttpTokens: ec2types.LaunchTemplateHttpTokensState(want.HTTPTokens), HttpPutResponseHopLimit: aws.Int32(int32(want.HTTPHopLimit)),
-	}
-}
-
-// blockDevices puts the image's own name in the place of the root device.
-func blockDevices(devices []topology.BlockDevice, root string) []ec2types.LaunchTemplateBlockDeviceMappingRequest {
-	var mappings []ec2types.LaunchTemplateBlockDeviceMappingRequest
-	for _, d := range devices {
-		mapping := ec2types.LaunchTemplateBlockDeviceMappingRequest{DeviceName: aws.String(d.Device)}
-		if d.Device == topology.RootDevice {
-			mapping.DeviceName = aws.String(root)
-		}
-		if d.Ephemeral != "" {
-			mapping.VirtualName = aws.String(d.Ephemeral)
-		} else {
-			mapping.Ebs = &ec2types.LaunchTemplateEbsBlockDeviceRequest{
-				VolumeType: ec2types.VolumeType(d.Type), VolumeSize: awsapi.Positive(d.SizeGiB), Iops: awsapi.Positive(d.IOPS), Throughput: awsapi.Positive(d.Throughput),
-				Encrypted: aws.Bool(d.Encrypted), KmsKeyId: awsapi.Present(d.KMSKey), DeleteOnTermination: aws.Bool(d.DeleteOnTermination),
-			}
-		}
-		mappings = append(mappings, mapping)
-	}
-	return mappings
-}
-
-// instanceTags tags what is made together with an instance.
-func instanceTags(tags topology.Tags) []ec2types.LaunchTemplateTagSpecificationRequest {
-	if len(tags) == 0 {
-		return nil
-	}
-	var specs []ec2types.LaunchTemplateTagSpecificationRequest
-	for _, made := range []ec2types.ResourceType{ec2types.ResourceTypeInstance, ec2types.ResourceTypeVolume, ec2types.ResourceTypeNetworkInterface} {
-		specs = append(specs, ec2types.LaunchTemplateTagSpecificationRequest{ResourceType: made, Tags: awsapi.EC2Tags(tags)})
-	}
-	return specs
+	return launchtemplate.Data(want, ami, root, t.ids), nil
 }

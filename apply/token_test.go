@@ -21,7 +21,7 @@ func TestTokenIsTheSameForTheSameMakingOnly(t *testing.T) {
 		what   any
 		same   bool
 	}{
-		{"again a moment later", tokens{testCluster, "c0ffee", at(tokenWindow - readLag)}, aVPC().Ref(), "vpc-1", true},
+		{"again a moment later", tokens{testCluster, "c0ffee", at(tokenWindow - time.Second)}, aVPC().Ref(), "vpc-1", true},
 		{"in the next window", tokens{testCluster, "c0ffee", at(tokenWindow)}, aVPC().Ref(), "vpc-1", false},
 		{"at another commit", tokens{testCluster, "decaf", at(0)}, aVPC().Ref(), "vpc-1", false},
 		{"for another cluster", tokens{"other.example.com", "c0ffee", at(0)}, aVPC().Ref(), "vpc-1", false},
@@ -29,8 +29,8 @@ func TestTokenIsTheSameForTheSameMakingOnly(t *testing.T) {
 		{"with other parameters", first, aVPC().Ref(), "vpc-2", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			one, err1 := first.token(t.Context(), aVPC().Ref(), "vpc-1")
-			two, err2 := c.tokens.token(t.Context(), c.ref, c.what)
+			one, err1 := first.token(aVPC().Ref(), "vpc-1")
+			two, err2 := c.tokens.token(c.ref, c.what)
 			if err := errors.Join(err1, err2); err != nil {
 				t.Fatal(err)
 			}
@@ -99,38 +99,5 @@ func TestEndlessDeletionIsNotFollowedForever(t *testing.T) {
 	_, err := tokens.make(t.Context(), anElasticIP().Ref(), "input", aws.create, buried)
 	if _, waits := errors.AsType[*condition.WaitError](err); !waits || len(aws.made) != chain {
 		t.Errorf("got %v after %d", err, len(aws.made))
-	}
-}
-
-// TestNoTwoReconcilesMakeOneThingUnderTwoTokens lets a reconcile look and make every few seconds
-// of some windows, and the next one check of every second from then on.
-func TestNoTwoReconcilesMakeOneThingUnderTwoTokens(t *testing.T) {
-	began := time.Date(2026, 8, 6, 12, 0, 0, 0, time.UTC)
-	at := func(observed, makes int) (string, error) {
-		now := began.Add(time.Duration(makes) * time.Second)
-		tokens := tokens{testCluster, "c0ffee", func() time.Time { return now }}
-		return tokens.token(withObservedAt(t.Context(), began.Add(time.Duration(observed)*time.Second)), aVPC().Ref(), "vpc-1")
-	}
-	const reconcile, step = 240, 5
-	all := 2 * int(tokenWindow.Seconds()) / step
-	made := 0
-	for n := range all {
-		observed := n * step
-		for makes := observed; makes < observed+reconcile; makes += 2 * step {
-			first, err := at(observed, makes)
-			if err != nil {
-				continue // it made nothing
-			}
-			made++
-			// The second pass does not see what was made, if it looks before the reads have caught up.
-			for again := makes; again < makes+int(readLag.Seconds()); again++ {
-				if second, err := at(again, again+reconcile/2); err == nil && second != first {
-					t.Fatalf("checked %d s, made at %d s, checked again at %d s, and made another", observed, makes, again)
-				}
-			}
-		}
-	}
-	if asked := all * reconcile / (2 * step); made < asked*3/4 {
-		t.Errorf("only %d of %d makings may happen", made, asked)
 	}
 }

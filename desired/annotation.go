@@ -42,6 +42,9 @@ var (
 		correctDrift: {isSentence, "the number of a drift status, or any new text",
 			"the number corrects the drift that it stands for, once; any other text corrects all drift ([drift](drift.md))"},
 
+		overridePreflight: {isPreflightID, "the id that a refused plan prints: `\"3fa94c07b1d2\"`",
+			"refusals of the preflight become warnings, until anything else in the manifests changes ([preflight](preflight.md))"},
+
 		rollAt: {isMoment, "a time: `\"2026-11-21T22:00:00Z\"`", "from then on, all instances launched before it are replaced"},
 		maxInstanceAge: {isAge, "a time of at least 24 hours: `\"720h\"`",
 			"older instances are replaced, one after another as in every roll"},
@@ -207,6 +210,7 @@ var annotationRules = []rule{
 
 func annotationRule(m manifest, r *report) {
 	checkAnnotations(m, m.Source, m.Metadata.Annotations, clusterAnnotations, r)
+	warnOfExpiredOverride(m, r)
 	for _, g := range m.groups {
 		checkAnnotations(m, g.Source, g.Metadata.Annotations, groupAnnotations, r)
 	}

@@ -3,18 +3,18 @@ package preflight
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
-	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/aws/smithy-go"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/launchtemplate"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -68,17 +68,23 @@ func userOf(in Input, template topology.Ref) topology.AutoScalingGroup {
 // try asks for one instance in a dry run.
 func (l launch) try(ctx context.Context, api *ec2.Client, in Input, f *Findings) error {
 	subnet, there := in.Have.Bindings.ID(l.group.Subnets[0])
-	_, err := api.RunInstances(ctx, l.request(in.Have.Bindings, cmp.Or(subnet, noSubnet)))
+	request, err := l.request(in.Have.Bindings, cmp.Or(subnet, noSubnet))
+	if err != nil {
+		return err
+	}
+	_, err = api.RunInstances(ctx, request)
 	action, denied := awsapi.Denied(err)
 	switch {
+	case awsapi.DeniedByOrganizations(err):
+		f.warn("a service control policy denied %s in a dry run for an instance of %s; Auto Scaling may refuse its template", action, l.group.Name)
 	case err == nil, awsapi.DryRunPassed(err), denied && in.ReadOnly, !there && !denied && refused(err):
 	case denied && strings.Contains(err.Error(), noSubnet):
 	case denied:
 		f.problem(l.template.Ref(), condition.Of(condition.LaunchDenied, "action", action, "group", l.group.Name, "how", awsapi.Remedy(action)))
 	case !refused(err):
 		return err
-	case toldElsewhere(err):
-	case lasting(err):
+	case toldElsewhere(err), lagging(err):
+	case lasting(err) && !slices.ContainsFunc(in.Changes, func(c Change) bool { return c.Ref == l.group.Subnets[0] && c.has("ipv6CIDR") }):
 		f.problem(l.template.Ref(), condition.Of(condition.LaunchRefused, "why", awsapi.Explain(err)))
 	default:
 		f.warn("EC2 would start no instance of %s at the moment: %s", l.group.Name, awsapi.Explain(err))
@@ -98,58 +104,31 @@ func toldElsewhere(err error) bool {
 	return code == "Unsupported" && strings.Contains(err.Error(), "Availability Zone") || code == "InvalidGroup.NotFound" || code == "InsufficientFreeAddressesInSubnet"
 }
 
+// lagging reports that EC2 does not know yet of something that the observation has shown.
+func lagging(err error) bool {
+	return awsapi.Propagating(err) || slices.Contains([]string{"InvalidSubnetID.NotFound", "InvalidKeyPair.NotFound"}, awsapi.Code(err))
+}
+
 // lasting are refusals that only another template repairs. Of the others, such as a quota that is used up, an instance that
 // goes may make room.
 func lasting(err error) bool {
 	return slices.ContainsFunc([]string{"Invalid", "Missing", "Unsupported", "OptInRequired"}, func(prefix string) bool { return strings.HasPrefix(awsapi.Code(err), prefix) })
 }
 
-// request asks for as much of the template as is there already.
-func (l launch) request(ids topology.Bindings, subnet string) *ec2.RunInstancesInput {
+// request carries the whole template, because policies have conditions on any part of it, such as IMDSv2 or encryption. It
+// leaves out only references to what does not exist yet.
+func (l launch) request(ids topology.Bindings, subnet string) (*ec2.RunInstancesInput, error) {
 	t := l.template
-	card := ec2types.InstanceNetworkInterfaceSpecification{DeviceIndex: aws.Int32(0), SubnetId: &subnet, AssociatePublicIpAddress: aws.Bool(t.AssociatePublicIP)}
-	for _, group := range t.SecurityGroups {
-		if id, there := ids.ID(group); there {
-			card.Groups = append(card.Groups, id)
-		}
-	}
-	in := &ec2.RunInstancesInput{
-		DryRun: dry, MinCount: aws.Int32(1), MaxCount: aws.Int32(1), ImageId: aws.String(ids[topology.Ref{Kind: topology.KindImage, Name: t.Image}]),
-		InstanceType: ec2types.InstanceType(t.InstanceType), NetworkInterfaces: []ec2types.InstanceNetworkInterfaceSpecification{card},
-		BlockDeviceMappings: disks(t.BlockDevices, ids[topology.Ref{Kind: topology.KindRootDevice, Name: t.Image}]),
-		UserData:            awsapi.Present(base64.StdEncoding.EncodeToString([]byte(t.UserData))),
-		TagSpecifications:   slices.Concat(awsapi.Tagged(ec2types.ResourceTypeInstance, t.Tags), awsapi.Tagged(ec2types.ResourceTypeVolume, t.Tags), awsapi.Tagged(ec2types.ResourceTypeNetworkInterface, t.Tags)),
-	}
 	if types := typesOf(l.group, t); len(types) > 0 {
-		in.InstanceType = ec2types.InstanceType(types[0])
+		t.InstanceType = types[0]
 	}
-	if t.Tenancy != "" {
-		in.Placement = &ec2types.Placement{Tenancy: ec2types.Tenancy(t.Tenancy)}
+	data := launchtemplate.Data(t, ids[topology.Ref{Kind: topology.KindImage, Name: t.Image}], ids[topology.Ref{Kind: topology.KindRootDevice, Name: t.Image}], ids)
+	data.NetworkInterfaces[0].SubnetId = &subnet
+	// The SDK has different types with the same field names for the two requests.
+	encoded, err := json.Marshal(data)
+	if err != nil {
+		return nil, err
 	}
-	if key, there := ids.ID(t.KeyPair); there {
-		in.KeyName = &key
-	}
-	if profile, there := ids.ID(t.InstanceProfile); there {
-		in.IamInstanceProfile = &ec2types.IamInstanceProfileSpecification{Name: &profile}
-	}
-	return in
-}
-
-// disks puts the image's own name in the place of the root device.
-func disks(devices []topology.BlockDevice, root string) []ec2types.BlockDeviceMapping {
-	var list []ec2types.BlockDeviceMapping
-	for _, d := range devices {
-		if d.Ephemeral != "" {
-			continue
-		}
-		name := d.Device
-		if name == topology.RootDevice {
-			name = root
-		}
-		list = append(list, ec2types.BlockDeviceMapping{DeviceName: &name, Ebs: &ec2types.EbsBlockDevice{
-			VolumeType: ec2types.VolumeType(d.Type), VolumeSize: awsapi.Positive(d.SizeGiB), Iops: awsapi.Positive(d.IOPS), Throughput: awsapi.Positive(d.Throughput),
-			Encrypted: aws.Bool(d.Encrypted), KmsKeyId: awsapi.Present(d.KMSKey),
-		}})
-	}
-	return list
+	in := &ec2.RunInstancesInput{DryRun: dry, MinCount: aws.Int32(1), MaxCount: aws.Int32(1)}
+	return in, json.Unmarshal(encoded, in)
 }

@@ -41,6 +41,8 @@ func TestATemplateThatMakesNoInstanceIsFoundByADryRun(t *testing.T) {
 		"nobody may": {answer: trier{code: "UnauthorizedOperation", message: "You are not authorized to perform: iam:PassRole on resource: x "},
 			problem: "AWS denied iam:PassRole when it was asked in a dry run for an instance of g; grant what quorate iam-policy --apply prints"},
 		"nobody may in a subnet without tags": {answer: trier{code: "UnauthorizedOperation", message: "You are not authorized to perform: ec2:RunInstances on resource: "}, fresh: true},
+		"a new profile is not known yet":      {answer: trier{code: "InvalidParameterValue", message: "Invalid IAM Instance Profile name "}},
+		"Organizations denies it":             {answer: trier{code: "UnauthorizedOperation", message: "with an explicit deny in a service control policy "}, warn: "a service control policy denied"},
 		"this role only looks":                {answer: trier{code: "UnauthorizedOperation"}, readOnly: true},
 	} {
 		t.Run(name, func(t *testing.T) {

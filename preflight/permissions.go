@@ -178,6 +178,8 @@ type task struct {
 	on      string            // see permit
 	actions map[string]int    // how many changes need each
 	doubted bool              // IAM has not allowed them all
+	// byOrganizations and byContext are the actions that IAM has not allowed, and that may succeed all the same.
+	byOrganizations, byContext []string
 }
 
 // tasks are by kind. What is no kind of the topology has a word of its own; instances have the tags of their group.
@@ -293,6 +295,7 @@ func checkPermissions(ctx context.Context, c awsapi.Clients, in Input, f *Findin
 		f.warn("this role may change nothing, and what the role that applies the plan may do was not checked; quorate iam-policy --apply prints what it needs")
 		return nil
 	}
+	tasks.warnOfUncertain(f)
 	for i, kind := range kinds {
 		for _, action := range denied[i] {
 			n := tasks[kind].actions[action]
@@ -300,6 +303,25 @@ func checkPermissions(ctx context.Context, c awsapi.Clients, in Input, f *Findin
 		}
 	}
 	return nil
+}
+
+// warnOfUncertain names the actions for which IAM's simulator has no reliable answer. It denies whatever a service control
+// policy with a condition covers, and it does not know the context of a real request.
+func (t tasks) warnOfUncertain(f *Findings) {
+	var byOrganizations, byContext []string
+	for _, task := range t {
+		byOrganizations, byContext = append(byOrganizations, task.byOrganizations...), append(byContext, task.byContext...)
+	}
+	some := func(actions []string) string {
+		slices.Sort(actions)
+		return printable.Some(slices.Compact(actions), 3, ", ")
+	}
+	if len(byOrganizations) > 0 {
+		f.warn("IAM's simulator says that a service control policy denies %s; it cannot evaluate the conditions of such policies, so the calls may succeed", some(byOrganizations))
+	}
+	if len(byContext) > 0 {
+		f.warn("whether IAM allows %s depends on condition keys that are only known when the calls are made", some(byContext))
+	}
 }
 
 // principal is whose policies count: of an assumed role, the role. It is empty for who has none, as the root user.
@@ -324,8 +346,8 @@ func principal(ctx context.Context, c awsapi.Clients) (string, error) {
 	return who, nil
 }
 
-// ask tells the actions that IAM would deny. One that depends on something that cannot be known beforehand, as the address
-// of the caller, is not among them.
+// ask returns the actions that IAM is certain to deny. Those that Organizations denies, or that depend on something like
+// the address of the caller, are noted in the task.
 func (t *task) ask(ctx context.Context, api *iam.Client, in Input, who string) ([]string, error) {
 	part := strings.SplitN(who, ":", 6) // arn:PARTITION:iam::ACCOUNT:NAME
 	service, name, _ := strings.Cut(t.on, ":")
@@ -352,8 +374,15 @@ func (t *task) ask(ctx context.Context, api *iam.Client, in Input, who string) (
 		unknown := len(result.MissingContextValues) > 0 || // where a resource is named, IAM tells it with that
 			slices.ContainsFunc(result.ResourceSpecificResults, func(r iamtypes.ResourceSpecificResult) bool { return len(r.MissingContextValues) > 0 })
 		allowed := result.EvalDecision == iamtypes.PolicyEvaluationDecisionTypeAllowed
-		if t.doubted = t.doubted || !allowed; !allowed && !unknown {
-			denied = append(denied, aws.ToString(result.EvalActionName))
+		t.doubted = t.doubted || !allowed
+		switch action, organizations := aws.ToString(result.EvalActionName), result.OrganizationsDecisionDetail; {
+		case allowed:
+		case organizations != nil && !organizations.AllowedByOrganizations:
+			t.byOrganizations = append(t.byOrganizations, action)
+		case unknown:
+			t.byContext = append(t.byContext, action)
+		default:
+			denied = append(denied, action)
 		}
 	}
 	return denied, nil

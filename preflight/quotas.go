@@ -111,5 +111,6 @@ func usedAddresses(ctx context.Context, api *ec2.Client) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return len(out.Addresses), nil
+	// Those that AWS manages, as for Application Load Balancers, count against no quota.
+	return len(slices.DeleteFunc(out.Addresses, func(a ec2types.Address) bool { return a.ServiceManaged != "" })), nil
 }

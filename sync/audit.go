@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -61,6 +62,7 @@ func fillRecord(r reconcile.Result, record *audit.Record, c desired.Cluster, com
 	}
 	record.Cluster, record.Commit, record.Trigger = c.Name, commit, string(reason)
 	record.Manifest, record.Plan, record.Identity = c.Digest, r.Planned.Plan.Digest(), auditedIdentity(r)
+	record.PreflightOverridden = printable.Some(r.Planned.Overridden, 3, "; ")
 	if d := r.Decision; d != nil {
 		record.PullRequest, record.Approver, record.Override = d.PullRequest, d.Approvers, d.Override
 	}

@@ -264,6 +264,9 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	if state == commitstatus.Error { // a status may have no room for all of it
 		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
 	}
+	if hint := result.Planned.OverrideHint(); hint != "" { // nor for this
+		s.cfg.Log.Warn("the preflight refused the plan", "cluster", want.Name, "reason", result.Reason(), "remedy", hint)
+	}
 	code := result.Why().Code
 	if wasCancelledByShutdown(ctx, result) {
 		code = condition.ServiceStopping

@@ -117,7 +117,7 @@ func (a *application) agreed(ctx context.Context, p reconcile.Planned) (bool, er
 		return false, err
 	}
 	if forbidden := p.Plan.Forbidden(); len(forbidden) > 0 {
-		return false, fmt.Errorf("nothing was changed: %s is not allowed: %s", forbidden[0].Ref, forbidden[0].Reason)
+		return false, errors.New(strings.TrimSpace(fmt.Sprintf("nothing was changed: %s is not allowed: %s\n%s", forbidden[0].Ref, forbidden[0].Reason, p.OverrideHint())))
 	}
 	if a.yes || p.Plan.Empty() {
 		return true, nil
@@ -175,7 +175,7 @@ func (a *application) reconciles(ctx context.Context, session *sync.Session) (re
 		case result.Hold.Code == condition.Paused && !result.InProgress():
 			return result, fmt.Errorf("stopped: %s", result.Hold)
 		case report.State() == apply.Failed && !result.InProgress(): // a refused plan still brings a roll to a safe point
-			return result, errors.New(report.Reason())
+			return result, errors.New(strings.TrimSpace(report.Reason() + "\n" + result.Planned.OverrideHint()))
 		}
 		why := result.Why()
 		a.shown.waits(why)

@@ -18,12 +18,16 @@ import (
 	"github.com/quorate/quorate/sync/view/web"
 )
 
+const externalIDUsage = "external ID to send when a role is assumed, if its trust policy requires sts:ExternalId"
+
 // accessFlags registers the flags that say how AWS and the clusters are reached. The returned function gives their
 // values once they are parsed. useKeys is the default of --keys-from-state.
 func accessFlags(c *cobra.Command, useKeys bool) func() access.Config {
 	var cfg access.Config
 	c.Flags().StringVar(&cfg.Role, "role-arn", "", "IAM role to assume for the cluster's account")
 	c.Flags().StringToStringVar(&cfg.Roles, "cluster-role-arn", nil, "IAM role to assume for one cluster in place of --role-arn, as `CLUSTER=ARN`; may be repeated")
+	c.Flags().StringVar(&cfg.ExternalID, "external-id", "", externalIDUsage)
+	c.Flags().StringToStringVar(&cfg.ExternalIDs, "cluster-external-id", nil, "external ID for the role of one cluster in place of --external-id, as `CLUSTER=ID`; may be repeated")
 	c.Flags().StringVar(&cfg.Kubeconfig, "kubeconfig", "", "reach Kubernetes through this file's context of the cluster's name, as kops export kubeconfig writes it; or through a folder with a file for each cluster, named after it")
 	c.Flags().BoolVar(&cfg.UseKeys, "keys-from-state", useKeys, "open private keys in the cluster's kops state store, if the role may, and sign certificates with them in memory: to ask the members of etcd, and to reach Kubernetes as an administrator where --kubeconfig does not")
 	c.Flags().StringVar(&cfg.Proxy, "proxy", "", "reach the instances' etcd members through this SOCKS5 proxy, e.g. socks5://127.0.0.1:1080 (ssh -D) (default $QUORATE_PROXY)")

@@ -22,7 +22,7 @@ import (
 type importing struct {
 	state, name, dir, region string
 	force                    bool
-	role                     string
+	role, externalID         string
 }
 
 func importCommand() *cobra.Command {
@@ -46,6 +46,7 @@ Exits 1 if the manifests need a correction; the files are written all the same.`
 	f.StringVar(&i.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"), "region to ask first where the bucket is")
 	f.BoolVar(&i.force, "force", false, "write over files that differ")
 	f.StringVar(&i.role, "role-arn", "", "IAM role to assume for the state store's account")
+	f.StringVar(&i.externalID, "external-id", "", externalIDUsage)
 	return c
 }
 
@@ -53,7 +54,7 @@ func (i importing) run(ctx context.Context, c *cobra.Command) error {
 	if i.state == "" {
 		return errors.New("--state-store is required: s3://bucket/prefix, or a folder")
 	}
-	store, err := access.New(access.Config{Role: i.role}).Buckets(desired.Cluster{Name: i.name, Region: i.region}).Open(ctx, i.state)
+	store, err := access.New(access.Config{Role: i.role, ExternalID: i.externalID}).Buckets(desired.Cluster{Name: i.name, Region: i.region}).Open(ctx, i.state)
 	if err != nil {
 		return explained(err)
 	}

@@ -117,6 +117,7 @@ func (t *pauseTarget) register(c *cobra.Command, run func(context.Context, io.Wr
 	f.StringVar(&t.stateStore, "state-store", "", "kops state store of the cluster, s3://BUCKET; then no manifest is needed")
 	f.StringVar(&t.region, "region", "", "region in which to ask where the bucket is (default that of the manifest, then $AWS_REGION, then us-east-1)")
 	f.StringVar(&t.access.Role, "role-arn", "", "IAM role to assume for the cluster's account")
+	f.StringVar(&t.access.ExternalID, "external-id", "", externalIDUsage)
 	c.Args = func(_ *cobra.Command, args []string) error {
 		if len(args) != 1 || !clusterName.MatchString(args[0]) {
 			return fmt.Errorf("name one cluster, as in: quorate %s ha.example.com", c.Name())

@@ -37,6 +37,8 @@ type Options struct {
 	Region string
 	// RoleARN is assumed on top of the default credential chain; empty for none.
 	RoleARN string
+	// ExternalID is sent with it, for a trust policy that asks for one; empty for none.
+	ExternalID string
 	// SessionName is how CloudTrail shows the assumed role's session.
 	SessionName string
 	// Guard is asked before every mutating call; an error stops the call. Nil
@@ -110,7 +112,7 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 	}
 	if o.RoleARN != "" {
 		provider := stscreds.NewAssumeRoleProvider(sts.NewFromConfig(cfg), o.RoleARN, func(p *stscreds.AssumeRoleOptions) {
-			p.RoleSessionName = o.SessionName
+			p.RoleSessionName, p.ExternalID = o.SessionName, Present(o.ExternalID)
 		})
 		cfg.Credentials = aws.NewCredentialsCache(provider)
 	}

@@ -39,6 +39,7 @@ func Throttled(err error) bool {
 var notFoundCodes = codes("NoSuchEntity", "LoadBalancerNotFound", "TargetGroupNotFound", "ListenerNotFound", "NatGatewayNotFound", "InvalidKeyPair.NotFound",
 	"InvalidLaunchTemplateId.VersionNotFound", "InvalidAMIID.Unavailable",
 	"AWS.SimpleQueueService.NonExistentQueue", "QueueDoesNotExist", "ResourceNotFound", "NoSuchHostedZone", "VPCAssociationNotFound", "ParameterNotFound", "ParameterVersionNotFound", "InvalidVPCId",
+	"SubnetNotFound", "AllocationIdNotFound",
 	"NoSuchKey")
 
 // notFoundWords are how Auto Scaling, which has one code for almost everything, says
@@ -96,6 +97,26 @@ func Busy(err error) bool {
 	return busyCodes[Code(err)] || refusedBatch(err, "do not match the current values")
 }
 
+// propagationWords are how EC2 and Auto Scaling refuse an instance profile or a service-linked role that IAM has only just created.
+var propagationWords = regexp.MustCompile(`(?i)invalid IAM instance profile|has no associated IAM roles|when attempting to assume role \S+/aws-service-role/`)
+
+// Propagating reports that another service does not know yet what IAM has. AWS has no error code for that.
+func Propagating(err error) bool {
+	code := Code(err)
+	return (code == "InvalidParameterValue" || code == "ValidationError") && propagationWords.MatchString(err.Error())
+}
+
+// UnknownPrincipal reports that IAM refused a trust policy because it does not know a principal, or not yet.
+func UnknownPrincipal(err error) bool {
+	return Code(err) == "MalformedPolicyDocument" && strings.Contains(err.Error(), "Invalid principal")
+}
+
+// DeniedByOrganizations reports that a service control policy, and not a policy of the caller, denied the call.
+func DeniedByOrganizations(err error) bool {
+	_, denied := Denied(err)
+	return denied && strings.Contains(err.Error(), "service control policy")
+}
+
 // DryRunPassed reports that EC2 would have carried out a call whose input says DryRun.
 func DryRunPassed(err error) bool { return Code(err) == "DryRunOperation" }
 
@@ -130,7 +151,7 @@ func actionOf(service, operation string) string {
 	switch service + ":" + operation {
 	case "s3:HeadObject":
 		operation = "GetObject"
-	case "s3:ListObjectsV2":
+	case "s3:ListObjectsV2", "s3:HeadBucket":
 		operation = "ListBucket"
 	}
 	if service == "eventbridge" {

@@ -71,7 +71,7 @@ var s3Actions = map[string]string{
 // permit asks IAM about a call, and about what AWS does in the caller's name along the way.
 func (w *world) permit(input any) error {
 	call := w.region.calling
-	if w.region.rights == nil && w.region.denied == nil || call.Operation == "GetCallerIdentity" {
+	if w.region.rights == nil && w.region.denied == nil && !w.hasSCP(SCPRequireIMDSv2) || call.Operation == "GetCallerIdentity" {
 		return nil
 	}
 	rights, err := w.rightsOf(call.KeyID)
@@ -87,7 +87,7 @@ func (w *world) permit(input any) error {
 		return err
 	}
 	if data, launches, err := w.asksToLaunch(input); launches && err == nil {
-		return w.mayLaunch(rights, service, data)
+		return cmp.Or(w.mayLaunch(rights, service, data), w.checkIMDSv2(service, data.launchTemplateData))
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (w *world) refusal(rights policy, questions []question) error {
 func (w *world) verdict(rights policy, q question) (allowed bool, why string) {
 	service, operation, _ := strings.Cut(q.action, ":")
 	if w.region.denied != nil && w.region.denied(Call{Service: service, Operation: operation}) {
-		return false, "with an explicit deny in a service control policy"
+		return false, "with an explicit deny in an identity-based policy"
 	}
 	allowed, why = rights.verdict(q)
 	return allowed || w.region.rights == nil, why

@@ -119,9 +119,12 @@ type locationXML struct {
 	Region  string   `xml:",chardata"`
 }
 
-// getBucketLocation is answered for every bucket, and is empty for us-east-1.
+// getBucketLocation is answered in every region, and is empty for us-east-1.
 func (w *world) getBucketLocation(in s3Request) (s3Answer, error) {
 	b, err := w.anyBucket(in.Bucket)
+	if err == nil {
+		err = w.checkBucketOwner(in.Bucket)
+	}
 	if err != nil {
 		return s3Answer{}, err
 	}

@@ -154,7 +154,11 @@ func (w *world) describeAddresses(in describeAddressesInput) (describeAddressesO
 		in.IDs = append(in.IDs, id)
 	}
 	list, _, err := describe(w, w.Addresses, in.IDs, query{Filters: in.Filters}, addressFilters, "InvalidAllocationID.NotFound")
-	return describeAddressesOutput{itemsOf(list, w.addressXML)}, err
+	out := describeAddressesOutput{itemsOf(list, w.addressXML)}
+	if len(in.IDs)+len(in.Filters) == 0 {
+		out.Addresses.Items = append(out.Addresses.Items, w.albAddresses()...)
+	}
+	return out, err
 }
 
 func (w *world) allocationOf(publicIP string) string {
@@ -175,6 +179,7 @@ type addressXML struct {
 	InterfaceOwnerID string     `xml:"networkInterfaceOwnerId,omitempty"`
 	InstanceID       string     `xml:"instanceId,omitempty"`
 	PrivateIP        string     `xml:"privateIpAddress,omitempty"`
+	ServiceManaged   string     `xml:"serviceManaged,omitempty"`
 	Pool             string     `xml:"publicIpv4Pool"`
 	BorderGroup      string     `xml:"networkBorderGroup"`
 	Tags             items[tag] `xml:"tagSet"`

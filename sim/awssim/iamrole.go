@@ -14,6 +14,7 @@ type role struct {
 	Path           string
 	ARN            string
 	Created        time.Time
+	Written        time.Time // Created without rounding
 	Description    string
 	TrustPolicy    string // as sent
 	MaxSession     int    // seconds
@@ -52,8 +53,8 @@ func (w *world) createRole(in createRoleInput) (roleOutput, error) {
 	path := cmp.Or(in.Path, "/")
 	r := &role{
 		ID: w.iamID("AROA"), Name: in.RoleName, Path: path,
-		ARN:            w.iamARN("role" + path + in.RoleName),
-		Created:        w.now().Truncate(time.Second),
+		ARN:     w.iamARN("role" + path + in.RoleName),
+		Created: w.now().Truncate(time.Second), Written: w.now(),
 		Description:    in.Description,
 		TrustPolicy:    in.AssumeRolePolicyDocument,
 		MaxSession:     cmp.Or(in.MaxSessionDuration, defaultSessionSeconds),
@@ -66,7 +67,7 @@ func (w *world) createRole(in createRoleInput) (roleOutput, error) {
 
 func (w *world) checkNewRole(in createRoleInput) error {
 	err := cmp.Or(checkIAMName("roleName", in.RoleName, maxRoleName), checkIAMPath(in.Path),
-		checkTrustPolicy(in.AssumeRolePolicyDocument), checkSession(in.MaxSessionDuration),
+		checkTrustPolicy(in.AssumeRolePolicyDocument), w.checkPrincipalsPropagated(in.AssumeRolePolicyDocument), checkSession(in.MaxSessionDuration),
 		iamTags.check(nil, in.Tags))
 	if err != nil {
 		return err

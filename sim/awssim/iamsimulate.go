@@ -39,7 +39,11 @@ type evaluationXML struct {
 	Decision string                  `xml:"EvalDecision"`
 	Unsaid   members[string]         `xml:"MissingContextValues"`
 	Named    members[namedResultXML] `xml:"ResourceSpecificResults"`
+	// Organizations is nil in an account without service control policies.
+	Organizations *organizationsXML `xml:"OrganizationsDecisionDetail"`
 }
+
+type organizationsXML struct{ AllowedByOrganizations bool }
 
 // namedResultXML has the keys that are missing, in the place of the evaluation, if the question names a resource.
 type namedResultXML struct {
@@ -76,6 +80,13 @@ func (w *world) simulatePolicy(in simulatePolicyInput) (simulatePolicyOutput, er
 
 func (w *world) evaluation(rights policy, q question) evaluationXML {
 	e := evaluationXML{Action: q.action, Resource: q.resource, Decision: "allowed"}
+	if len(w.region.traits.SCPs) > 0 {
+		e.Organizations = &organizationsXML{!w.hasSCP(SCPConditional)}
+	}
+	if w.hasSCP(SCPConditional) {
+		e.Decision = "implicitDeny"
+		return e
+	}
 	service, operation, _ := strings.Cut(q.action, ":")
 	if w.region.denied != nil && w.region.denied(Call{Service: service, Operation: operation}) {
 		e.Decision = "explicitDeny"

@@ -1,6 +1,7 @@
 package awssim
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"net/netip"
@@ -111,7 +112,7 @@ func (w *world) stop(i *instance) {
 // plan resolves everything a launch names and refuses what does not exist or fit.
 func (w *world) plan(in launchRequest) (*instance, interfaceRequest, error) {
 	nic, err := w.planInterface(in)
-	if err != nil {
+	if err = cmp.Or(err, w.checkProfilePropagated(in.Data.IAMInstanceProfile)); err != nil {
 		return nil, nic, err
 	}
 	s, err := w.subnet(nic.SubnetID)

@@ -13,7 +13,8 @@ type instanceProfile struct {
 	Path    string
 	ARN     string
 	Created time.Time
-	Role    string // name, or empty: AWS's quota is one role, and it cannot be raised
+	Written time.Time // Created without rounding
+	Role    string    // name, or empty: AWS's quota is one role, and it cannot be raised
 }
 
 const maxInstanceProfileName = 128
@@ -41,7 +42,7 @@ func (w *world) createInstanceProfile(in createInstanceProfileInput) (instancePr
 	p := &instanceProfile{
 		ID: w.iamID("AIPA"), Name: in.InstanceProfileName, Path: path,
 		ARN:     w.iamARN("instance-profile" + path + in.InstanceProfileName),
-		Created: w.now().Truncate(time.Second),
+		Created: w.now().Truncate(time.Second), Written: w.now(),
 	}
 	w.InstanceProfiles[p.Name] = p
 	err = w.addTags(iamTags, p.ARN, in.Tags)

@@ -189,7 +189,7 @@ type describeNetworkInterfacesOutput struct {
 }
 
 func (w *world) describeNetworkInterfaces(in describeNetworkInterfacesInput) (describeNetworkInterfacesOutput, error) {
-	list, next, err := describe(w, w.Interfaces, in.IDs, in.query, networkInterfaceFilters, "InvalidNetworkInterfaceID.NotFound")
+	list, next, err := describe(w, w.visibleInterfaces(), in.IDs, in.query, networkInterfaceFilters, "InvalidNetworkInterfaceID.NotFound")
 	return describeNetworkInterfacesOutput{itemsOf(list, w.networkInterfaceXML), next}, err
 }
 

@@ -14,6 +14,7 @@ type oidcProvider struct {
 	ClientIDs   []string
 	Thumbprints []string
 	Created     time.Time
+	Written     time.Time // Created without rounding
 }
 
 type createOIDCProviderInput struct {
@@ -42,7 +43,7 @@ func (w *world) createOIDCProvider(in createOIDCProviderInput) (createOIDCProvid
 	name := strings.TrimPrefix(in.URL, "https://")
 	p := &oidcProvider{
 		ARN: w.iamARN("oidc-provider/" + name), URL: name,
-		ClientIDs: in.ClientIDList, Thumbprints: in.ThumbprintList, Created: w.now().Truncate(time.Second),
+		ClientIDs: in.ClientIDList, Thumbprints: in.ThumbprintList, Created: w.now().Truncate(time.Second), Written: w.now(),
 	}
 	if _, exists := w.OIDCProviders[p.ARN]; exists {
 		return createOIDCProviderOutput{}, entityExists("Provider with url %s already exists.", in.URL)

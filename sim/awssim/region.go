@@ -57,6 +57,7 @@ type Region struct {
 	intercept  Intercept
 	staleReads time.Duration
 	snapshots  []snapshot
+	traits     Traits
 	images     map[string]image // those found by name so far
 	quotas     map[string]float64
 	unoffered  map[Offer]bool

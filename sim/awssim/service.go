@@ -7,7 +7,7 @@ type service struct {
 	protocol   protocol
 	operations map[string]operation
 	// global services (IAM, Route 53) sign for us-east-1 wherever the caller lives; S3 compares the
-	// region with the bucket's.
+	// region with the bucket's. STS answers in every region, as for a client of a bucket elsewhere.
 	global bool
 	// earlier are the older versions of the API that share the service's name, by version.
 	earlier map[string]service
@@ -25,7 +25,7 @@ func (s service) of(version string) service {
 var services = map[string]service{
 	"ec2": {protocol: ec2Query{}, operations: ec2Operations},
 	"iam": {protocol: awsQuery{namespace: "https://iam.amazonaws.com/doc/2010-05-08/"}, operations: iamOperations, global: true},
-	"sts": {protocol: awsQuery{namespace: "https://sts.amazonaws.com/doc/2011-06-15/"}, operations: stsOperations},
+	"sts": {protocol: awsQuery{namespace: "https://sts.amazonaws.com/doc/2011-06-15/"}, operations: stsOperations, global: true},
 	"elasticloadbalancing": {protocol: awsQuery{namespace: "http://elasticloadbalancing.amazonaws.com/doc/2015-12-01/"}, operations: elbv2Operations,
 		earlier: map[string]service{classicVersion: {protocol: awsQuery{namespace: "http://elasticloadbalancing.amazonaws.com/doc/" + classicVersion + "/"}, operations: classicOperations}}},
 	"autoscaling":   {protocol: awsQuery{namespace: "http://autoscaling.amazonaws.com/doc/2011-01-01/"}, operations: autoScalingOperations},

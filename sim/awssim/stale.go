@@ -26,7 +26,9 @@ func (r *Region) remember() {
 	if r.staleReads <= 0 {
 		return
 	}
-	r.snapshots = append(r.snapshots, snapshot{r.cfg.Clock.Now(), clone(r.world.state)})
+	past := *r.world.state
+	past.Buckets = nil // reads of S3 are never stale, and its objects are most of the state
+	r.snapshots = append(r.snapshots, snapshot{r.cfg.Clock.Now(), clone(&past)})
 	r.forget()
 }
 

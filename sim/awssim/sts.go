@@ -51,11 +51,18 @@ type assumedRoleUserXML struct {
 	ARN string `xml:"Arn"`
 }
 
-// assumeRole hands out keys for a role that exists. Whether its trust policy names the caller is
-// not judged, because the simulator knows only one.
+// assumeRole hands out keys for a role that exists. Of its trust policy only a condition on the external ID is
+// evaluated, because the simulator knows only one caller.
 func (w *world) assumeRole(in assumeRoleInput) (assumeRoleOutput, error) {
+	if r := w.roleByARN(in.RoleARN); r != nil {
+		if required := externalIDCondition.FindStringSubmatch(r.TrustPolicy); required != nil && required[1] != in.ExternalID {
+			return assumeRoleOutput{}, deniedCall("sts", w.iamARN("user/simulated"), "sts:AssumeRole", in.RoleARN, "")
+		}
+	}
 	return w.session("sts:AssumeRole", in.RoleARN, in.RoleSessionName, in.DurationSeconds)
 }
+
+var externalIDCondition = regexp.MustCompile(`"sts:ExternalId"\s*:\s*"([^"]*)"`)
 
 var sessionName = regexp.MustCompile(`^[\w+=,.@-]{2,64}$`)
 

@@ -114,6 +114,7 @@ func (s *Stage) furnish() (err error) {
 	// All regions begin with the same ids, so that kops is asked the same in each.
 	s.Region = awssim.New(awssim.Config{Clock: s.clock, Dir: filepath.Join(s.dir, "volumes"), Network: network, Boot: s.hazards.boot, Zones: zonesOf(everyMember), Seed: 1})
 	s.closers = append(s.closers, s.Region.Close)
+	s.Region.SetTraits(awssim.UsualDelays)
 	if err := s.Region.AddHostedZone("example.com"); err != nil {
 		return err
 	}

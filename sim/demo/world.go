@@ -82,6 +82,7 @@ func (s *stage) populate() error {
 		Speed: speed, Dir: filepath.Join(s.dir, "volumes"), Network: s.network, Boot: nodes.Boot,
 	})
 	s.closers = append(s.closers, s.region.Close)
+	s.region.SetTraits(awssim.UsualDelays)
 	if err := s.region.AddHostedZone(domain); err != nil {
 		return fmt.Errorf("give the simulated region a hosted zone: %w", err)
 	}

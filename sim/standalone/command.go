@@ -59,4 +59,9 @@ func faultFlags(c *cobra.Command, f *Faults) {
 	set.StringSliceVar(&f.Unbootable, "unbootable", nil, "instance types whose new instances run, but never boot")
 	set.StringToInt64Var(&f.Quotas, "quota", nil, "quotas of the account by their `codes`, e.g. L-F678F1CE=1 for one VPC")
 	set.DurationVar(&f.Stale.Duration, "stale", 0, "answer reads with the world of so long ago, at AWS's own pace")
+	set.DurationVar(&f.IAMLag.Duration, "iam-lag", 0, "time until other services know a new instance profile, role or OIDC provider, at AWS's own pace")
+	set.DurationVar(&f.InterfaceLag.Duration, "interface-lag", 0, "time between the appearances of a new load balancer's network interfaces, at AWS's own pace")
+	set.StringSliceVar(&f.SCPs, "scp", nil, "service control policies of the account: conditional, require-imdsv2")
+	set.StringSliceVar(&f.ForeignBuckets, "foreign-bucket", nil, "buckets that belong to another account, and deny GetBucketLocation")
+	set.IntVar(&f.ALBAddresses, "alb-addresses", 0, "public addresses that AWS manages for Application Load Balancers")
 }

@@ -33,6 +33,12 @@ type Faults struct {
 	// Quotas are the account's, by the codes of Service Quotas; AWS's defaults where none is said.
 	Quotas map[string]int64 `json:"quotas"`
 	Stale  metav1.Duration  `json:"stale"` // how old reads are, at AWS's own pace
+	// These are the fields of [awssim.Traits].
+	IAMLag         metav1.Duration `json:"iamLag"`
+	InterfaceLag   metav1.Duration `json:"interfaceLag"`
+	SCPs           []string        `json:"scps"`
+	ForeignBuckets []string        `json:"foreignBuckets"`
+	ALBAddresses   int             `json:"albAddresses"`
 	// Faults are those of nodes, pods and addons. Their JSON keys are at the same level as the others.
 	kopsnode.Faults
 
@@ -58,12 +64,28 @@ func (f *Faults) check(zones []string) error {
 			return fmt.Errorf("crashWorkloads %q: write a namespace and a name, e.g. kube-system/coredns", workload)
 		}
 	}
+	for _, policy := range f.traits().SCPs {
+		if policy != awssim.SCPConditional && policy != awssim.SCPRequireIMDSv2 {
+			return fmt.Errorf("scp %q: write %s or %s", policy, awssim.SCPConditional, awssim.SCPRequireIMDSv2)
+		}
+	}
+	if f.ALBAddresses < 0 || f.ALBAddresses > 254 {
+		return fmt.Errorf("albAddresses %d: write a number from 0 to 254", f.ALBAddresses)
+	}
 	for _, zone := range f.ZonesDown {
 		if !slices.Contains(zones, zone) {
 			return fmt.Errorf("zone %q: the region has %s", zone, strings.Join(zones, ", "))
 		}
 	}
 	return nil
+}
+
+func (f *Faults) traits() awssim.Traits {
+	t := awssim.Traits{IAMLag: f.IAMLag.Duration, InterfaceLag: f.InterfaceLag.Duration, ForeignBuckets: f.ForeignBuckets, ALBAddresses: f.ALBAddresses}
+	for _, policy := range f.SCPs {
+		t.SCPs = append(t.SCPs, awssim.SCP(policy))
+	}
+	return t
 }
 
 // intercept decides the fate of calls, the gravest fault first.
@@ -125,6 +147,7 @@ func (s *switchboard) set(f Faults) error {
 	}
 	s.region.SetDenied(denied)
 	s.region.SetStaleReads(f.Stale.Duration)
+	s.region.SetTraits(f.traits())
 	quotas := map[string]float64{}
 	for code, value := range f.Quotas {
 		quotas[code] = float64(value)

@@ -37,6 +37,9 @@ type Config struct {
 	// Role is the ARN of the IAM role to assume; empty for the default credential chain. Roles overrides it by cluster name.
 	Role  string
 	Roles map[string]string
+	// ExternalID is sent when a role is assumed; empty for none. ExternalIDs overrides it by cluster name.
+	ExternalID  string
+	ExternalIDs map[string]string
 	// Proxy is the URL of a SOCKS5 proxy in front of the instances; empty to connect directly.
 	Proxy string
 	// Kubeconfig is a file with a context for each cluster, or a directory with a file for each.
@@ -112,15 +115,18 @@ func (p *Provider) Trim(limit int) {
 
 func (p *Provider) options(cluster, region string) awsapi.Options {
 	return awsapi.Options{
-		Region: region, RoleARN: cmp.Or(p.cfg.Roles[cluster], p.cfg.Role), SessionName: "quorate", Calls: p.calls, OnAnswer: p.cfg.OnAnswer,
-		HTTP: p.cfg.Environment.HTTP, MaxBackoff: p.cfg.Environment.MaxBackoff,
+		Region: region, RoleARN: cmp.Or(p.cfg.Roles[cluster], p.cfg.Role), ExternalID: cmp.Or(p.cfg.ExternalIDs[cluster], p.cfg.ExternalID),
+		SessionName: sessionName(""), Calls: p.calls, OnAnswer: p.cfg.OnAnswer, HTTP: p.cfg.Environment.HTTP, MaxBackoff: p.cfg.Environment.MaxBackoff,
 	}
 }
 
 // clients are the SDK clients of one cluster. They are reused with their credentials, because a waiting cluster is
 // reconciled every few seconds.
 type clients struct {
-	reader, writer awsapi.Clients
+	reader awsapi.Clients
+	// writer is nil before the first change, and session is the name of its role session. The provider's mutex guards both.
+	writer  *awsapi.Clients
+	session string
 	// stores reads the kops state store; notes also writes Quorate's own objects beside it.
 	stores, notes *kopsstore.Buckets
 	// lease is that of the running reconcile; nil before the first.
@@ -164,14 +170,37 @@ func (p *Provider) clients(ctx context.Context, cluster desired.Cluster) (*clien
 	if c.reader, err = awsapi.Load(ctx, o); err != nil {
 		return nil, err
 	}
+	p.clusters[key] = c
+	return c, nil
+}
+
+// writer returns the clients that change the cluster. An assumed role gets a new session for each commit.
+func (p *Provider) writer(ctx context.Context, c *clients, cluster desired.Cluster, commit string) (awsapi.Clients, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	o := p.options(cluster.Name, cluster.Region)
+	if o.RoleARN != "" {
+		o.SessionName = sessionName(commit)
+	}
+	if c.writer != nil && c.session == o.SessionName {
+		return *c.writer, nil
+	}
 	if !p.cfg.ReadOnly {
 		o.Guard, o.Until = c.guard, c.deadline
 	}
-	if c.writer, err = awsapi.Load(ctx, o); err != nil {
-		return nil, err
+	writer, err := awsapi.Load(ctx, o)
+	if err == nil {
+		c.writer, c.session = &writer, o.SessionName
 	}
-	p.clusters[key] = c
-	return c, nil
+	return writer, err
+}
+
+// sessionName leads from CloudTrail back to Git. STS allows 64 characters.
+func sessionName(commit string) string {
+	if commit == "" {
+		return "quorate"
+	}
+	return fmt.Sprintf("quorate-%.40s", commit)
 }
 
 // Buckets opens state stores for reading, with the role of the cluster.

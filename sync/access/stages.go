@@ -76,9 +76,13 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 	if furnisher, ok := kops.(keyMaker); ok {
 		keys = furnisher.Keys(cluster)
 	}
+	writer, err := p.writer(ctx, c.clients, cluster, commit)
+	if err != nil {
+		return nil, err
+	}
 	c.lease.Store(held)
 	return apply.New(apply.Config{
-		Clients: c.writer, Cluster: cluster.Name, Commit: commit, Etcd: p.etcd(c), Nodes: c.nodes, Records: records{p, cluster}, Keys: keys, Now: p.cfg.Environment.Now,
+		Clients: writer, Cluster: cluster.Name, Commit: commit, Etcd: p.etcd(c), Nodes: c.nodes, Records: records{p, cluster}, Keys: keys, Now: p.cfg.Environment.Now,
 		CheckPause: func(ctx context.Context) error { return p.checkPause(ctx, cluster) },
 	}), nil
 }

@@ -62,9 +62,10 @@ const probeTimeout = 15 * time.Second
 // Probe tests that EC2 and the state store can be read, with two requests for all clusters that share a role, a region
 // and a state store. The result is by cluster name; nil means that both can.
 func (p *Provider) Probe(ctx context.Context, clusters []desired.Cluster) map[string]error {
-	results, probed := map[string]error{}, map[[3]string]error{}
+	results, probed := map[string]error{}, map[[4]string]error{}
 	for _, c := range clusters {
-		key := [3]string{p.options(c.Name, c.Region).RoleARN, c.Region, topology.Beside(c.ConfigBase)}
+		o := p.options(c.Name, c.Region)
+		key := [4]string{o.RoleARN, o.ExternalID, c.Region, topology.Beside(c.ConfigBase)}
 		if _, done := probed[key]; !done {
 			probed[key] = p.probe(ctx, c)
 		}

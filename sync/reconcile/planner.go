@@ -81,6 +81,10 @@ type Planned struct {
 	// Warnings are sentences that stop nothing: what the preflight could not ask or did not
 	// like, and what a rehearsal of evictions found.
 	Warnings []string
+	// PreflightOverride is the annotation that would override the preflight, if that has refused the plan.
+	PreflightOverride string
+	// Overridden are the refusals of the preflight that the manifests override.
+	Overridden []string
 
 	accepted   desired.Settings // the last accepted ones; zero if there are none
 	orderedBy  order.Status     // what the order of the steps goes by
@@ -116,6 +120,7 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	if err != nil {
 		return Planned{}, err
 	}
+	seen.PruneCreated(state.Topology, at)
 	stored, err := p.loadStored(ctx, c)
 	if err != nil {
 		return Planned{}, err
@@ -145,13 +150,16 @@ func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned
 		return err
 	}
 	planned.FirstPlan = reviewFirstPlan(*planned, c.Policy.ConfirmedPlan)
-	if err := p.check(ctx, planned, known); err != nil {
+	if err := p.check(ctx, c, planned, known); err != nil {
 		return err
 	}
 	p.order(ctx, planned, known)
 	planned.Rollout = rollout(*planned)
 	if len(p.Prices.Regions) > 0 {
 		planned.Cost = p.Prices.Compare(c.Region, planned.leadsTo(), planned.State.Topology, kept(planned.Plan), planned.State.Instances)
+	}
+	if stale := planned.StaleRead(); stale.Code != "" {
+		planned.Warnings = append(planned.Warnings, stale.String()+", which Quorate has just created; this plan may be out of date")
 	}
 	if known.err != nil {
 		planned.Warnings = append(planned.Warnings, fmt.Sprintf("whether nodes ask to be replaced, and whether instances can be drained, is unknown: %v", known.err))
@@ -160,20 +168,20 @@ func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned
 }
 
 // check runs the preflight and the rehearsal, unless an earlier reconcile ran them for the same changes.
-func (p Planner) check(ctx context.Context, planned *Planned, known nodes) error {
+func (p Planner) check(ctx context.Context, c desired.Cluster, planned *Planned, known nodes) error {
 	changes := changesOf(*planned)
 	if p.checked != nil && p.checked.changes.covers(changes) {
 		if !planned.Plan.Empty() {
-			planned.Warnings = slices.Clone(p.checked.warnings)
+			planned.Warnings, planned.Overridden = slices.Clone(p.checked.warnings), p.checked.overridden
 		}
 		return nil
 	}
-	if err := p.preflight(ctx, planned); err != nil {
+	if err := p.preflight(ctx, c, planned); err != nil {
 		return err
 	}
 	planned.Warnings = append(planned.Warnings, p.rehearse(ctx, planned.withAddonRolls(), known)...)
 	if p.checked != nil && len(planned.Plan.Forbidden()) == 0 {
-		*p.checked = planChecks{changes, slices.Clone(planned.Warnings)}
+		*p.checked = planChecks{changes, slices.Clone(planned.Warnings), planned.Overridden}
 	}
 	return nil
 }

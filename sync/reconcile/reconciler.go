@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -202,6 +203,9 @@ func (w work) apply(ctx context.Context, r *Result) {
 		in.Paused = r.Hold
 	}
 	in.ConfirmCommit = func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }
+	in.SaveCreated = func(ctx context.Context, changes creation.Log) error {
+		return w.planner.Identity.SaveCreated(ctx, w.Cluster, changes)
+	}
 	in.Checks = w.healthChecks()
 	in.Progress = func(o apply.Outcome) { w.cfg.OnStep(w.Cluster.Name, o) }
 	r.Report = w.applier.Run(ctx, in)
@@ -249,6 +253,9 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 	return apply.Input{
 		Plan: p.Plan, Steps: p.Steps, Want: p.Cluster.Topology, Have: p.State.Topology,
 		Bindings: p.State.Bindings, Instances: p.State.Instances, Desired: p.State.Facts.Desired, Rolling: p.Cluster.Rolling, Approved: p.accepted.Rolling,
-		Marks: p.State.Facts.Marks, Status: p.Status, Observed: p.At, Digest: c.Digest, Paused: p.pause(),
+		Marks: p.State.Facts.Marks, Status: p.Status, Created: p.Identity.Identity.Created, Digest: c.Digest, Paused: p.pause(),
 	}
 }
+
+// StaleRead is [apply.Input.StaleRead]: zero unless the plan lacks a resource that Quorate has just created.
+func (p Planned) StaleRead() condition.Condition { return p.Input(p.Cluster).StaleRead() }

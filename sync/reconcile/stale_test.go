@@ -1,23 +1,113 @@
 package reconcile_test
 
 import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/sim/awssim"
 )
 
-// TestReadsThatLagMakeNothingTwice builds the cluster while AWS's reads do not show
-// what was made or changed in the last seconds.
-func TestReadsThatLagMakeNothingTwice(t *testing.T) {
-	reference := newSim(t)
-	never.commit(t, reference, small, "small")
+var staleSeeds = flag.Int("stale-seeds", 2, "how many clusters TestStaleReadsCreateNothingTwice creates")
 
-	sim := newSim(t)
-	sim.region.SetStaleReads(10 * time.Second)
-	never.commit(t, sim, small, "small")
-	sim.region.SetStaleReads(0)
-	if d := cmp.Diff(inventory(reference.region), inventory(sim.region)); d != "" {
-		t.Errorf("another world (-want +got):\n%s", d)
+// private is the HA example with NAT gateways and their elastic IPs.
+var private = strings.Replace(strings.ReplaceAll(small, "    type: Public\n    zone:", "    type: Private\n    zone:"), "  subnets:\n  - name: us-east-1a", `  subnets:
+  - {name: utility-a, cidr: 172.20.0.0/22, type: Utility, zone: us-east-1a}
+  - {name: utility-b, cidr: 172.20.4.0/22, type: Utility, zone: us-east-1b}
+  - {name: utility-c, cidr: 172.20.8.0/22, type: Utility, zone: us-east-1c}
+  - name: us-east-1a`, 1)
+
+// TestStaleReadsCreateNothingTwice creates clusters in accounts that have every trait. Meanwhile responses get lost, the
+// process is killed in the middle of reconciles, and the commit changes.
+func TestStaleReadsCreateNothingTwice(t *testing.T) {
+	for seed := 1; seed <= *staleSeeds; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			random := rand.New(rand.NewPCG(uint64(seed), 0))
+			upTo := func(limit time.Duration) time.Duration {
+				return time.Second + time.Duration(random.Int64N(int64(limit-time.Second)))
+			}
+			stale := upTo(5 * time.Minute)
+			if seed%4 == 1 {
+				stale = 5 * time.Minute
+			}
+			// The start varies, because client tokens depend on the time.
+			clock := awssim.NewManualClock(time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC).Add(upTo(time.Hour)))
+			sim := newSimAt(t, clock)
+			sim.region.SetStaleReads(stale)
+			sim.region.SetTraits(awssim.Traits{
+				IAMLag: stale + upTo(10*time.Minute), InterfaceLag: upTo(time.Minute), ALBAddresses: 3,
+				SCPs: []awssim.SCP{awssim.SCPConditional, awssim.SCPRequireIMDSv2}, ForeignBuckets: []string{stateBucket},
+			})
+			n := &scenario{operator: newOperator(t, sim), sim: sim, clock: clock, life: &life{region: sim.region}}
+			n.commits([]string{small, private}[seed%2], "first")
+			t.Logf("reads lag by %s", stale)
+
+			for end := clock.Now().Add(2 * time.Hour); ; {
+				n.reconcileWithMishap(random)
+				n.wantNothingTwice()
+				if n.life.killed.Load() {
+					n.life, n.commit = &life{region: sim.region}, fmt.Sprint("commit at ", clock.Now())
+				} else if n.last.Report.State() == apply.Failed || len(n.last.Planned.Plan.Forbidden()) > 0 {
+					t.Fatalf("a reconcile failed: %s", n.last.Reason())
+				} else if n.well() {
+					break
+				}
+				if clock.Now().After(end) {
+					t.Fatalf("the cluster is not built after two hours:\n%s", strings.Join(n.said, "\n"))
+				}
+				clock.Advance(upTo(2 * time.Minute))
+				sim.settle(t)
+			}
+			sim.region.SetIntercept(nil)
+			sim.region.SetStaleReads(0)
+			if n.reconcile(); !n.well() {
+				t.Errorf("fresh reads show more to do: %s", n.last.Planned.Render().Summary())
+			}
+			if instances := sim.region.Instances(); len(instances) != 6 {
+				t.Errorf("%d instances were launched, want 6", len(instances))
+			}
+		})
+	}
+}
+
+// reconcileWithMishap runs a reconcile in which one mutating call may get lost, before or after its effect, and may take
+// the process with it.
+func (n *scenario) reconcileWithMishap(random *rand.Rand) {
+	at, fate, kills := int32(1+random.IntN(60)), []awssim.Fate{awssim.LoseAnswer, awssim.DropRequest}[random.IntN(2)], random.IntN(2) == 0
+	var calls atomic.Int32
+	victim := n.life
+	n.sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
+		if !call.Mutating || calls.Add(1) != at {
+			return awssim.Proceed
+		}
+		victim.killed.Store(kills)
+		return fate
+	})
+	n.reconcile()
+}
+
+// wantNothingTwice fails if two resources have one name, if a launch template has a second version, or if an instance was terminated.
+func (n *scenario) wantNothingTwice() {
+	n.Helper()
+	seen := map[string]bool{}
+	for _, item := range n.sim.region.Inventory() {
+		key := item.Type + " " + item.Name
+		ofInstance := slices.Contains([]string{"instance", "network-interface", "volume"}, item.Type) && !strings.Contains(item.Name, ".etcd-")
+		if seen[key] && !ofInstance && item.Type != "security-group-rule" {
+			n.Fatalf("%s exists twice", key)
+		}
+		seen[key] = true
+	}
+	for _, call := range n.sim.region.Calls() {
+		if call.Operation == "CreateLaunchTemplateVersion" || strings.HasPrefix(call.Operation, "Terminate") || strings.HasPrefix(call.Operation, "Revoke") {
+			n.Fatalf("%s was called; the reconciles said:\n%s", call.Operation, strings.Join(n.said, "\n"))
+		}
 	}
 }

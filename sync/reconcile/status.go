@@ -32,7 +32,7 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 	case r.Err != nil:
 		return commitstatus.Error, commitstatus.Describe(why)
 	case len(r.Planned.Plan.Forbidden()) > 0:
-		return commitstatus.Failure, commitstatus.Describe(why.Prefix("refused: "))
+		return r.refusedStatus()
 	case r.BlockedByRules() && state != apply.Failed && !r.NeedsAction():
 		if r.Decision.Answer == rules.Refuse {
 			return commitstatus.Failure, commitstatus.Describe(r.whyBlocked().Prefix("refused: "))
@@ -54,8 +54,19 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 	return state, text
 }
 
+// refusedStatus is that of a plan with a forbidden change.
+func (r Result) refusedStatus() (commitstatus.State, string) {
+	if stale := r.Planned.StaleRead(); stale.Code != "" {
+		return commitstatus.Pending, commitstatus.Describe(stale.Prefix("waiting: "))
+	}
+	return commitstatus.Failure, commitstatus.Describe(r.Why().Prefix("refused: "))
+}
+
 // describeCaveats lists what a success does not cover.
 func (r Result) describeCaveats() (text string) {
+	if c := r.Planned.Cluster; c.OverridesPreflight() {
+		text += "; preflight overridden"
+	}
 	if n := r.Planned.Plan.LeftToOwner; n > 0 {
 		text += "; " + printable.Count(n, "outdated instance") + " left to you (drainAndTerminate: false)"
 	}

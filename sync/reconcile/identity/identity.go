@@ -19,6 +19,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/topology"
 )
@@ -32,6 +33,8 @@ type Identity struct {
 	Volumes map[string]string `json:"volumes,omitempty"`
 	// Network are the ids of its [repeatable] resources.
 	Network map[topology.Ref]string `json:"network,omitempty"`
+	// Created are the resources that Quorate has created and that AWS has not shown yet.
+	Created creation.Log `json:"created,omitempty"`
 	// Deleting says that the cluster is being deleted. What is gone then is no loss: it is created again if the author
 	// takes the deletion back.
 	Deleting bool `json:"deleting,omitempty"`

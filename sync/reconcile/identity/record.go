@@ -2,12 +2,15 @@ package identity
 
 import (
 	"context"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/topology"
 )
 
 // document is the name of the record in the cluster's folder of the state store.
@@ -29,6 +32,25 @@ func (k *Checker) Save(ctx context.Context, c desired.Cluster, r Result, proceed
 	}
 	return state.Update(ctx, store, document, func(stored **Identity) error {
 		*stored = &r.Identity
+		return nil
+	})
+}
+
+// PruneCreated carries over the recorded creations that an observation which started at now does not show.
+func (r *Result) PruneCreated(shown topology.Topology, now time.Time) {
+	if r.known != nil && r.known.stored != nil {
+		r.Identity.Created = r.known.stored.Created.Prune(shown, now)
+	}
+}
+
+// SaveCreated merges changes into the recorded creations.
+func (k *Checker) SaveCreated(ctx context.Context, c desired.Cluster, changes creation.Log) error {
+	store, err := k.Store(ctx, c)
+	if err != nil {
+		return err
+	}
+	return state.Update(ctx, store, document, func(stored *Identity) error {
+		stored.Created = stored.Created.With(changes)
 		return nil
 	})
 }

@@ -67,6 +67,8 @@ type Record struct {
 	Approver    string `json:"approver,omitempty"`
 	// Override is why rules of the repository were passed, and who did.
 	Override string `json:"override,omitempty"`
+	// PreflightOverridden are the first refusals of the preflight that the commit overrode.
+	PreflightOverridden string `json:"preflightOverridden,omitempty"`
 	// Trigger is why the reconcile ran: poll, webhook, drift, retry, …
 	Trigger string `json:"trigger,omitempty"`
 	// Maintenance is set if the manifests had been applied to their end before, and no author asked for what was done.
@@ -144,7 +146,7 @@ type Link struct {
 // tidy is the record with every text and list within its bounds, and times that survive JSON.
 func (r Record) tidy() Record {
 	r.Format = Format
-	for _, text := range []*string{&r.Author, &r.PullRequest, &r.Approver, &r.Override, &r.Trigger, &r.Reason, &r.Version, &r.Holder} {
+	for _, text := range []*string{&r.Author, &r.PullRequest, &r.Approver, &r.Override, &r.PreflightOverridden, &r.Trigger, &r.Reason, &r.Version, &r.Holder} {
 		*text = clip(*text)
 	}
 	r.Began, r.Ended = millis(r.Began), millis(r.Ended)
