@@ -23,7 +23,8 @@ func (r *run) create(ctx context.Context, c diff.Change) error {
 		return r.learn(row.create(ctx, c.Want, r.known()))
 	}
 	earlier, logged := r.in.Created[c.Ref]
-	if logged && creation.Repeatable(c.Ref.Kind) {
+	// The client token of a launch template would only return the same id again.
+	if logged && creation.Repeatable(c.Ref.Kind) || earlier.ID != "" && c.Ref.Kind == topology.KindLaunchTemplate {
 		return &condition.WaitError{Reason: notShownUntil(c.Ref, earlier), Idle: true}
 	}
 	entry := earlier.Renew("", r.now())

@@ -140,9 +140,6 @@ func (o *Outcome) settle(c diff.Change, err error) {
 func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) (err error) {
 	defer condition.Recover(&err)
 	c, row := s.Change, r.applier.rows[s.Change.Ref.Kind]
-	if err := r.checkStaleRead(c); err != nil {
-		return err
-	}
 	if err := r.mayBegin(ctx, c); err != nil {
 		return err
 	}
@@ -206,6 +203,9 @@ func (r *run) remove(ctx context.Context, c diff.Change) error {
 // next safe point; see [controlplane.Run.Begin].
 // Karpenter's files replace nodes, so they wait as workers do.
 func (r *run) mayBegin(ctx context.Context, c diff.Change) error {
+	if err := r.checkStaleRead(c); err != nil {
+		return err
+	}
 	switch {
 	case r.in.Paused.Code != "" && r.in.Plan.Change(c.Ref).Effect != diff.Roll:
 		return r.control.Pausing()

@@ -73,6 +73,10 @@ type result struct {
 	reconcile.Result
 }
 
+// creationReadLag is how stale reads are while the cluster is created, at AWS's pace. It ends then, because a region
+// copies its state at every change for as long as reads are stale.
+const creationReadLag = 10 * time.Second
+
 // chapterLimit is when the story gives up waiting for the service.
 const chapterLimit = 5 * time.Minute
 
@@ -141,6 +145,7 @@ func (s *story) play(ctx context.Context) (Summary, error) {
 
 	s.chapter("Commit a cluster: three control-plane nodes in three zones, three workers")
 	manifest := string(s.cfg.Manifest)
+	s.stage.region.SetStaleReads(creationReadLag)
 	if err := s.stage.repo.push(manifest, "Add the ha cluster"); err != nil {
 		return Summary{}, err
 	}
@@ -148,6 +153,7 @@ func (s *story) play(ctx context.Context) (Summary, error) {
 	if err != nil {
 		return Summary{}, err
 	}
+	s.stage.region.SetStaleReads(0)
 	s.tell("Converged: %d resources, etcd main and events have three voting members each.", built.Planned.State.Topology.Len())
 
 	witnesses, err := s.stage.witness(ctx)
