@@ -65,7 +65,7 @@ func observePolicyNames(ctx context.Context, o *observation) error {
 func (o *observation) ownRoles() []string {
 	var names []string
 	for _, r := range o.roles.found {
-		if o.owns(iamTags(r.Tags)) {
+		if o.owns(iamTags(r.Tags)) || o.belongsToOthers(topology.KindIAMRole, aws.ToString(r.RoleName)) {
 			names = append(names, aws.ToString(r.RoleName))
 		}
 	}
@@ -96,9 +96,15 @@ func observeInlinePolicies(ctx context.Context, o *observation) (err error) {
 }
 
 func convertIAMRoles(o *observation) {
+	if o.isUnreadable(topology.KindIAMRole) {
+		for _, name := range o.wanted(topology.KindIAMRole) {
+			o.add(name, topology.IAMRole{Name: name, Ownership: topology.Shared})
+		}
+		return
+	}
 	for _, r := range o.roles.found {
 		name, tags := aws.ToString(r.RoleName), iamTags(r.Tags)
-		if !o.owns(tags) {
+		if !o.owns(tags) && !o.belongsToOthers(topology.KindIAMRole, name) {
 			o.addLeftover(candidate{topology.KindIAMRole, name, tags, aws.ToTime(r.CreateDate)}, foreignName)
 			continue
 		}
@@ -113,6 +119,9 @@ func (o *observation) addRole(r iamtypes.Role) {
 	role := topology.IAMRole{
 		Name: name, TrustPolicy: trust, Provider: provider, InlinePolicies: o.inlinePolicies(name), ManagedPolicies: slices.Sorted(slices.Values(o.roles.managed[name])),
 		Tags: iamTags(r.Tags), Ownership: topology.Owned,
+	}
+	if !o.owns(role.Tags) {
+		role.Ownership = topology.Shared
 	}
 	if r.PermissionsBoundary != nil {
 		role.PermissionsBoundary = aws.ToString(r.PermissionsBoundary.PermissionsBoundaryArn)
@@ -135,7 +144,7 @@ func (o *observation) trust(r iamtypes.Role) (policy string, provider topology.R
 
 // foreignName is why something with a name of ours, which is all that IAM lets us search
 // for, is left alone.
-const foreignName = "it has a name that kops gives, but not the cluster's tags; add them to have it adopted, or remove it"
+const foreignName = "it has a name that kops gives, but not the cluster's tags; add them to have it adopted, leave it to its owner with quorate.dev/lifecycle-overrides, or remove it"
 
 func (o *observation) inlinePolicies(role string) []topology.InlinePolicy {
 	var policies []topology.InlinePolicy

@@ -42,14 +42,22 @@ func (o *observation) askForProfiles(ctx context.Context, names []string) error 
 }
 
 func convertInstanceProfiles(o *observation) {
+	if o.isUnreadable(topology.KindInstanceProfile) {
+		for _, name := range o.wanted(topology.KindInstanceProfile) {
+			o.add(name, topology.InstanceProfile{Name: name, Ownership: topology.Shared})
+		}
+		return
+	}
 	for _, p := range o.profiles {
 		name, tags := aws.ToString(p.InstanceProfileName), iamTags(p.Tags)
+		role := o.named(topology.KindIAMRole, aws.ToString(first(p.Roles).RoleName))
 		switch {
 		case o.isShared(topology.KindInstanceProfile, name):
 			o.add(name, topology.InstanceProfile{Name: name, Role: topology.Given(aws.ToString(first(p.Roles).RoleName)), Tags: tags, Ownership: topology.Shared})
 		case o.owns(tags):
-			role := o.named(topology.KindIAMRole, aws.ToString(first(p.Roles).RoleName))
 			o.add(name, topology.InstanceProfile{Name: name, Role: role, Tags: tags, Ownership: topology.Owned})
+		case o.belongsToOthers(topology.KindInstanceProfile, name):
+			o.add(name, topology.InstanceProfile{Name: name, Role: role, Tags: tags, Ownership: topology.Shared})
 		default:
 			o.addLeftover(candidate{topology.KindInstanceProfile, name, tags, aws.ToTime(p.CreateDate)}, foreignName)
 		}

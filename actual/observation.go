@@ -3,6 +3,7 @@ package actual
 import (
 	"fmt"
 	"slices"
+	"sync"
 
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
@@ -56,6 +57,7 @@ type observation struct {
 	described       []ec2types.Instance
 	remains         remainsAnswers
 	apiAddresses    []string
+	denied          sync.Map // has the kinds that AWS did not let us read
 
 	refs      map[string]topology.Ref // by AWS id or ARN
 	resources map[topology.Ref]topology.Resource

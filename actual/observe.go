@@ -48,6 +48,8 @@ type Scope struct {
 	// Ends asks also for what stands in the way of the cluster's end, and for what stays
 	// after it; see leftovers.go.
 	Ends bool
+	// Lifecycles say which IAM roles and instance profiles others create, and whether they must be readable.
+	Lifecycles topology.LifecycleOverrides
 	// HealthOnly observes only what health checks and repairs need: instances, their groups and launch templates, etcd
 	// volumes and load balancers. It needs no other field but Cluster and Region.
 	HealthOnly bool
@@ -86,6 +88,8 @@ type Facts struct {
 	Marks map[topology.Ref]topology.Tags
 	// Desired is the desired capacity of each Auto Scaling group.
 	Desired map[topology.Ref]int
+	// Unreadable are the kinds whose resources are only assumed to exist: AWS denies reading them, and [Scope.Lifecycles] allows that.
+	Unreadable []topology.Kind
 }
 
 // Lack is something that a manifest relies on and that Quorate never makes: it must be there, or be free to take.
@@ -161,6 +165,7 @@ func (o *observation) state() (State, error) {
 // facts are read off the answers when all resources have their names.
 func (o *observation) facts() Facts {
 	f := Facts{Architectures: map[string]string{}, RootSizes: map[string]int{}, FreeAddresses: map[topology.Ref]int{}, NetworkLoadBalancers: len(o.loadBalancers.found), API: o.apiEndpoint(), Marks: o.marks(), Desired: o.desiredCapacities()}
+	f.Unreadable = o.unreadableKinds()
 	for name, image := range o.images.known() {
 		f.Architectures[name], f.RootSizes[name] = string(image.Architecture), rootSize(image)
 	}

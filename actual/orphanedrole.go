@@ -24,7 +24,7 @@ type strayRoleAnswers struct {
 // page per thousand roles; IAM has no narrower question. A cluster pays for it only if
 // it has an OIDC provider: the roles of service accounts need one, and go before it.
 func observeRoleNames(ctx context.Context, o *observation) error {
-	if !o.issues() {
+	if !o.issues() || o.isUnreadable(topology.KindIAMRole) {
 		return nil
 	}
 	pages := iam.NewListRolesPaginator(o.clients.IAM, &iam.ListRolesInput{MaxItems: page1000})

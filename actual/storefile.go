@@ -114,6 +114,11 @@ func (l *storeObserver) read(ctx context.Context) error {
 			wanted[f.Path] = f.Content
 		}
 	}
+	for path := range l.found {
+		if _, known := wanted[path]; !known && strings.HasPrefix(path, groupFolder) && len(wanted) > 0 {
+			wanted[path] = "" // the group's manifest tells which resources it owns
+		}
+	}
 	var differ []string
 	for _, path := range slices.Sorted(maps.Keys(wanted)) {
 		switch object, there := l.found[path]; {
@@ -193,7 +198,7 @@ func (l *storeObserver) storeFiles() []topology.Resource {
 	}
 	for _, path := range slices.Sorted(maps.Keys(l.found)) {
 		if strings.HasPrefix(path, groupFolder) && !wanted[path] && wantsGroups {
-			found = append(found, topology.StoreFile{Path: path, Ownership: topology.Owned})
+			found = append(found, topology.StoreFile{Path: path, Content: l.texts[path], Ownership: topology.Owned})
 		}
 	}
 	return found

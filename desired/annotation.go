@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/topology"
 )
 
 // annotationPrefix marks the annotations that are meant for Quorate. Those of other tools are theirs.
@@ -44,6 +45,10 @@ var (
 
 		overridePreflight: {isPreflightID, "the id that a refused plan prints: `\"3fa94c07b1d2\"`",
 			"refusals of the preflight become warnings, until anything else in the manifests changes ([preflight](preflight.md))"},
+		lifecycleOverrides: {isLifecycleOverrides, "a list, as for kops: `\"IAMRole=ExistsAndWarnIfChanges, SecurityGroupRule=Ignore\"`",
+			"which resources belong to others, so that Quorate only compares them, or ignores them ([ownership](ownership.md#leave-resources-to-another-team))"},
+		removeUnmanaged: {isUnmanagedPatterns, "`exposed`, or names from the plan: `\"exposed, iam-role/nodes.* inlinePolicies[old]\"`",
+			"which unmanaged resources Quorate removes; without it, none ([ownership](ownership.md#remove-something-that-is-unmanaged))"},
 
 		rollAt: {isMoment, "a time: `\"2026-11-21T22:00:00Z\"`", "from then on, all instances launched before it are replaced"},
 		maxInstanceAge: {isAge, "a time of at least 24 hours: `\"720h\"`",
@@ -110,11 +115,16 @@ type Policy struct {
 	Answer string
 	// ConfirmedPlan is the id of the first plan that may be carried out: quorate.dev/confirm-plan.
 	ConfirmedPlan string
+	// Lifecycles say which resources belong to others: quorate.dev/lifecycle-overrides.
+	Lifecycles topology.LifecycleOverrides
+	// RemoveUnmanaged has "exposed", or patterns for the names of unmanaged items: quorate.dev/remove-unmanaged.
+	RemoveUnmanaged []string
 }
 
 // policy reads annotations that the rules have found to be well-formed.
 func (m manifest) policy() Policy {
 	_, deletion := m.Metadata.Annotations[annotationPrefix+"deletion"]
+	overrides, _ := ParseLifecycleOverrides(m.Metadata.Annotations[LifecycleAnnotation])
 	return Policy{
 		Deletion: deletion,
 		Prune:    m.Metadata.Annotations[annotationPrefix+"prune"] != "false",
@@ -127,6 +137,9 @@ func (m manifest) policy() Policy {
 		Lost:          splitList(m.Metadata.Annotations[annotationPrefix+lost]),
 		Answer:        answer(m.Cluster),
 		ConfirmedPlan: m.Metadata.Annotations[annotationPrefix+confirmPlan],
+
+		Lifecycles:      overrides,
+		RemoveUnmanaged: splitPatterns(m.Metadata.Annotations[annotationPrefix+removeUnmanaged]),
 	}
 }
 

@@ -29,6 +29,9 @@ type Settings struct {
 	// Digest is that of the manifests, and Rolling the rolling update settings of each group.
 	Digest  string                                  `json:"digest,omitempty"`
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
+	// Inventory has the names of what the manifests ask for, and of what earlier ones asked for and AWS still has. Only
+	// these are ever deleted. It is set when the settings are saved.
+	Inventory []string `json:"inventory,omitempty"`
 }
 
 // Settings extracts them from the manifests.

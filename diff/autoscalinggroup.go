@@ -1,6 +1,9 @@
 package diff
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -16,11 +19,25 @@ var autoScalingGroupFields = []field{
 	// The desired capacity within them never is: it is no field.
 	on(InPlace, "min", "max"),
 	by(subnetChange),
-	on(InPlace, "targetGroups"),
+	judged("targetGroups", detachments),
 	by(classicChange),
 	on(InPlace, "metrics", "protectFromScaleIn", "suspendedProcesses", "maxInstanceLifetime", "capacityRebalance", "balancerHealth"),
 	by(warmPoolChange),
 	exactTags,
+}
+
+// detachments gives a reason to a change that takes a group's instances out of a load balancer.
+func detachments(want, have []topology.Ref) (Effect, condition.Condition) {
+	var names []string
+	for _, ref := range have {
+		if !slices.ContainsFunc(want, func(w topology.Ref) bool { return w.Name == ref.Name }) {
+			names = append(names, ref.Name)
+		}
+	}
+	if len(names) == 0 {
+		return InPlace, condition.Condition{}
+	}
+	return InPlace, condition.Of(condition.LoadBalancerDetached, "balancers", strings.Join(names, ", "))
 }
 
 // bootFilesChange refuses a version of Kubernetes that API servers cannot go to.

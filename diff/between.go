@@ -25,6 +25,10 @@ func (p Policy) compare(have topology.Topology, instances []topology.Instance) P
 		if !found && p.waits(w, have) {
 			continue
 		}
+		w, managed := p.applyLifecycles(&plan, p.keepUnmanagedEntries(w, h), h)
+		if !managed {
+			continue
+		}
 		w = spread(p.hold(w, h), h, instances)
 		c, differs := p.changeOf(w, h, found, instances)
 		c.refuseSkips(instances)
@@ -36,12 +40,15 @@ func (p Policy) compare(have topology.Topology, instances []topology.Instance) P
 			plan.Changes = append(plan.Changes, c)
 		}
 	}
+	p.refuseMissingDependencies(&plan, have)
 	for ref, h := range have.All() {
-		if _, wanted := want.Get(ref); wanted {
-			continue
+		if _, wanted := want.Get(ref); !wanted {
+			p.remove(&plan, h)
 		}
-		plan.remove(h, oneWay(h, want), p.keeps(want, h))
 	}
+	plan.KeepOverridden(p.Lifecycles)
+	p.listUnmanaged(&plan)
+	p.warnOfUnusedOverrides(&plan, have)
 	plan.disband(instances)
 	plan.explainTakenBack(have)
 	plan.tellUserData(want, have)
@@ -116,22 +123,46 @@ func strayTag(path string, template topology.LaunchTemplate) bool {
 func (c *Change) settle() {
 	for _, f := range c.Fields {
 		if f.Effect > c.Effect {
-			c.Effect, c.Reason = f.Effect, f.Reason
+			if c.Effect, c.Reason = f.Effect, f.Reason; f.CutsAccess() {
+				c.Reason = condition.Condition{} // it is shown with the field
+			}
 		}
 	}
 }
 
 // remove plans the deletion of an unwanted resource, unless it is not ours, or there is
 // a reason to refuse that or to keep it.
-func (p *Plan) remove(have topology.Resource, refusal condition.Condition, keep string) {
-	ref := have.Ref()
+func (p Policy) remove(plan *Plan, have topology.Resource) {
+	c := Change{Ref: have.Ref(), Effect: Delete, Have: have, Reason: condition.Of(condition.NoLongerWanted)}
+	refusal, why := oneWay(have, p.want), p.keeps(p.want, have)
+	foreign, keep := p.unmanaged(Item{Ref: c.Ref})
+	parent := plan.deletedParent(have)
 	switch {
 	case topology.Owner(have) == topology.Shared:
+		return
 	case refusal.Code != "":
-		p.Changes = append(p.Changes, Change{Ref: ref, Effect: Forbid, Have: have, Reason: refusal})
-	case keep != "":
-		p.Kept = append(p.Kept, Kept{ref, keep})
-	default:
-		p.Changes = append(p.Changes, Change{Ref: ref, Effect: Delete, Have: have, Reason: condition.Of(condition.NoLongerWanted)})
+		c.Effect, c.Reason = Forbid, refusal
+	case foreign && !parent.IsZero():
+		c.Reason = condition.Of(condition.UnmanagedDeletedWithParent, "resource", parent)
+	case keep:
+		return
+	case foreign:
+		c.Reason = condition.Of(condition.UnmanagedRemovalRequested)
+	case why != "":
+		plan.Kept = append(plan.Kept, Kept{c.Ref, why})
+		return
 	}
+	plan.Changes = append(plan.Changes, c)
+}
+
+// deletedParent returns a resource that the plan deletes and without which a setting cannot exist, or the zero Ref.
+func (p *Plan) deletedParent(r topology.Resource) topology.Ref {
+	if kind := r.Ref().Kind; settings[kind] || kind == topology.KindListener {
+		for _, need := range topology.Needs(r) {
+			if p.Change(need).Effect == Delete {
+				return need
+			}
+		}
+	}
+	return topology.Ref{}
 }

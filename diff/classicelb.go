@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -29,6 +30,11 @@ func samePorts(want, have []topology.ClassicListener) (Effect, condition.Conditi
 			}
 		}
 	}
+	for _, h := range have {
+		if !slices.ContainsFunc(want, func(w topology.ClassicListener) bool { return w.Port == h.Port }) {
+			return InPlace, condition.Of(condition.LoadBalancerDetached, "balancers", fmt.Sprint("port ", h.Port))
+		}
+	}
 	return InPlace, condition.Condition{}
 }
 
@@ -39,7 +45,7 @@ func classicChange(want, have topology.AutoScalingGroup) []FieldChange {
 	have.ClassicLoadBalancers = slices.DeleteFunc(slices.Clone(have.ClassicLoadBalancers), func(ref topology.Ref) bool {
 		return ref.Kind == topology.KindClassicELB && !slices.Contains(want.ClassicLoadBalancers, ref)
 	})
-	return on(InPlace, "classicLoadBalancers")(want, have)
+	return judged("classicLoadBalancers", detachments)(want, have)
 }
 
 // oneWay refuses to take a load balancer away where its successor could not be reached by the same name, or

@@ -4,14 +4,35 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
 var iamRoleFields = []field{
-	on(InPlace, "trustPolicy", "provider"),
+	judged("trustPolicy", func(want, have string) (Effect, condition.Condition) {
+		return InPlace, permissionsRemoved(lostActions(grantsOf(want), grantsOf(have)))
+	}),
+	on(InPlace, "provider"),
 	by(inlinePolicyChanges),
-	on(InPlace, "managedPolicies", "permissionsBoundary"),
+	judged("managedPolicies", func(want, have []string) (Effect, condition.Condition) {
+		return InPlace, permissionsRemoved(slices.DeleteFunc(slices.Clone(have), func(arn string) bool { return slices.Contains(want, arn) }))
+	}),
+	judged("permissionsBoundary", func(want, _ string) (Effect, condition.Condition) {
+		if want == "" {
+			return InPlace, condition.Condition{}
+		}
+		return InPlace, permissionsRemoved([]string{"what the new boundary does not allow"})
+	}),
 	exactTags,
+}
+
+// permissionsRemoved is zero if none is.
+func permissionsRemoved(names []string) condition.Condition {
+	if len(names) == 0 {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.PermissionRemoved, "permissions", printable.Some(names, 5, ", "))
 }
 
 // inlinePolicyChanges tells the policies one by one, so that the update writes only
@@ -23,7 +44,12 @@ func inlinePolicyChanges(want, have topology.IAMRole) []FieldChange {
 	var changes []FieldChange
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		if w[name] != h[name] {
-			changes = append(changes, FieldChange{Path: "inlinePolicies[" + name + "]", Have: h[name], Want: w[name], Effect: InPlace})
+			// A statement may move from one policy to another.
+			after, before := grantsOf(slices.Collect(maps.Values(w))...), grantsOf(h[name])
+			after = slices.DeleteFunc(after, func(g grant) bool { return g.deny && !slices.Contains(grantsOf(w[name]), g) })
+			changes = append(changes, FieldChange{
+				Path: "inlinePolicies[" + name + "]", Have: h[name], Want: w[name], Effect: InPlace, Reason: permissionsRemoved(lostActions(after, before)),
+			})
 		}
 	}
 	return changes

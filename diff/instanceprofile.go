@@ -1,6 +1,16 @@
 package diff
 
+import (
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
 var instanceProfileFields = []field{
-	on(InPlace, "role"),
+	judged("role", func(_, have topology.Ref) (Effect, condition.Condition) {
+		if have.IsZero() {
+			return InPlace, condition.Condition{}
+		}
+		return InPlace, permissionsRemoved([]string{"those of the role " + have.Name})
+	}),
 	exactTags,
 }

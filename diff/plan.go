@@ -17,6 +17,10 @@ type Plan struct {
 	Changes []Change
 	// Kept are resources that stay although the manifests no longer want them.
 	Kept []Kept
+	// Unmanaged are the items of others that the plan leaves as they are.
+	Unmanaged []Unmanaged
+	// Warnings are about resources that differ and have a lifecycle override.
+	Warnings []string
 	// Instances end with the cluster; only a plan of [Teardown] has them.
 	Instances []topology.Instance
 	// ends has no setter, so that no other plan can take an etcd volume away.

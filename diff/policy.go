@@ -23,6 +23,10 @@ type Policy struct {
 	// Deferred are groups whose instances keep the template that they have for now, or that are not made yet,
 	// each with the reason. What else differs in them is a change all the same.
 	Deferred map[topology.Ref]string
+	// Unmanaged is the result of [FindUnmanaged].
+	Unmanaged []Unmanaged
+	// Lifecycles say which resources are only compared, or ignored.
+	Lifecycles topology.LifecycleOverrides
 
 	want topology.Topology // of the plan that is being made
 	// markedByAddon says by instance id why an addon will mark its node; see predictAddonRolls.

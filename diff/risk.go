@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -24,7 +25,7 @@ const (
 	RiskRolling
 	// RiskQuorum takes etcd members out, adds them, or removes them.
 	RiskQuorum
-	// RiskDestructive takes away what holds state, instances or addresses.
+	// RiskDestructive takes away what holds state, instances or addresses, detaches a load balancer, or removes a permission.
 	RiskDestructive
 )
 
@@ -144,12 +145,20 @@ func etcdVolume(r topology.Resource) bool {
 
 // Destroys reports whether the change takes away what users would miss: what holds state, instances or
 // addresses, be it made anew or not.
-func (c Change) Destroys() bool { return c.risk(false) == RiskDestructive }
+func (c Change) Destroys() bool { return c.Effect >= Replace && c.risk(false) == RiskDestructive }
+
+// CutsAccess reports whether the field detaches a load balancer or removes a permission.
+func (f FieldChange) CutsAccess() bool {
+	return f.Reason.Code == condition.LoadBalancerDetached || f.Reason.Code == condition.PermissionRemoved
+}
 
 // risk of one change; running says that there is a control plane already.
 func (c Change) risk(running bool) Risk {
 	if c.MovesKarpenter() {
 		return RiskRolling
+	}
+	if c.Effect != Forbid && slices.ContainsFunc(c.Fields, FieldChange.CutsAccess) {
+		return RiskDestructive
 	}
 	switch c.Effect {
 	case None, Forbid:

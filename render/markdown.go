@@ -13,7 +13,7 @@ import (
 func Markdown(w io.Writer, p Plan) error {
 	b := &strings.Builder{}
 	fmt.Fprintf(b, "### %s in %s: %s\n", cell(p.Cluster), cell(p.Region), p.Summary())
-	for _, warning := range p.Warnings {
+	for _, warning := range p.allWarnings() {
 		fmt.Fprintf(b, "\n> **Warning:** %s\n", cell(warning))
 	}
 	sentences, annotation := p.firstPlanText()
@@ -40,6 +40,7 @@ func Markdown(w io.Writer, p Plan) error {
 	for _, k := range p.Kept {
 		fmt.Fprintf(b, "\n`%s` stays: %s\n", Code(k.Ref.String()), cell(k.Reason))
 	}
+	markdownUnmanaged(b, p.Unmanaged)
 	for _, n := range p.Notes {
 		fmt.Fprintf(b, "\n`%s`: %s\n", Code(n.Ref.String()), cell(n.Text))
 	}
@@ -54,6 +55,17 @@ func Markdown(w io.Writer, p Plan) error {
 	return err
 }
 
+func markdownUnmanaged(b *strings.Builder, unmanaged []diff.Unmanaged) {
+	if len(unmanaged) == 0 {
+		return
+	}
+	fmt.Fprintf(b, "\n<details><summary>Unmanaged (added by others, and kept): %d</summary>\n\n", len(unmanaged))
+	for _, u := range unmanaged {
+		fmt.Fprintf(b, "- `%s`\n", Code(u.String()))
+	}
+	b.WriteString("\n</details>\n")
+}
+
 func fieldCells(fields []diff.FieldChange) string {
 	var lines []string
 	for _, f := range fields {
@@ -63,6 +75,9 @@ func fieldCells(fields []diff.FieldChange) string {
 		}
 		have, want := shown(f.Have, f.Want)
 		lines = append(lines, fmt.Sprintf("`%s`: `%s` → `%s`", Code(f.Path), Code(have), Code(want)))
+		if f.CutsAccess() {
+			lines = append(lines, "**Destructive:** "+cell(f.Reason.String()))
+		}
 	}
 	return strings.Join(lines, "<br>")
 }

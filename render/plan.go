@@ -20,6 +20,7 @@ type Plan struct {
 	Cluster, Region string
 	Lines           []Line
 	Kept            []diff.Kept
+	Unmanaged       []diff.Unmanaged
 	Leftovers       []Leftover
 	// Instances end with the cluster.
 	Instances []topology.Instance
@@ -36,6 +37,17 @@ type Plan struct {
 	// Cost is zero if the plan was not priced; Bill asks Text for its lines.
 	Cost prices.Comparison
 	Bill bool
+}
+
+// allWarnings puts the unmanaged rules that expose something first.
+func (p Plan) allWarnings() (warnings []string) {
+	for _, u := range p.Unmanaged {
+		if u.Exposes != "" {
+			warnings = append(warnings, fmt.Sprintf("the unmanaged %s exposes %s. Revoke it, set quorate.dev/remove-unmanaged: exposed, "+
+				"or accept it with SecurityGroupRule/%s=Ignore in quorate.dev/lifecycle-overrides", u.Ref, u.Exposes, u.Ref.Name))
+		}
+	}
+	return append(warnings, p.Warnings...)
 }
 
 // A Leftover carries the cluster's tags and is nothing that a plan could change. It is
@@ -156,25 +168,26 @@ type jsonChange struct {
 }
 
 type jsonPlan struct {
-	Cluster   string         `json:"cluster"`
-	Region    string         `json:"region"`
-	Changes   []jsonChange   `json:"changes"`
-	Rollout   *Rollout       `json:"rollout,omitempty"`
-	Instances []string       `json:"instances,omitempty"`
-	Kept      []diff.Kept    `json:"kept,omitempty"`
-	Notes     []diff.Note    `json:"notes,omitempty"`
-	Leftover  []Leftover     `json:"leftovers,omitempty"`
-	Warnings  []string       `json:"warnings,omitempty"`
-	FirstPlan *FirstPlan     `json:"firstPlan,omitempty"`
-	Cost      *jsonCost      `json:"cost,omitempty"`
-	Summary   map[string]int `json:"summary"`
+	Cluster   string           `json:"cluster"`
+	Region    string           `json:"region"`
+	Changes   []jsonChange     `json:"changes"`
+	Rollout   *Rollout         `json:"rollout,omitempty"`
+	Instances []string         `json:"instances,omitempty"`
+	Kept      []diff.Kept      `json:"kept,omitempty"`
+	Unmanaged []diff.Unmanaged `json:"unmanaged,omitempty"`
+	Notes     []diff.Note      `json:"notes,omitempty"`
+	Leftover  []Leftover       `json:"leftovers,omitempty"`
+	Warnings  []string         `json:"warnings,omitempty"`
+	Cost      *jsonCost        `json:"cost,omitempty"`
+	Summary   map[string]int   `json:"summary"`
+	FirstPlan *FirstPlan       `json:"firstPlan,omitempty"`
 }
 
 // JSON writes the plan as one indented object; lists are never null.
 func JSON(w io.Writer, p Plan) error {
 	out := jsonPlan{
-		Cluster: p.Cluster, Region: p.Region, Changes: []jsonChange{}, Kept: p.Kept, Notes: p.Notes, Leftover: p.aged(), Warnings: p.Warnings,
-		Cost: costJSON(p.Cost), Summary: map[string]int{}, FirstPlan: p.FirstPlan,
+		Cluster: p.Cluster, Region: p.Region, Changes: []jsonChange{}, Kept: p.Kept, Notes: p.Notes, Leftover: p.aged(), Warnings: p.allWarnings(),
+		Unmanaged: p.Unmanaged, Cost: costJSON(p.Cost), Summary: map[string]int{}, FirstPlan: p.FirstPlan,
 	}
 	for _, l := range p.Lines {
 		out.Changes = append(out.Changes, jsonChange{

@@ -26,7 +26,7 @@ func Plain(_ diff.Effect, text string) string { return text }
 func Text(w io.Writer, p Plan, paint Painter) error {
 	b := &strings.Builder{}
 	fmt.Fprintf(b, "Plan for %s in %s: %s\n", p.Cluster, p.Region, p.Summary())
-	for _, warning := range p.Warnings {
+	for _, warning := range p.allWarnings() {
 		fmt.Fprintf(b, "  warning: %s\n", printable.Line(warning))
 	}
 	for _, l := range p.Lines {
@@ -38,6 +38,12 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 	textRollout(b, p.Rollout)
 	for _, k := range p.Kept {
 		fmt.Fprintf(b, "  = %s stays: %s\n", k.Ref, printable.Line(k.Reason))
+	}
+	if len(p.Unmanaged) > 0 {
+		b.WriteString("  Unmanaged (added by others, and kept):\n")
+	}
+	for _, u := range p.Unmanaged {
+		fmt.Fprintf(b, "      %s\n", printable.Line(u.String()))
 	}
 	for _, n := range p.Notes {
 		fmt.Fprintf(b, "  i %s: %s\n", n.Ref, printable.Line(n.Text))
@@ -79,6 +85,9 @@ func textLine(b *strings.Builder, l Line, paint Painter) {
 		}
 		have, want := shown(f.Have, f.Want)
 		fmt.Fprintf(b, "      %s: %s → %s\n", printable.Line(f.Path), have, want)
+		if f.CutsAccess() {
+			fmt.Fprintf(b, "      %s\n", paint(diff.Delete, "destructive: "+printable.Line(f.Reason.String())))
+		}
 	}
 	if e >= diff.Roll && l.reason() != "" {
 		fmt.Fprintf(b, "      %s\n", l.reason())

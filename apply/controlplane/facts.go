@@ -170,7 +170,11 @@ func (f Facts) targetsMissing(n Node) []condition.Condition {
 // own Classic load balancers. Foreign ones say nothing of the API.
 func balancersOf(group topology.AutoScalingGroup) []topology.Ref {
 	classics := slices.DeleteFunc(topology.SortRefs(group.ClassicLoadBalancers), func(ref topology.Ref) bool { return ref.Kind != topology.KindClassicELB })
-	return slices.Concat(group.TargetGroups, classics)
+	targets := slices.DeleteFunc(slices.Clone(group.TargetGroups), func(ref topology.Ref) bool { return ref.Kind == topology.KindGiven })
+	if len(targets)+len(classics) == 0 {
+		return group.TargetGroups // AWS may have omitted the cluster's own from its list
+	}
+	return slices.Concat(targets, classics)
 }
 
 // weigh says of each load balancer what it does with each node, and who would be left there.

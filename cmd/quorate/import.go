@@ -23,6 +23,7 @@ type importing struct {
 	state, name, dir, region string
 	force                    bool
 	role, externalID         string
+	overrides                []string
 }
 
 func importCommand() *cobra.Command {
@@ -47,12 +48,34 @@ Exits 1 if the manifests need a correction; the files are written all the same.`
 	f.BoolVar(&i.force, "force", false, "write over files that differ")
 	f.StringVar(&i.role, "role-arn", "", "IAM role to assume for the state store's account")
 	f.StringVar(&i.externalID, "external-id", "", externalIDUsage)
+	f.StringSliceVar(&i.overrides, "lifecycle-overrides", nil, "the overrides that kops update cluster runs with, such as IAMRole=ExistsAndWarnIfChanges (default: $KOPS_LIFECYCLE_OVERRIDES)")
 	return c
+}
+
+// lifecycleOverrides is the value for the annotation; empty if there are none.
+func (i importing) lifecycleOverrides() (string, error) {
+	value, source := strings.Join(i.overrides, ","), "--lifecycle-overrides"
+	if value == "" {
+		value, source = os.Getenv("KOPS_LIFECYCLE_OVERRIDES"), "KOPS_LIFECYCLE_OVERRIDES"
+	}
+	overrides, problems := desired.ParseLifecycleOverrides(value)
+	if len(problems) > 0 {
+		return "", fmt.Errorf("%s: %s", source, strings.Join(problems, "; "))
+	}
+	var entries []string
+	for _, o := range overrides {
+		entries = append(entries, o.String())
+	}
+	return strings.Join(entries, ", "), nil
 }
 
 func (i importing) run(ctx context.Context, c *cobra.Command) error {
 	if i.state == "" {
 		return errors.New("--state-store is required: s3://bucket/prefix, or a folder")
+	}
+	overrides, err := i.lifecycleOverrides()
+	if err != nil {
+		return err
 	}
 	store, err := access.New(access.Config{Role: i.role, ExternalID: i.externalID}).Buckets(desired.Cluster{Name: i.name, Region: i.region}).Open(ctx, i.state)
 	if err != nil {
@@ -71,6 +94,12 @@ func (i importing) run(ctx context.Context, c *cobra.Command) error {
 	cluster, err := kopsstore.Read(ctx, store, i.name)
 	if err != nil {
 		return explained(err)
+	}
+	if overrides != "" {
+		if err := cluster.Annotate(desired.LifecycleAnnotation, overrides); err != nil {
+			return err
+		}
+		fmt.Fprintf(c.OutOrStdout(), "set %s: %s\n", desired.LifecycleAnnotation, overrides)
 	}
 	return i.write(c, cluster)
 }

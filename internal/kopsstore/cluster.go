@@ -7,6 +7,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -84,26 +85,42 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 	return c, nil
 }
 
+// Annotate sets an annotation on the Cluster document, and keeps the rest of its text.
+func (c Cluster) Annotate(key, value string) error {
+	data := regexp.MustCompile(`(?m)^    `+regexp.QuoteMeta(key)+`:.*\n(?:     .*\n)*`).ReplaceAll(c.Files[0].Data, nil)
+	data, ok := addMetadata(data, "annotations", key, strconv.Quote(value))
+	if !ok {
+		return fmt.Errorf("the metadata of the stored Cluster is not in kops's layout; import without lifecycle overrides, and add the annotation %s yourself", key)
+	}
+	c.Files[0].Data = data
+	return nil
+}
+
 // labelled is a group with the label of its cluster, which a group in a store can lack: there the key says
 // whose it is. Metadata in a form of its own stays, and the manifest's problems tell of it.
 func labelled(cluster string, data []byte) []byte {
 	const label = "kops.k8s.io/cluster"
-	if bytes.Contains(data, []byte(label)) {
-		return data
+	if !bytes.Contains(data, []byte(label)) {
+		data, _ = addMetadata(data, "labels", label, cluster)
 	}
+	return data
+}
+
+// addMetadata adds an entry to the labels or annotations of a document. It changes nothing unless the layout is kops's.
+func addMetadata(data []byte, section, key, value string) (_ []byte, ok bool) {
 	before, after, found := bytes.Cut(data, []byte("\nmetadata:\n"))
 	if !found {
-		return data
+		return data, false
 	}
-	entry := "    " + label + ": " + cluster + "\n"
+	entry, heading := "    "+key+": "+value+"\n", "  "+section+":"
 	metadata := indented.Find(after)
-	at, text := 0, "  labels:\n"+entry
-	if i := bytes.Index(append([]byte("\n"), metadata...), []byte("\n  labels:\n")); i >= 0 {
-		at, text = i+len("  labels:\n"), entry
-	} else if bytes.Contains(metadata, []byte("  labels:")) {
-		return data
+	at, text := 0, heading+"\n"+entry
+	if i := bytes.Index(append([]byte("\n"), metadata...), []byte("\n"+heading+"\n")); i >= 0 {
+		at, text = i+len(heading+"\n"), entry
+	} else if bytes.Contains(metadata, []byte(heading)) {
+		return data, false
 	}
-	return slices.Concat(before, []byte("\nmetadata:\n"), after[:at], []byte(text), after[at:])
+	return slices.Concat(before, []byte("\nmetadata:\n"), after[:at], []byte(text), after[at:]), true
 }
 
 // credential is the document of a public key, which the store has as a line of authorized_keys.

@@ -166,6 +166,10 @@ var changing = []grant{
 		elasticloadbalancing:ModifyTargetGroupAttributes elasticloadbalancing:RegisterInstancesWithLoadBalancer elasticloadbalancing:RegisterTargets
 		elasticloadbalancing:RemoveTags elasticloadbalancing:SetIpAddressType elasticloadbalancing:SetLoadBalancerListenerSSLCertificate
 		elasticloadbalancing:SetSecurityGroups elasticloadbalancing:SetSubnets`},
+	// A node leaves its target groups before it is drained.
+	{id: "DrainFromGivenTargetGroups", actions: "elasticloadbalancing:DeregisterTargets elasticloadbalancing:RegisterTargets", on: func(s Scope) []string {
+		return s.each(Cluster.givenTargetGroups)
+	}},
 	// Listeners have no tags, neither kops's nor ours.
 	{id: "ChangeListeners", actions: "elasticloadbalancing:DeleteListener elasticloadbalancing:ModifyListener", on: within("elasticloadbalancing", func(c Cluster) []string {
 		if c.Name == "" {

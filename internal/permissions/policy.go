@@ -97,12 +97,12 @@ func size(d Document) int {
 
 // statement writes a grant for a scope; it may have nothing to allow there.
 func (g grant) statement(s Scope) (Statement, bool) {
-	written := Statement{Sid: g.id, Effect: "Allow", Action: strings.Fields(g.actions), Resource: []string{"*"}}
+	written := Statement{Sid: g.id, Effect: "Allow", Action: slices.DeleteFunc(strings.Fields(g.actions), s.leavesToOthers), Resource: []string{"*"}}
 	if g.on != nil {
 		written.Resource = g.on(s)
 	}
 	if g.when != nil {
 		written.Condition = g.when(s)
 	}
-	return written, len(written.Resource) > 0
+	return written, len(written.Resource) > 0 && len(written.Action) > 0
 }

@@ -32,6 +32,8 @@ type Cluster struct {
 	Images []string
 	// Topology tells what else the manifests name; empty where there are none yet.
 	Topology topology.Topology
+	// Lifecycles say which kinds of resource Quorate does not change.
+	Lifecycles topology.LifecycleOverrides
 }
 
 // each collects what there is of every cluster, or of any if none is named.

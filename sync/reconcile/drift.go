@@ -3,10 +3,13 @@ package reconcile
 import (
 	"context"
 	"path/filepath"
+	"slices"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -32,7 +35,11 @@ func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planne
 		return nil
 	}
 	c.SecretsDigest = planned.Cluster.SecretsDigest
-	plan, report, err := p.drift.Evaluate(ctx, c, planned.State.Facts.Marks, planned.State.Bindings, planned.Plan, planned.At)
+	var err error
+	if planned.applied, err = p.loadAppliedMarks(ctx, c, planned.State); err != nil {
+		return err
+	}
+	plan, report, err := p.drift.Evaluate(ctx, c, planned.applied, planned.State.Bindings, planned.Plan, planned.At)
 	planned.Plan, planned.Drift = plan, &report
 	planned.Cluster.Topology = asFound(planned.Cluster.Topology, report)
 	return err
@@ -63,18 +70,49 @@ func (w work) markApplying(ctx context.Context, planned Planned) error {
 	if planned.Drift == nil || planned.Drift.Known || len(planned.Steps) == 0 {
 		return nil
 	}
-	return w.setAppliedTag(ctx, planned, drift.Before(planned.State.Facts.Marks, planned.Drift.Key))
+	return w.setAppliedTag(ctx, planned, drift.Before(planned.applied, planned.Drift.Key))
+}
+
+// appliedDocument takes the place of [topology.TagApplied] in a cluster whose security groups all belong to others.
+const appliedDocument = "applied.json"
+
+// loadAppliedMarks returns the tags of the security groups that Quorate manages, or else the document under the zero Ref.
+func (p Planner) loadAppliedMarks(ctx context.Context, c desired.Cluster, seen actual.State) (map[topology.Ref]topology.Tags, error) {
+	marks := map[topology.Ref]topology.Tags{}
+	for _, group := range drift.Groups(seen.Topology) {
+		if _, wanted := c.Topology.Get(group); wanted && c.Policy.Lifecycles.Manages(group) {
+			marks[group] = seen.Facts.Marks[group]
+		}
+	}
+	if len(marks) > 0 || p.drift.ReadOnly || len(topology.EtcdVolumes(seen.Topology)) == 0 {
+		return marks, nil
+	}
+	store, err := p.Store(ctx, c)
+	if err == nil {
+		marks[topology.Ref{}], _, err = state.Get[topology.Tags](ctx, store, appliedDocument)
+	}
+	return marks, err
 }
 
 func (w work) setAppliedTag(ctx context.Context, planned Planned, value string) error {
-	var ids []string
-	for _, group := range drift.Groups(planned.State.Topology) {
-		ids = append(ids, planned.State.Bindings[group])
-	}
-	if value == "" || len(ids) == 0 {
+	if value == "" || len(planned.applied) == 0 {
 		return nil
 	}
-	return w.applier.MarkApplied(ctx, ids, value)
+	if _, inStore := planned.applied[topology.Ref{}]; inStore {
+		store, err := w.planner.Store(ctx, w.Cluster)
+		if err != nil {
+			return err
+		}
+		return state.Update(ctx, store, appliedDocument, func(tags *topology.Tags) error {
+			*tags = topology.Tags{topology.TagApplied: value}
+			return nil
+		})
+	}
+	var ids []string
+	for group := range planned.applied {
+		ids = append(ids, planned.State.Bindings[group])
+	}
+	return w.applier.MarkApplied(ctx, slices.Sorted(slices.Values(ids)), value)
 }
 
 // recordDrift records that the manifests are fully applied, or which drift was corrected.
@@ -85,7 +123,7 @@ func (w work) recordDrift(ctx context.Context, r *Result) {
 	case len(report.Findings) > 0:
 		err = w.tracker.RecordCorrections(ctx, *report, r.Report.Done(), p.At)
 	case r.Converged():
-		err = w.setAppliedTag(ctx, p, drift.After(p.State.Facts.Marks, drift.Groups(p.State.Topology), report.Key))
+		err = w.setAppliedTag(ctx, p, drift.After(p.applied, report.Key))
 	}
 	if err != nil {
 		r.Planned.Drift.SaveError = err.Error()
@@ -97,7 +135,7 @@ func (p Planned) blocked() int {
 	n := 0
 	if p.Drift != nil {
 		for _, f := range p.Drift.Findings {
-			if f.Blocked() {
+			if f.AwaitsAnswer() {
 				n++
 			}
 		}

@@ -86,10 +86,12 @@ type Planned struct {
 	// Overridden are the refusals of the preflight that the manifests override.
 	Overridden []string
 
-	accepted   desired.Settings // the last accepted ones; zero if there are none
-	orderedBy  order.Status     // what the order of the steps goes by
-	compared   bool             // kops took the manifests, so that State has the state store, too
-	incomplete bool             // AWS did not show something at first, or Kubernetes did not answer, so no response is reused
+	accepted   desired.Settings               // the last accepted ones; zero if there are none
+	inventory  diff.Inventory                 // what the cluster is proven to own
+	applied    map[topology.Ref]topology.Tags // see loadAppliedMarks
+	orderedBy  order.Status                   // what the order of the steps goes by
+	compared   bool                           // kops took the manifests, so that State has the state store, too
+	incomplete bool                           // AWS did not show something at first, or Kubernetes did not answer, so no response is reused
 }
 
 // Plan observes AWS and plans. It makes describing calls and dry runs only. Manifests that kops refuses give a plan with
@@ -128,7 +130,7 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	c = c.Found(state.Topology)
 	known := p.nodes(ctx, c, state.Instances)
 	state.Instances = known.versions(state.Instances)
-	planned, err := p.compare(awsapi.WithConfiguration(ctx), c, state, at, known.marked())
+	planned, err := p.compare(awsapi.WithConfiguration(ctx), c, state, at, known.marked(), stored.accepted.Inventory)
 	planned.incomplete = incomplete || known.err != nil
 	planned.Identity, planned.accepted, planned.Cluster.Policy.Paused = seen, stored.accepted, stored.paused(c.Policy.Paused)
 	if err != nil {
@@ -190,23 +192,23 @@ func (p Planner) check(ctx context.Context, c desired.Cluster, planned *Planned,
 // take the API servers out of their load balancer, or roll every instance.
 func (p Planner) observe(ctx context.Context, c desired.Cluster) (state actual.State, incomplete bool, err error) {
 	first, err := p.Observe(ctx, ScopeOf(c))
-	if err != nil || c.Policy.Deletion || len(topology.EtcdVolumes(first.Topology)) == 0 || gaps(c.Topology, first) == 0 {
+	if err != nil || c.Policy.Deletion || len(topology.EtcdVolumes(first.Topology)) == 0 || gaps(c, first) == 0 {
 		return first, false, err
 	}
 	second, err := p.Observe(ctx, ScopeOf(c))
-	if err == nil && gaps(c.Topology, second) > gaps(c.Topology, first) {
+	if err == nil && gaps(c, second) > gaps(c, first) {
 		return first, true, nil
 	}
 	return second, true, err
 }
 
 // gaps counts what AWS did not show: wanted resources, the template versions in use, and any instance at all.
-func gaps(want topology.Topology, state actual.State) (n int) {
-	for ref := range want.All() {
+func gaps(c desired.Cluster, state actual.State) (n int) {
+	for ref := range c.Topology.All() {
 		have, shown := state.Topology.Get(ref)
 		if group, is := have.(topology.AutoScalingGroup); is && group.Template == "" {
 			n++
-		} else if !shown && ref.Kind != topology.KindStoreFile && ref.Kind != topology.KindStoreSecret { // these are observed later
+		} else if !shown && c.Policy.Lifecycles.Manages(ref) && ref.Kind != topology.KindStoreFile && ref.Kind != topology.KindStoreSecret { // these are observed later
 			n++
 		}
 	}
@@ -222,10 +224,12 @@ func gaps(want topology.Topology, state actual.State) (n int) {
 }
 
 // compare plans the end of the cluster, or the next upgrade step, or all of the way.
-func (p Planner) compare(ctx context.Context, c desired.Cluster, state actual.State, at time.Time, marked map[string]bool) (Planned, error) {
+func (p Planner) compare(ctx context.Context, c desired.Cluster, state actual.State, at time.Time, marked map[string]bool, recorded diff.Inventory) (Planned, error) {
 	planned := Planned{Cluster: c, State: state, At: at}
+	overrides, warnings := lifecycles(c, state.Facts)
 	if c.Policy.Deletion {
 		planned.Plan = diff.Teardown(state.Topology, state.Instances)
+		planned.Plan.KeepOverridden(overrides)
 		planned.State.Lacking = nil // nothing has to be there for a cluster that ends
 	} else {
 		next, err := p.next(ctx, c, state)
@@ -237,6 +241,10 @@ func (p Planner) compare(ctx context.Context, c desired.Cluster, state actual.St
 			return planned, err
 		}
 		policy := diff.Policy{KeepUnwanted: !c.Policy.Prune, Now: at, Rolling: next.cluster.Rolling, Marked: marked, Deferred: next.deferred, Network: c.Policy.Network}
+		if planned.inventory, err = p.inventory(ctx, next.cluster, next.state.Topology, recorded); err != nil {
+			return planned, err
+		}
+		policy.Lifecycles, policy.Unmanaged = overrides, diff.FindUnmanaged(next.cluster.Topology, next.state.Topology, planned.inventory, c.Policy.RemoveUnmanaged)
 		planned.Cluster, planned.State, planned.compared = next.cluster, next.state, true
 		planned.Plan = policy.Between(next.cluster.Topology, next.state.Topology, next.state.Instances)
 		planned.Plan.UpgradeStep = next.upgradeStep
@@ -245,7 +253,7 @@ func (p Planner) compare(ctx context.Context, c desired.Cluster, state actual.St
 			planned.Plan.Notes = append(planned.Plan.Notes, diff.Note{Ref: t.Ref(), Text: "its group names no image, and gets kops's default: " + t.Image})
 		}
 	}
-	planned.Plan.Cluster, planned.Plan.Region = c.Name, c.Region
+	planned.Plan.Cluster, planned.Plan.Region, planned.Plan.Warnings = c.Name, c.Region, append(warnings, planned.Plan.Warnings...)
 	for _, l := range planned.State.Lacking {
 		planned.Plan.Refuse(l.Ref, l.Reason)
 	}
@@ -276,6 +284,11 @@ func kept(plan diff.Plan) []topology.Ref {
 	var refs []topology.Ref
 	for _, k := range plan.Kept {
 		refs = append(refs, k.Ref)
+	}
+	for _, u := range plan.Unmanaged {
+		if u.Field == "" {
+			refs = append(refs, u.Ref)
+		}
 	}
 	return refs
 }
@@ -310,6 +323,7 @@ func ScopeOf(c desired.Cluster) actual.Scope {
 			scope.Spelled[ref] = lt.Image
 		}
 	}
+	scope.Lifecycles = c.Policy.Lifecycles
 	scope.APIAddresses = len(scope.Records) == 0 && !scope.Ends // without a name, instances know the load balancer by its addresses
 	return scope
 }
@@ -323,8 +337,8 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		w.Severity = desired.Error // which adds no word: the plan says "warning" itself
 		warnings = append(warnings, w.String())
 	}
-	out := render.Plan{Cluster: p.Plan.Cluster, Region: p.Plan.Region, Kept: p.Plan.Kept, Notes: p.Plan.Notes, Warnings: slices.Concat(warnings, p.Cluster.Warnings, p.Warnings), Cost: p.Cost, Rollout: p.Rollout, Instances: p.Plan.Instances, At: p.At}
-	out.FirstPlan = p.FirstPlan
+	out := render.Plan{Cluster: p.Plan.Cluster, Region: p.Plan.Region, Kept: p.Plan.Kept, Notes: p.Plan.Notes, Warnings: slices.Concat(warnings, p.Cluster.Warnings, p.Plan.Warnings, p.Warnings), Cost: p.Cost, Rollout: p.Rollout, Instances: p.Plan.Instances, At: p.At}
+	out.FirstPlan, out.Unmanaged = p.FirstPlan, p.Plan.Unmanaged
 	for _, l := range p.State.Leftovers {
 		out.Leftovers = append(out.Leftovers, render.Leftover{Kind: l.Kind, ID: l.ID, Name: l.Name, Created: l.Created, Reason: l.Reason, InTheWay: l.InTheWay})
 	}

@@ -60,6 +60,7 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 	switch {
 	case mode == Apply:
 		next = c.Settings()
+		next.Inventory = planned.nextInventory()
 	case next.Name == "":
 		next = c.Settings()
 		next.Digest, next.Rolling = "", nil

@@ -16,7 +16,7 @@ import (
 func (r Report) Answer() string {
 	var blocked []string
 	for _, f := range r.Findings {
-		if f.Blocked() {
+		if f.AwaitsAnswer() {
 			blocked = append(blocked, fmt.Sprintf("%s %q %q %d\n", f.key(), f.Have, f.Want, f.Since.Unix()))
 		}
 	}
@@ -37,7 +37,7 @@ func (m History) release(findings []Finding) History {
 	seen := map[string]Occurrence{}
 	maps.Copy(seen, m.Seen)
 	for _, f := range findings {
-		if f.Blocked() {
+		if f.AwaitsAnswer() {
 			seen[f.key()] = Occurrence{Since: f.Since, Recurring: f.Recurring, Released: true}
 		}
 	}

@@ -53,9 +53,11 @@ func Before(marks map[topology.Ref]topology.Tags, key string) string {
 
 // After is what is to be written on the groups when the manifests of the key are applied to their end; empty
 // if it is there.
-func After(marks map[topology.Ref]topology.Tags, groups []topology.Ref, key string) string {
-	if slices.ContainsFunc(groups, func(g topology.Ref) bool { return marks[g][topology.TagApplied] != Done(key) }) {
-		return Done(key)
+func After(marks map[topology.Ref]topology.Tags, key string) string {
+	for _, tags := range marks {
+		if tags[topology.TagApplied] != Done(key) {
+			return Done(key)
+		}
 	}
 	return ""
 }

@@ -27,9 +27,17 @@ func (r Report) Status(cluster string, now time.Time) (commitstatus.State, strin
 
 // Why is the condition of a report that has findings. The worst finding decides its code.
 func (r Report) Why(cluster string) condition.Condition {
-	var names []string
+	var names, rules, services []string
 	for _, f := range r.byUrgency() {
-		names = append(names, f.name(cluster))
+		if names = append(names, f.name(cluster)); f.Exposes == "" {
+			continue
+		}
+		rules = append(rules, strings.ReplaceAll(f.Ref.Name, "."+cluster, ""))
+		for service := range strings.SplitSeq(f.Exposes, ", ") {
+			if !slices.Contains(services, service) {
+				services = append(services, service)
+			}
+		}
 	}
 	fields, since := strings.Join(names, ", "), r.Oldest().UTC().Format("01-02 15:04")
 	if actors := r.actors(); len(actors) > 0 {
@@ -40,8 +48,10 @@ func (r Report) Why(cluster string) condition.Condition {
 		return condition.Of(condition.DriftForbidden, "since", since, "fields", fields)
 	case slices.ContainsFunc(r.Findings, Finding.returns):
 		return condition.Of(condition.DriftReturns, "corrections", corrections, "since", since, "fields", fields, "answer", r.Answer())
-	case slices.ContainsFunc(r.Findings, Finding.Blocked):
+	case slices.ContainsFunc(r.Findings, Finding.AwaitsAnswer):
 		return condition.Of(condition.DriftBlocked, "count", len(names), "since", since, "fields", fields, "answer", r.Answer())
+	case len(rules) > 0:
+		return condition.Of(condition.UnmanagedRuleExposes, "services", strings.Join(services, ", "), "rules", strings.Join(rules, ", "), "since", since)
 	}
 	return condition.Of(condition.DriftCorrecting, "count", len(names), "since", since, "fields", fields)
 }
@@ -58,13 +68,18 @@ func (r Report) Oldest() time.Time {
 
 // byUrgency are the findings with those first that need action.
 func (r Report) byUrgency() []Finding {
-	rank := func(f Finding) int { return slices.Index([]bool{f.Recurring, f.Blocked(), true}, true) }
+	rank := func(f Finding) int {
+		return slices.Index([]bool{f.Exposes != "", f.Recurring, f.Blocked(), true}, true)
+	}
 	return slices.SortedStableFunc(slices.Values(r.Findings), func(a, b Finding) int { return rank(a) - rank(b) })
 }
 
 // name is the field as users know it, short enough for a status.
 func (f Finding) name(cluster string) string {
 	ref := string(f.Ref.Kind) + "/" + strings.TrimSuffix(f.Ref.Name, "."+cluster)
+	if f.Exposes != "" {
+		return ref + " exposes " + f.Exposes
+	}
 	if f.Path == "" {
 		return ref + " is " + f.Have
 	}
@@ -78,6 +93,9 @@ func (f Finding) Sentence() string {
 		text += " " + f.Path
 	}
 	text += fmt.Sprintf(": is %s, applied was %s, since %s", cmp.Or(f.Have, "nothing"), cmp.Or(f.Want, "nothing"), f.Since.UTC().Format(time.RFC3339))
+	if f.Exposes != "" {
+		text += ", is unmanaged and exposes " + f.Exposes
+	}
 	if f.Event != nil {
 		text += ", " + f.Event.String()
 	}

@@ -1,0 +1,12 @@
+package condition
+
+// Resources that Quorate shares with others.
+var (
+	LifecycleDependencyMissing = code("LifecycleDependencyMissing", Operator, "it needs {resource}, which does not exist and has the lifecycle override {override}; {do}", "Quorate does not create a resource that is left to others.", "ask its owner to create it, or remove the override")
+	LifecycleValidationFailed  = code("LifecycleValidationFailed", Operator, "it {problem}, and has the lifecycle override {override}; {do}", "As in kops, ExistsAndValidates stops the update unless the resource is as the manifests say.", "ask its owner to correct it, or use ExistsAndWarnIfChanges")
+	LoadBalancerDetached       = code("LoadBalancerDetached", Service, "the instances no longer get traffic from {balancers}", "Clients may lose their connections, so the change has the risk destructive.", "")
+	PermissionRemoved          = code("PermissionRemoved", Service, "this removes permissions: {permissions}", "Nodes or pods may rely on them, so the change has the risk destructive.", "")
+	UnmanagedDeletedWithParent = code("UnmanagedDeletedWithParent", Service, "someone else added it, but it cannot exist without {resource}, which is deleted", "A rule or a listener is deleted with its security group or load balancer.", "")
+	UnmanagedRemovalRequested  = code("UnmanagedRemovalRequested", Service, "someone else added it, and quorate.dev/remove-unmanaged lists it", "Without that annotation it would be kept.", "")
+	UnmanagedRuleExposes       = code("UnmanagedRuleExposes", Author, "an unmanaged rule exposes {services}: {rules}, since {since}; {do}", "Someone added a security group rule that the manifests do not have. Like kops update cluster, Quorate keeps it. To accept it, add the source to the manifests, or add SecurityGroupRule/NAME=Ignore to quorate.dev/lifecycle-overrides.", "revoke it, or set remove-unmanaged: exposed")
+)

@@ -1,0 +1,97 @@
+package desired
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/topology"
+)
+
+// Annotations about resources that belong to others.
+const (
+	lifecycleOverrides = "lifecycle-overrides"
+	removeUnmanaged    = "remove-unmanaged"
+
+	// LifecycleAnnotation is the full name of the first.
+	LifecycleAnnotation = annotationPrefix + lifecycleOverrides
+)
+
+// ParseLifecycleOverrides reads entries such as IAMRole=Ignore or SecurityGroup/nodes.*=Ignore, separated by commas or
+// white space. It returns one sentence for each entry that is wrong.
+func ParseLifecycleOverrides(value string) (overrides topology.LifecycleOverrides, problems []string) {
+	var lifecycles []string
+	for _, l := range topology.Lifecycles() {
+		lifecycles = append(lifecycles, string(l))
+	}
+	for _, entry := range splitList(value) {
+		subject, lifecycle, complete := strings.Cut(entry, "=")
+		task, name, named := strings.Cut(subject, "/")
+		switch {
+		case !complete || named && name == "":
+			problems = append(problems, fmt.Sprintf("%q is incomplete; write TASK=LIFECYCLE or TASK/NAME=LIFECYCLE, such as IAMRole=ExistsAndWarnIfChanges", entry))
+		case slices.Contains(stateStoreTasks, task):
+			problems = append(problems, fmt.Sprintf("%s is a task of the state store, which Quorate must manage; remove %q", task, entry))
+		case !slices.Contains(slices.Collect(topology.TaskNames()), task):
+			problems = append(problems, unknownWord("task of kops", task, slices.Collect(topology.TaskNames())))
+		case !slices.Contains(lifecycles, lifecycle):
+			problems = append(problems, unknownWord("lifecycle", lifecycle, lifecycles))
+		default:
+			overrides = append(overrides, topology.LifecycleOverride{Task: task, Name: name, Lifecycle: topology.Lifecycle(lifecycle)})
+		}
+	}
+	return overrides, problems
+}
+
+// stateStoreTasks are the types of kops's package fitasks.
+var stateStoreTasks = []string{"Keypair", "ManagedFile", "MirrorKeystore", "MirrorSecrets", "Secret"}
+
+func isLifecycleOverrides(m manifest, value string) string {
+	overrides, problems := ParseLifecycleOverrides(value)
+	if len(overrides)+len(problems) == 0 {
+		return "it is empty; write entries such as IAMRole=ExistsAndWarnIfChanges, or remove the annotation"
+	}
+	for _, o := range overrides {
+		switch {
+		case o.Lifecycle.Manages():
+		case o.Task == "EBSVolume":
+			problems = append(problems, fmt.Sprintf("Quorate must manage the etcd volumes to keep quorum; remove %q", o))
+		case m.coversControlPlane(overrides, o):
+			problems = append(problems, fmt.Sprintf("%q includes the control plane, which Quorate must manage to keep quorum; "+
+				"name the worker groups instead, as in %s/nodes*=%s", o, o.Task, o.Lifecycle))
+		}
+	}
+	return strings.Join(problems, "; ")
+}
+
+// coversControlPlane reports whether the entry decides about a control-plane group or its launch template, which has the same name.
+func (m manifest) coversControlPlane(all topology.LifecycleOverrides, o topology.LifecycleOverride) bool {
+	return (o.Task == "AutoscalingGroup" || o.Task == "LaunchTemplate") && slices.ContainsFunc(m.groups, func(g kopsspec.InstanceGroup) bool {
+		return g.Role() == kopsspec.ControlPlane && all.Find(o.Task, m.groupRef(g).Name) == o
+	})
+}
+
+// splitPatterns keeps spaces, which the names of unmanaged entries have.
+func splitPatterns(value string) (patterns []string) {
+	for pattern := range strings.FieldsFuncSeq(value, func(c rune) bool { return c == ',' || c == '\n' }) {
+		if pattern = strings.TrimSpace(pattern); pattern != "" {
+			patterns = append(patterns, pattern)
+		}
+	}
+	return patterns
+}
+
+func isUnmanagedPatterns(_ manifest, value string) string {
+	const remedy = `write "exposed", or names that quorate plan lists as unmanaged, such as security-group-rule/nodes.*`
+	patterns := splitPatterns(value)
+	if len(patterns) == 0 {
+		return "it is empty; " + remedy
+	}
+	for _, pattern := range patterns {
+		if kind, _, _ := strings.Cut(pattern, "/"); pattern != "exposed" && (kind == pattern || !slices.Contains(topology.Kinds(), topology.Kind(kind))) {
+			return fmt.Sprintf("%q does not begin with a kind of resource; %s", pattern, remedy)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,59 @@
+package diff
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// A sensitivePorts is a range of TCP ports in the security groups whose names begin with one of the prefixes.
+type sensitivePorts struct {
+	service  string
+	from, to int
+	groups   []string
+}
+
+// sensitive has the numbers of kops's package wellknownports.
+var sensitive = []sensitivePorts{
+	{"SSH", 22, 22, []string{""}},
+	{"the Kubernetes API", 443, 443, []string{"masters.", "api-elb."}},
+	{"the Kubernetes API", 8443, 8443, []string{"masters.", "api-elb."}},
+	{"etcd", 2379, 2383, []string{"masters."}}, // peers
+	{"etcd", 3991, 3997, []string{"masters."}}, // etcd-manager and quarantined members
+	{"etcd", 4001, 4005, []string{"masters."}}, // clients
+}
+
+// exposure names the services that a resource opens to a source which the wanted rules do not allow, as in "SSH, etcd".
+func exposure(r topology.Resource, want topology.Topology) string {
+	rule, _ := r.(topology.SecurityGroupRule)
+	// The cloud controller allows all traffic from the security group of each Service's load balancer.
+	if rule.Direction != topology.Ingress || rule.Protocol == "-1" && rule.Peer.Kind == topology.KindGiven {
+		return ""
+	}
+	var services []string
+	for _, s := range sensitive {
+		if !slices.ContainsFunc(s.groups, func(prefix string) bool { return strings.HasPrefix(rule.Group.Name, prefix) }) {
+			continue
+		}
+		for port := s.from; port <= s.to; port++ {
+			if allowsPort(rule, port) && !slices.ContainsFunc(topology.Of[topology.SecurityGroupRule](want), func(w topology.SecurityGroupRule) bool {
+				return w.Group == rule.Group && w.Direction == topology.Ingress && allowsPort(w, port) && coversSource(w, rule)
+			}) {
+				services = append(services, s.service)
+			}
+		}
+	}
+	return strings.Join(slices.Compact(services), ", ")
+}
+
+func allowsPort(r topology.SecurityGroupRule, port int) bool {
+	return r.Protocol == "-1" || r.Protocol == "tcp" && r.FromPort <= port && port <= r.ToPort
+}
+
+func coversSource(wide, narrow topology.SecurityGroupRule) bool {
+	if wide.CIDR.IsValid() && narrow.CIDR.IsValid() {
+		return wide.CIDR.Bits() <= narrow.CIDR.Bits() && wide.CIDR.Contains(narrow.CIDR.Addr())
+	}
+	return wide.CIDR == narrow.CIDR && wide.Peer == narrow.Peer && wide.PrefixList == narrow.PrefixList
+}

@@ -1,0 +1,146 @@
+package diff
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// applyLifecycles returns what is wanted of a resource, with the fields that Quorate does not manage as they were found. It
+// adds a warning or a refusal for those that differ. have is nil if the resource is missing. ok is false if there is
+// nothing more to plan for it.
+func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (_ topology.Resource, ok bool) {
+	ref := want.Ref()
+	if len(p.Lifecycles) == 0 || have == nil && topology.Owner(want) == topology.Shared {
+		return want, true
+	}
+	if o := p.Lifecycles.Of(ref, ""); have == nil && !o.Lifecycle.Manages() {
+		plan.reportOverridden(Change{Ref: ref, Want: want}, o)
+		return nil, false
+	}
+	for _, task := range topology.TasksOf(ref.Kind) {
+		o := p.Lifecycles.Find(task.Name, ref.Name)
+		if o.Lifecycle.Manages() || have == nil && task.Name == "LaunchTemplate" { // a new group needs a template
+			continue
+		}
+		found := p.asFound(want, have, task)
+		if fields := differences(want, found); len(fields) > 0 && plan.reportOverridden(Change{Ref: ref, Want: want, Have: have, Fields: fields}, o) {
+			return nil, false
+		}
+		want = found
+	}
+	return want, true
+}
+
+// asFound replaces the fields of one task by those of have, or by zero values if have is nil.
+func (p Policy) asFound(want, have topology.Resource, task topology.Task) topology.Resource {
+	return rewrite(want, func(name string, field reflect.Value) {
+		switch {
+		case name == "ownership" || p.Lifecycles.Of(want.Ref(), name).Task != task.Name:
+		case have == nil:
+			field.SetZero()
+		default:
+			field.Set(reflect.ValueOf(valueOf(have, name)))
+		}
+	})
+}
+
+func differences(want, have topology.Resource) []FieldChange {
+	if topology.Owner(want) == topology.Shared {
+		c, _ := sharedChange(Change{Ref: want.Ref(), Want: want, Have: have}, true)
+		return c.Fields
+	}
+	return rows[want.Ref().Kind].compare(want, have)
+}
+
+// reportOverridden reports a change that is not made, as its lifecycle asks. A change without fields is a missing resource.
+func (p *Plan) reportOverridden(c Change, o topology.LifecycleOverride) (refused bool) {
+	problem := "does not exist"
+	if len(c.Fields) > 0 {
+		var paths []string
+		for _, f := range c.Fields {
+			paths = append(paths, f.Path)
+		}
+		problem = "differs from the manifests in " + printable.Some(paths, 5, ", ")
+	}
+	if o.Lifecycle == topology.ExistsAndValidates {
+		c.Effect, c.Reason = Forbid, condition.Of(condition.LifecycleValidationFailed, "problem", problem, "override", o)
+		p.Changes = append(p.Changes, c)
+		return true
+	}
+	if o.Lifecycle == topology.ExistsAndWarnIfChanges {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s %s (%s)", c.Ref, problem, o))
+	}
+	return false
+}
+
+// refuseMissingDependencies forbids the changes that need a resource which is missing and which Quorate does not create.
+func (p Policy) refuseMissingDependencies(plan *Plan, have topology.Topology) {
+	for i, c := range plan.Changes {
+		if c.Want == nil || c.Effect == Forbid {
+			continue
+		}
+		for _, ref := range topology.Needs(c.Want) {
+			if _, exists := have.Get(ref); !exists && !p.Lifecycles.Manages(ref) {
+				plan.Changes[i].Effect = Forbid
+				plan.Changes[i].Reason = condition.Of(condition.LifecycleDependencyMissing, "resource", ref, "override", p.Lifecycles.Of(ref, ""))
+			}
+		}
+	}
+}
+
+// warnOfUnusedOverrides finds names with a typo: the resource that was meant would be managed.
+func (p Policy) warnOfUnusedOverrides(plan *Plan, have topology.Topology) {
+	for _, o := range p.Lifecycles {
+		if o.Name != "" && o.Name != "*" && !namesAny(o, p.want) && !namesAny(o, have) {
+			plan.Warnings = append(plan.Warnings, fmt.Sprintf("the lifecycle override %s matches no resource; use a name that quorate topology lists", o))
+		}
+	}
+}
+
+func namesAny(o topology.LifecycleOverride, t topology.Topology) bool {
+	for ref := range t.All() {
+		if topology.MatchName(o.Name, ref.Name) && slices.ContainsFunc(topology.TasksOf(ref.Kind), func(t topology.Task) bool { return t.Name == o.Task }) {
+			return true
+		}
+	}
+	return false
+}
+
+// KeepOverridden takes the deletions out of a plan that a lifecycle override forbids, and those of resources that the
+// remaining ones need. The rules of a security group that is deleted are deleted with it.
+func (p *Plan) KeepOverridden(overrides topology.LifecycleOverrides) {
+	kept := map[topology.Ref]string{}
+	// Resources come after what they need, so one round from the end decides everything.
+	for _, c := range slices.Backward(p.Changes) {
+		if c.Effect != Delete || c.Ref.Kind == topology.KindSecurityGroupRule {
+			continue
+		}
+		if !overrides.Manages(c.Ref) {
+			kept[c.Ref] = "it has the lifecycle override " + overrides.Of(c.Ref, "").String()
+		}
+		for _, need := range topology.Needs(c.Have) {
+			if kept[c.Ref] != "" && p.Change(need).Effect == Delete {
+				kept[need] = c.Ref.String() + " uses it, and is not deleted"
+			}
+		}
+	}
+	deleted := func(ref topology.Ref) bool { return p.Change(ref).Effect == Delete && kept[ref] == "" }
+	for _, c := range p.Changes {
+		if c.Effect == Delete && c.Ref.Kind == topology.KindSecurityGroupRule && !slices.ContainsFunc(topology.Needs(c.Have), deleted) {
+			if rule := c.Have.(topology.SecurityGroupRule); !overrides.Manages(c.Ref) {
+				kept[c.Ref] = "it has the lifecycle override " + overrides.Of(c.Ref, "").String()
+			} else if p.ends && kept[rule.Group] != "" && len(rule.Tags) == 0 { // a teardown does not know who added it
+				kept[c.Ref] = "its security group is not deleted"
+			}
+		}
+		if why := kept[c.Ref]; why != "" && overrides.Of(c.Ref, "").Lifecycle != topology.Ignore {
+			p.Kept = append(p.Kept, Kept{c.Ref, why})
+		}
+	}
+	p.Changes = slices.DeleteFunc(p.Changes, func(c Change) bool { return kept[c.Ref] != "" })
+}
