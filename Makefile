@@ -323,6 +323,10 @@ MANIFESTS ?= 60
 kops-many: $(KOPS) $(RENDERER) ## Compare kops and Quorate on MANIFESTS (60) generated manifests, from SEED on
 	CI=true go test -count=1 -timeout 2h -v -run '^TestKopsAndQuorate' ./sim/kopstest -manifests $(MANIFESTS) $(if $(SEED),-seed $(SEED))
 
+.PHONY: kops-foreign
+kops-foreign: $(KOPS) $(RENDERER) ## Make over 60 foreign changes one by one, and compare what kops and Quorate keep (make test makes all at once)
+	CI=true go test -count=1 -timeout 1h -v -run '^TestKopsKeepsNothing' ./sim/kopstest -one-by-one
+
 .PHONY: kops-faults
 kops-faults: build $(KOPS) ## Give kops and Quorate the same ten faults, and compare how many nodes each replaces before it stops
 	$(E2E) -v -run '^TestKopsStops' ./cmd/quorate

@@ -46,7 +46,8 @@ func (p Policy) compare(have topology.Topology, instances []topology.Instance) P
 			p.remove(&plan, h)
 		}
 	}
-	plan.KeepOverridden(p.Lifecycles)
+	plan.keepDeletions(p.Lifecycles, p.unmanagedResources(have))
+	p.deleteWithParents(&plan, have)
 	p.listUnmanaged(&plan)
 	p.warnOfUnusedOverrides(&plan, have)
 	plan.disband(instances)
@@ -136,14 +137,11 @@ func (p Policy) remove(plan *Plan, have topology.Resource) {
 	c := Change{Ref: have.Ref(), Effect: Delete, Have: have, Reason: condition.Of(condition.NoLongerWanted)}
 	refusal, why := oneWay(have, p.want), p.keeps(p.want, have)
 	foreign, keep := p.unmanaged(Item{Ref: c.Ref})
-	parent := plan.deletedParent(have)
 	switch {
 	case topology.Owner(have) == topology.Shared:
 		return
 	case refusal.Code != "":
 		c.Effect, c.Reason = Forbid, refusal
-	case foreign && !parent.IsZero():
-		c.Reason = condition.Of(condition.UnmanagedDeletedWithParent, "resource", parent)
 	case keep:
 		return
 	case foreign:
@@ -153,16 +151,4 @@ func (p Policy) remove(plan *Plan, have topology.Resource) {
 		return
 	}
 	plan.Changes = append(plan.Changes, c)
-}
-
-// deletedParent returns a resource that the plan deletes and without which a setting cannot exist, or the zero Ref.
-func (p *Plan) deletedParent(r topology.Resource) topology.Ref {
-	if kind := r.Ref().Kind; settings[kind] || kind == topology.KindListener {
-		for _, need := range topology.Needs(r) {
-			if p.Change(need).Effect == Delete {
-				return need
-			}
-		}
-	}
-	return topology.Ref{}
 }

@@ -111,10 +111,23 @@ func namesAny(o topology.LifecycleOverride, t topology.Topology) bool {
 	return false
 }
 
-// KeepOverridden takes the deletions out of a plan that a lifecycle override forbids, and those of resources that the
-// remaining ones need. The rules of a security group that is deleted are deleted with it.
-func (p *Plan) KeepOverridden(overrides topology.LifecycleOverrides) {
+// KeepOverridden takes the deletions out of a teardown that lifecycle overrides forbid.
+func (p *Plan) KeepOverridden(overrides topology.LifecycleOverrides) { p.keepDeletions(overrides, nil) }
+
+// keepDeletions takes the deletions out of a plan that a lifecycle override forbids, and those of resources that an overridden
+// or unmanaged one uses. The rules of a security group that is deleted are deleted with it.
+func (p *Plan) keepDeletions(overrides topology.LifecycleOverrides, unmanaged []topology.Resource) {
 	kept := map[topology.Ref]string{}
+	keepNeeds := func(r topology.Resource) {
+		for _, need := range topology.Needs(r) {
+			if !isChild(r) && p.Change(need).Effect == Delete {
+				kept[need] = r.Ref().String() + " uses it, and is not deleted"
+			}
+		}
+	}
+	for _, r := range unmanaged {
+		keepNeeds(r)
+	}
 	// Resources come after what they need, so one round from the end decides everything.
 	for _, c := range slices.Backward(p.Changes) {
 		if c.Effect != Delete || c.Ref.Kind == topology.KindSecurityGroupRule {
@@ -123,10 +136,8 @@ func (p *Plan) KeepOverridden(overrides topology.LifecycleOverrides) {
 		if !overrides.Manages(c.Ref) {
 			kept[c.Ref] = "it has the lifecycle override " + overrides.Of(c.Ref, "").String()
 		}
-		for _, need := range topology.Needs(c.Have) {
-			if kept[c.Ref] != "" && p.Change(need).Effect == Delete {
-				kept[need] = c.Ref.String() + " uses it, and is not deleted"
-			}
+		if kept[c.Ref] != "" {
+			keepNeeds(c.Have)
 		}
 	}
 	deleted := func(ref topology.Ref) bool { return p.Change(ref).Effect == Delete && kept[ref] == "" }

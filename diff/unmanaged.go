@@ -2,12 +2,15 @@ package diff
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strconv"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -36,6 +39,7 @@ func (i Item) String() string {
 var additive = map[topology.Kind][]string{
 	topology.KindSubnet:           {"ipv6CIDR"},
 	topology.KindIAMRole:          {"inlinePolicies", "managedPolicies", "permissionsBoundary"},
+	topology.KindQueue:            {"policy"},
 	topology.KindTargetGroup:      {"tags"},
 	topology.KindClassicELB:       {"listeners"},
 	topology.KindAutoScalingGroup: {"targetGroups", "metrics", "capacityRebalance"},
@@ -61,8 +65,11 @@ func instanceRoles(cluster string) (names []string) {
 	return names
 }
 
-// keysOf names the entries of a list or of tags. Any other value is one entry without a name, unless it is zero.
+// keysOf names the entries of a list, of tags, or of a policy document. Any other value is one entry without a name, unless it is zero.
 func keysOf(field reflect.Value) (keys []string) {
+	if _, statements := parsePolicy(field); statements != nil {
+		field = reflect.ValueOf(statements)
+	}
 	switch tags, isTags := reflect.TypeAssert[topology.Tags](field); {
 	case isTags:
 		return slices.Sorted(maps.Keys(tags))
@@ -84,8 +91,18 @@ func keyOf(entry reflect.Value) string {
 		return entry.Name
 	case topology.ClassicListener:
 		return strconv.Itoa(entry.Port)
+	case map[string]any: // a statement
+		return fmt.Sprintf("%.4x", sha256.Sum256([]byte(text(entry))))
 	}
 	return entry.String()
+}
+
+// parsePolicy returns nil for a field that is no policy document.
+func parsePolicy(field reflect.Value) (document map[string]any, statements []any) {
+	if field.Kind() != reflect.String || json.Unmarshal([]byte(field.String()), &document) != nil || document == nil {
+		return nil, nil
+	}
+	return document, asList(document["Statement"])
 }
 
 // itemsOf lists a resource and its entries.
@@ -135,6 +152,12 @@ type Unmanaged struct {
 	Exposes string `json:"exposes,omitempty"`
 	// Remove is set if quorate.dev/remove-unmanaged lists the item.
 	Remove bool `json:"-"`
+}
+
+// IsDrift reports whether the item needs attention: a rule that exposes something, or a group whose nodes Quorate
+// will neither upgrade nor repair.
+func (u Unmanaged) IsDrift() bool {
+	return u.Exposes != "" || u.Field == "" && u.Ref.Kind == topology.KindAutoScalingGroup
 }
 
 // FindUnmanaged lists what AWS has, the manifests do not want, the inventory does not know, and kops would not remove.
@@ -189,6 +212,7 @@ func (p Policy) keepUnmanagedEntries(want, have topology.Resource) topology.Reso
 // mergeEntries returns want with those entries of have that are to be kept. A list gets the order of have, to compare equal.
 func mergeEntries(want, have reflect.Value, keep func(key string) bool) reflect.Value {
 	haveKeys := keysOf(have)
+	document, statements := parsePolicy(have)
 	switch tags, isTags := reflect.TypeAssert[topology.Tags](have); {
 	case !slices.ContainsFunc(haveKeys, keep):
 		return want
@@ -196,6 +220,10 @@ func mergeEntries(want, have reflect.Value, keep func(key string) bool) reflect.
 		tags = maps.Clone(tags)
 		maps.DeleteFunc(tags, func(key, _ string) bool { return !keep(key) })
 		return reflect.ValueOf(tags.With(want.Interface().(topology.Tags)))
+	case document != nil:
+		_, wanted := parsePolicy(want)
+		document["Statement"] = mergeEntries(reflect.ValueOf(wanted), reflect.ValueOf(statements), keep).Interface()
+		return reflect.ValueOf(text(document))
 	case have.Kind() != reflect.Slice:
 		return have
 	}
@@ -213,6 +241,31 @@ func mergeEntries(want, have reflect.Value, keep func(key string) bool) reflect.
 		}
 	}
 	return merged
+}
+
+// unmanagedResources are the whole resources that are kept.
+func (p Policy) unmanagedResources(have topology.Topology) (resources []topology.Resource) {
+	for _, u := range p.Unmanaged {
+		if r, _ := have.Get(u.Ref); u.Field == "" && !u.Remove {
+			resources = append(resources, r)
+		}
+	}
+	return resources
+}
+
+// isChild reports whether AWS keeps a resource only as a part of those that it refers to.
+func isChild(r topology.Resource) bool {
+	return r.Ref().Kind == topology.KindListener || settings[r.Ref().Kind]
+}
+
+// deleteWithParents plans the deletion of the unmanaged rules and listeners that cannot outlive what the plan deletes.
+func (p Policy) deleteWithParents(plan *Plan, have topology.Topology) {
+	for _, r := range p.unmanagedResources(have) {
+		needs := topology.Needs(r)
+		if i := slices.IndexFunc(needs, func(need topology.Ref) bool { return plan.Change(need).Effect == Delete }); i >= 0 && isChild(r) {
+			plan.Changes = append(plan.Changes, Change{Ref: r.Ref(), Effect: Delete, Have: r, Reason: condition.Of(condition.UnmanagedDeletedWithParent, "resource", needs[i])})
+		}
+	}
 }
 
 // listUnmanaged lists the items that the plan keeps, except those that a lifecycle override ignores.

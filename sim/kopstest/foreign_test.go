@@ -107,7 +107,8 @@ var foreignChanges = []foreignChange{
 	{"a volume with the cluster's tags", "ec2 CreateVolume AvailabilityZone=us-east-1a Size=7 TagSpecification.1.ResourceType=volume" + clusterTags + "data." + name, "ec2 DescribeVolumes", "data." + name, kept},
 	{"a launch template with the cluster's tags", "ec2 CreateLaunchTemplate LaunchTemplateName=ci." + name + " LaunchTemplateData.InstanceType=t3.small TagSpecification.1.ResourceType=launch-template" + clusterTags + "ci." + name, "ec2 DescribeLaunchTemplates", "ci." + name, kept},
 	{"a route", "ec2 CreateRoute RouteTableId=<route-table/" + name + "> DestinationCidrBlock=10.14.0.0/16 GatewayId=<internet-gateway/" + name + ">", "ec2 DescribeRouteTables", "10.14.0.0/16", kept},
-	{"another range of the VPC", "ec2 AssociateVpcCidrBlock VpcId=<vpc/" + name + "> CidrBlock=100.99.0.0/16", "ec2 DescribeVpcs Filter.1.Name=cidr-block-association.cidr-block Filter.1.Value.1=100.99.0.0/16", "100.99.0.0/16", kept},
+	{"another range of the VPC", "ec2 AssociateVpcCidrBlock VpcId=<vpc/" + name + "> CidrBlock=100.99.0.0/16", "ec2 DescribeVpcs Filter.1.Name=cidr-block-association.cidr-block Filter.1.Value.1=100.99.0.0/16", "100.99.0.0/16", removed},
+	{"an IPv6 range of a subnet", "ec2 AssociateSubnetCidrBlock SubnetId=<subnet/us-east-1a." + name + "> Ipv6CidrBlock=<ipv6/>", "ec2 DescribeSubnets", "<ipv6/>", kept},
 
 	ec2Tag("a tag on the VPC", "vpc/"+name, kept),
 	ec2Tag("a tag on a subnet", "subnet/us-east-1a."+name, kept),
@@ -164,7 +165,7 @@ var foreignChanges = []foreignChange{
 
 	{"a tag on the queue", `sqs TagQueue {"QueueUrl":"` + queueURL + `","Tags":{"cost-center":"shop"}}`, `sqs ListQueueTags {"QueueUrl":"` + queueURL + `"}`, "cost-center", kept},
 	{"another policy of the queue", `sqs SetQueueAttributes {"QueueUrl":"` + queueURL + `","Attributes":{"Policy":"{\"Version\":\"2012-10-17\",\"Statement\":[{\"Effect\":\"Allow\",\"Principal\":{\"Service\":\"sns.amazonaws.com\"},\"Action\":\"sqs:SendMessage\",\"Resource\":\"*\"}]}"}}`,
-		`sqs GetQueueAttributes {"QueueUrl":"` + queueURL + `","AttributeNames":["Policy"]}`, "sns.amazonaws.com", removed},
+		`sqs GetQueueAttributes {"QueueUrl":"` + queueURL + `","AttributeNames":["Policy"]}`, "sns.amazonaws.com", kept},
 	{"a target of an event rule", `events PutTargets {"Rule":"` + name + `-SpotInterruption","Targets":[{"Id":"pager","Arn":"arn:aws:sns:us-east-1:123456789012:pager"}]}`,
 		`events ListTargetsByRule {"Rule":"` + name + `-SpotInterruption"}`, "pager", kept},
 }
@@ -265,11 +266,15 @@ func call(t *testing.T, w *kopstest.World, line string) string {
 
 var resourceName = regexp.MustCompile(`<([a-z-]+)/([^<>]*)>`)
 
-// withIDs replaces each <TYPE/NAME> by the id of the resource of that type whose name begins so.
+// withIDs replaces each <TYPE/NAME> by the id of the resource of that type whose name begins so, and <ipv6/> by the first
+// subnet of the VPC's IPv6 range.
 func withIDs(t *testing.T, w *kopstest.World, text string) string {
 	t.Helper()
 	return resourceName.ReplaceAllStringFunc(text, func(found string) string {
 		parts := resourceName.FindStringSubmatch(found)
+		if parts[1] == "ipv6" {
+			return regexp.MustCompile(`([0-9a-f:]+)/56`).FindStringSubmatch(call(t, w, "ec2 DescribeVpcs"))[1] + "/64"
+		}
 		for _, item := range w.Region.Inventory() {
 			if item.Type == parts[1] && strings.HasPrefix(item.Name, parts[2]) {
 				return item.ID

@@ -111,10 +111,6 @@ var meddlings = []meddling{
 			n.revoke(mastersG, "security-group-rule/masters.ha.example.com-ingress-udp-1to65535-from-nodes.ha.example.com")
 		},
 		rulesOf(mastersG)},
-	{"the world may log in on control-plane nodes", "in place", "security-group-rule/masters.ha.example.com-ingress-tcp-22-from-0.0.0.0/0",
-		func(n *scenario) { n.allow(mastersG, 22, "0.0.0.0/0") }, rulesOf(mastersG)},
-	{"another port of the API is open", "in place", "security-group-rule/api-elb.ha.example.com-ingress-tcp-8443-from-0.0.0.0/0",
-		func(n *scenario) { n.allow("security-group/api-elb.ha.example.com", 8443, "0.0.0.0/0") }, rulesOf("security-group/api-elb.ha.example.com")},
 	{"the maximum of a group is raised", "in place", "autoscaling-group/nodes.ha.example.com max",
 		func(n *scenario) {
 			n.updateGroup(func(in *autoscaling.UpdateAutoScalingGroupInput) { in.MaxSize = aws.Int32(40) })
@@ -151,15 +147,15 @@ var meddlings = []meddling{
 		func(n *scenario) {
 			n.did(n.AutoScaling.PutLifecycleHook(n.Context(), &autoscaling.PutLifecycleHookInput{AutoScalingGroupName: aws.String(workers), LifecycleHookName: aws.String("nodes-NTHLifecycleHook"), LifecycleTransition: aws.String("autoscaling:EC2_INSTANCE_TERMINATING"), HeartbeatTimeout: aws.Int32(7200)}))
 		}, hooks},
-	{"a role may do everything", "in place", "iam-role/nodes.ha.example.com inlinePolicies[nodes.ha.example.com]",
+	{"a role may do everything", "destructive", "iam-role/nodes.ha.example.com inlinePolicies[nodes.ha.example.com]",
 		func(n *scenario) {
 			n.did(n.IAM.PutRolePolicy(n.Context(), &iam.PutRolePolicyInput{RoleName: aws.String(itsRole), PolicyName: aws.String(itsRole), PolicyDocument: aws.String(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}`)}))
 		}, rolePolicies},
-	{"a managed policy is attached to a role", "in place", "iam-role/nodes.ha.example.com managedPolicies",
+	{"a managed policy is attached to a role", "destructive", "iam-role/nodes.ha.example.com managedPolicies",
 		func(n *scenario) {
 			n.did(n.IAM.AttachRolePolicy(n.Context(), &iam.AttachRolePolicyInput{RoleName: aws.String(itsRole), PolicyArn: aws.String("arn:aws:iam::aws:policy/AdministratorAccess")}))
 		}, rolePolicies},
-	{"another principal may assume a role", "in place", "iam-role/nodes.ha.example.com trustPolicy",
+	{"another principal may assume a role", "destructive", "iam-role/nodes.ha.example.com trustPolicy",
 		func(n *scenario) {
 			n.did(n.IAM.UpdateAssumeRolePolicy(n.Context(), &iam.UpdateAssumeRolePolicyInput{RoleName: aws.String(itsRole), PolicyDocument: aws.String(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"*"},"Action":"sts:AssumeRole"}]}`)}))
 		},
@@ -182,10 +178,8 @@ var meddlings = []meddling{
 		}},
 	{"the queue forgets sooner", "in place", "queue/ha-example-com-nth retention",
 		func(n *scenario) { n.setQueue("MessageRetentionPeriod", "60") }, queueField},
-	{"the world may write into the queue", "in place", "queue/ha-example-com-nth policy",
-		func(n *scenario) {
-			n.setQueue("Policy", `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"sqs:*","Resource":"*"}]}`)
-		}, queueField},
+	{"the queue loses its policy", "in place", "queue/ha-example-com-nth policy",
+		func(n *scenario) { n.setQueue("Policy", "") }, queueField},
 	{"the load balancer asks control-plane nodes less often", "in place", targets + " healthInterval",
 		func(n *scenario) {
 			n.did(n.ELB.ModifyTargetGroup(n.Context(), &elb.ModifyTargetGroupInput{TargetGroupArn: aws.String(n.id(targets)), HealthCheckIntervalSeconds: aws.Int32(30)}))
@@ -250,25 +244,6 @@ var meddlings = []meddling{
 		func(n *scenario) { n.repin(workers, "launch-template/nodes.ha.example.com") }, machineTypes(workers)},
 	{"a control-plane node is made from something else", "quorum-affecting", "autoscaling-group/" + aMaster + " template",
 		func(n *scenario) { n.repin(aMaster, "launch-template/"+aMaster) }, machineTypes(aMaster)},
-	{"a subnet appears with the cluster's tags", "destructive", "subnet/strange.ha.example.com",
-		func(n *scenario) {
-			n.subnet(n.id("vpc/ha.example.com"), "us-east-1a", "172.20.250.0/24", ours("strange.ha.example.com"))
-		},
-		func(n *scenario) string {
-			out, err := n.EC2.DescribeSubnets(n.Context(), &ec2.DescribeSubnetsInput{})
-			n.must(err)
-			return fmt.Sprint(len(out.Subnets))
-		}},
-	{"a security group appears with the cluster's tags", "destructive", "security-group/strange.ha.example.com",
-		func(n *scenario) {
-			n.did(n.EC2.CreateSecurityGroup(n.Context(), &ec2.CreateSecurityGroupInput{GroupName: aws.String("strange.ha.example.com"), Description: aws.String("strange"), VpcId: aws.String(n.id("vpc/ha.example.com")),
-				TagSpecifications: tagging(ec2types.ResourceTypeSecurityGroup, ours("strange.ha.example.com"))}))
-		},
-		func(n *scenario) string {
-			out, err := n.EC2.DescribeSecurityGroups(n.Context(), &ec2.DescribeSecurityGroupsInput{})
-			n.must(err)
-			return fmt.Sprint(len(out.SecurityGroups))
-		}},
 }
 
 // did wants that a call of somebody's was taken.

@@ -25,8 +25,9 @@ type Finding struct {
 	Recurring bool
 	// Released reports that a user answered that it is to be put back, whatever is done with its class.
 	Released bool
-	// Exposes is set for an unmanaged rule, which is reported and never corrected: see [diff.Unmanaged].
-	Exposes string
+	// Unmanaged is set for what is reported and never corrected, and Exposes for a rule among that: see [diff.Unmanaged].
+	Unmanaged bool
+	Exposes   string
 	// Event is what made it; nil as long as that is not known.
 	Event *Event
 }
@@ -38,7 +39,7 @@ func (f Finding) key() string { return f.Ref.String() + " " + f.Path }
 func (f Finding) Blocked() bool { return f.Mode != desired.FixDrift }
 
 // AwaitsAnswer reports that quorate.dev/correct-drift would have the finding corrected.
-func (f Finding) AwaitsAnswer() bool { return f.Blocked() && f.Exposes == "" }
+func (f Finding) AwaitsAnswer() bool { return f.Blocked() && !f.Unmanaged }
 
 // missing is what a finding has that is a whole resource which is not there.
 const missing = "missing"
@@ -104,14 +105,14 @@ func Classify(plan diff.Plan, policy desired.DriftPolicy, history History, now t
 			f.Mode = desired.AskDrift // it goes with another one that is not made
 		}
 	}
-	report.addExposures(plan.Unmanaged, history, now)
+	report.addUnmanaged(plan.Unmanaged, history, now)
 	return plan, report
 }
 
-func (r *Report) addExposures(unmanaged []diff.Unmanaged, history History, now time.Time) {
+func (r *Report) addUnmanaged(unmanaged []diff.Unmanaged, history History, now time.Time) {
 	for _, u := range unmanaged {
-		if u.Exposes != "" {
-			f := Finding{Ref: u.Ref, Have: "there", Want: "gone", Risk: diff.RiskInPlace, Mode: desired.ReportDrift, Exposes: u.Exposes}
+		if u.IsDrift() {
+			f := Finding{Ref: u.Ref, Have: "there", Want: "gone", Risk: diff.RiskInPlace, Mode: desired.ReportDrift, Unmanaged: true, Exposes: u.Exposes}
 			f.Since, _ = history.about(f.key(), now)
 			r.Findings, r.Blocked = append(r.Findings, f), append(r.Blocked, diff.Change{Ref: u.Ref, Effect: diff.Delete})
 		}

@@ -52,6 +52,8 @@ func (r Report) Why(cluster string) condition.Condition {
 		return condition.Of(condition.DriftBlocked, "count", len(names), "since", since, "fields", fields, "answer", r.Answer())
 	case len(rules) > 0:
 		return condition.Of(condition.UnmanagedRuleExposes, "services", strings.Join(services, ", "), "rules", strings.Join(rules, ", "), "since", since)
+	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Unmanaged }):
+		return condition.Of(condition.UnmanagedGroup, "fields", fields, "since", since)
 	}
 	return condition.Of(condition.DriftCorrecting, "count", len(names), "since", since, "fields", fields)
 }
@@ -79,6 +81,9 @@ func (f Finding) name(cluster string) string {
 	ref := string(f.Ref.Kind) + "/" + strings.TrimSuffix(f.Ref.Name, "."+cluster)
 	if f.Exposes != "" {
 		return ref + " exposes " + f.Exposes
+	}
+	if f.Unmanaged {
+		return ref + " is unmanaged"
 	}
 	if f.Path == "" {
 		return ref + " is " + f.Have

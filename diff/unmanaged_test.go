@@ -1,0 +1,143 @@
+package diff_test
+
+import (
+	"net/netip"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+func topologyOf(t *testing.T, resources ...topology.Resource) topology.Topology {
+	t.Helper()
+	made, err := topology.New(resources...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return made
+}
+
+func ownedGroup(name string) topology.SecurityGroup {
+	return topology.SecurityGroup{Name: name + ".example.com", Ownership: topology.Owned}
+}
+
+func ingressRule(group topology.SecurityGroup, protocol string, from, to int, source string) topology.SecurityGroupRule {
+	r := topology.SecurityGroupRule{Group: group.Ref(), Direction: topology.Ingress, Protocol: protocol, FromPort: from, ToPort: to, Ownership: topology.Owned}
+	var err error
+	if r.CIDR, err = netip.ParsePrefix(source); err != nil {
+		r.Peer = topology.Given(source)
+	}
+	return r
+}
+
+func TestWhatAnUnmanagedRuleExposes(t *testing.T) {
+	masters, nodes := ownedGroup("masters"), ownedGroup("nodes")
+	ssh := ingressRule(nodes, "tcp", 22, 22, "10.0.0.0/8")
+	for _, c := range []struct {
+		rule topology.SecurityGroupRule
+		want string
+	}{
+		{ingressRule(nodes, "tcp", 22, 22, "0.0.0.0/0"), "SSH"},
+		{ingressRule(nodes, "tcp", 22, 22, "::/0"), "SSH"},
+		{ingressRule(nodes, "tcp", 22, 22, "sg-vpn"), "SSH"},
+		{ingressRule(nodes, "tcp", 0, 65535, "10.1.0.0/16"), ""}, // the manifests allow SSH from there
+		{ingressRule(nodes, "udp", 22, 22, "0.0.0.0/0"), ""},
+		{ingressRule(nodes, "tcp", 443, 443, "0.0.0.0/0"), ""},
+		{ingressRule(masters, "-1", -1, -1, "sg-of-a-service"), ""},
+		{ingressRule(masters, "-1", -1, -1, "10.1.0.0/16"), "SSH, the Kubernetes API, etcd"},
+		{ingressRule(masters, "tcp", 4000, 4001, "10.1.0.0/16"), "etcd"},
+	} {
+		found := diff.FindUnmanaged(topologyOf(t, masters, nodes, ssh), topologyOf(t, masters, nodes, ssh, c.rule), nil, []string{"exposed"})
+		if len(found) != 1 || found[0].Exposes != c.want || found[0].Remove != (c.want != "") {
+			t.Errorf("%s: got %+v, want that it exposes %q", c.rule.Ref(), found, c.want)
+		}
+	}
+}
+
+func TestOnlyWhatTheInventoryHasIsDeleted(t *testing.T) {
+	nodes, bastion, db := ownedGroup("nodes"), ownedGroup("bastion"), ownedGroup("db")
+	ours, theirs, orphan := ingressRule(nodes, "tcp", 1, 1, "10.0.0.0/8"), ingressRule(nodes, "tcp", 2, 2, "10.0.0.0/8"), ingressRule(bastion, "tcp", 3, 3, "10.0.0.0/8")
+	template := topology.LaunchTemplate{Name: "theirs", SecurityGroups: []topology.Ref{db.Ref()}, Ownership: topology.Owned}
+	want, have := topologyOf(t, nodes), topologyOf(t, nodes, bastion, db, ours, theirs, orphan, template)
+	inventory := diff.Inventory{}.With(topologyOf(t, nodes, bastion, db, ours), nil)
+
+	plan := diff.Policy{Unmanaged: diff.FindUnmanaged(want, have, inventory, nil)}.Between(want, have, nil)
+	got := map[topology.Ref]string{}
+	for _, c := range plan.Changes {
+		got[c.Ref] += c.Effect.String()
+	}
+	for _, u := range plan.Unmanaged {
+		got[u.Ref] += "unmanaged"
+	}
+	for _, k := range plan.Kept {
+		got[k.Ref] += "kept"
+	}
+	if d := cmp.Diff(map[topology.Ref]string{
+		bastion.Ref(): "delete", ours.Ref(): "delete", orphan.Ref(): "delete", theirs.Ref(): "unmanaged", template.Ref(): "unmanaged", db.Ref(): "kept",
+	}, got); d != "" {
+		t.Error(d)
+	}
+	if left := inventory.Existing(topologyOf(t, nodes, theirs)); !cmp.Equal(left, diff.Inventory{nodes.Ref().String()}) {
+		t.Errorf("after the deletions the inventory is %q", left)
+	}
+}
+
+func TestAClassicLoadBalancerKeepsAnUnmanagedListener(t *testing.T) {
+	api, theirs := topology.ClassicListener{Port: 443}, topology.ClassicListener{Port: 80}
+	want := topologyOf(t, topology.ClassicELB{Name: "api", Listeners: []topology.ClassicListener{api}, Ownership: topology.Owned})
+	have := topologyOf(t, topology.ClassicELB{Name: "api", Listeners: []topology.ClassicListener{theirs, api}, Ownership: topology.Owned})
+	if plan := (diff.Policy{Unmanaged: diff.FindUnmanaged(want, have, nil, nil)}).Between(want, have, nil); !plan.Empty() {
+		t.Errorf("got %+v", plan.Changes)
+	}
+}
+
+func TestCuttingAccessIsDestructive(t *testing.T) {
+	role := func(statements ...string) topology.Resource {
+		r := topology.IAMRole{Name: "nodes", Ownership: topology.Owned}
+		for i, s := range statements {
+			r.InlinePolicies = append(r.InlinePolicies, topology.InlinePolicy{Name: string(rune('a' + i)), Document: `{"Statement":[` + s + `]}`})
+		}
+		return r
+	}
+	group := func(targets ...topology.Ref) topology.Resource {
+		return topology.AutoScalingGroup{Name: "nodes", TargetGroups: targets, Ownership: topology.Owned}
+	}
+	const get, put = `{"Effect":"Allow","Action":"s3:GetObject","Resource":"*"}`, `{"Effect":"Allow","Action":"s3:PutObject","Resource":"*"}`
+	for name, c := range map[string]struct {
+		have, want topology.Resource
+		risk       diff.Risk
+	}{
+		"another statement":      {role(get), role(get + "," + put), diff.RiskInPlace},
+		"a wider action":         {role(get), role(`{"Effect":"Allow","Action":"s3:*","Resource":"*"}`), diff.RiskInPlace},
+		"a moved statement":      {role(get, put), role(put, get), diff.RiskInPlace},
+		"a removed policy":       {role(get, put), role(get), diff.RiskDestructive},
+		"a narrower resource":    {role(get), role(`{"Effect":"Allow","Action":"s3:GetObject","Resource":"arn:aws:s3:::a/*"}`), diff.RiskDestructive},
+		"a new condition":        {role(get), role(`{"Effect":"Allow","Action":"s3:GetObject","Resource":"*","Condition":{"Bool":{"aws:SecureTransport":"true"}}}`), diff.RiskDestructive},
+		"a denial":               {role(get), role(get, `{"Effect":"Deny","Action":"s3:*","Resource":"*"}`), diff.RiskDestructive},
+		"another target group":   {group(), group(topology.Given("arn")), diff.RiskInPlace},
+		"a removed target group": {group(topology.Given("arn")), group(), diff.RiskDestructive},
+	} {
+		if got := (diff.Policy{}).Between(topologyOf(t, c.want), topologyOf(t, c.have), nil).Risk(); got != c.risk {
+			t.Errorf("%s: the risk is %s, want %s", name, got, c.risk)
+		}
+	}
+}
+
+func TestLifecyclesOfAMissingRole(t *testing.T) {
+	role := topology.IAMRole{Name: "nodes", InlinePolicies: []topology.InlinePolicy{{Name: "nodes", Document: "{}"}}, Ownership: topology.Owned}
+	profile := topology.InstanceProfile{Name: "nodes", Role: role.Ref(), Ownership: topology.Owned}
+	plan := func(task string, l topology.Lifecycle) diff.Plan {
+		return diff.Policy{Lifecycles: topology.LifecycleOverrides{{Task: task, Lifecycle: l}}}.Between(topologyOf(t, role, profile), topologyOf(t), nil)
+	}
+	if p := plan("IAMRole", topology.ExistsAndWarnIfChanges); len(p.Warnings) != 1 || len(p.Changes) != 1 || p.Change(profile.Ref()).Effect != diff.Forbid {
+		t.Errorf("want a warning, and that the profile is refused; got %q, %+v", p.Warnings, p.Changes)
+	}
+	if p := plan("IAMRole", topology.ExistsAndValidates); p.Change(role.Ref()).Effect != diff.Forbid {
+		t.Errorf("want that the role is refused; got %+v", p.Changes)
+	}
+	if c := plan("IAMRolePolicy", topology.Ignore).Change(role.Ref()); c.Effect != diff.Create || c.Want.(topology.IAMRole).InlinePolicies != nil {
+		t.Errorf("want the role without policies; got %+v", c)
+	}
+}
