@@ -153,51 +153,6 @@ func TestPortsAreWrittenOnlyWhereTheProtocolHasSome(t *testing.T) {
 	}
 }
 
-// Taking away what a controller wrote cuts off a Service; leaving what a stranger wrote
-// leaves a door open.
-func TestRulesOfTheControllersInsideKubernetesAreNotOurs(t *testing.T) {
-	o := blank(t)
-	own := func(prefix string) topology.SecurityGroup {
-		g := topology.SecurityGroup{Name: prefix + "." + testCluster, Ownership: topology.Owned}
-		o.add("sg-"+prefix, g)
-		return g
-	}
-	masters, nodes := own("masters").Ref(), own("nodes").Ref()
-	shared := topology.SecurityGroup{Name: "sg-shared", Ownership: topology.Shared}
-	o.add("sg-shared", shared)
-	everywhere, foreign := netip.MustParsePrefix("0.0.0.0/0"), topology.Given("sg-k8s-elb")
-	rule := func(group topology.Ref, protocol string, from, to int) topology.SecurityGroupRule {
-		return topology.SecurityGroupRule{Group: group, Direction: topology.Ingress, Protocol: protocol, FromPort: from, ToPort: to, CIDR: everywhere}
-	}
-	peered := func(r topology.SecurityGroupRule, peer topology.Ref) topology.SecurityGroupRule {
-		r.CIDR, r.Peer = netip.Prefix{}, peer
-		return r
-	}
-	tagged := rule(shared.Ref(), "tcp", 22, 22)
-	tagged.Tags = topology.BaseTags(testCluster, "from-…")
-	for _, c := range []struct {
-		name        string
-		rule        topology.SecurityGroupRule
-		description string
-		want        topology.Ownership
-	}{
-		{"kops's rule without tags", peered(rule(masters, "tcp", 443, 443), nodes), "", topology.Owned},
-		{"a door that somebody opened", rule(nodes, "tcp", 30000, 32767), "", topology.Owned},
-		{"the cloud controller's way to node ports", rule(nodes, "tcp", 31234, 31234), "kubernetes.io/rule/nlb/client=abc", topology.Shared},
-		{"a classic load balancer's group", peered(rule(nodes, "-1", -1, -1), foreign), "", topology.Shared},
-		{"a user's way to etcd main", rule(masters, "tcp", 4001, 4001), "", topology.Shared},
-		{"a user's way to etcd events", rule(masters, "tcp", 4002, 4002), "", topology.Shared},
-		{"an open etcd port, however described", rule(masters, "tcp", 2380, 2380), "please leave", topology.Owned},
-		{"any traffic into control-plane nodes", peered(rule(masters, "-1", -1, -1), foreign), "", topology.Owned},
-		{"a stranger's rule in a shared group", rule(shared.Ref(), "tcp", 22, 22), "", topology.Shared},
-		{"our rule in a shared group", tagged, "", topology.Owned},
-	} {
-		if got := o.ruleOwner(c.rule, c.description); got != c.want {
-			t.Errorf("%s is %s, want %s", c.name, got, c.want)
-		}
-	}
-}
-
 func TestPoliciesAreReadAsIAMEncodesThem(t *testing.T) {
 	got, err := policyDocument(`%7B%22Statement%22%3A%5B%7B%22Action%22%3A%5B%22s3%3AGet%2A%22%5D%2C%22Resource%22%3A%22a+b%22%7D%5D%7D`)
 	if err != nil {

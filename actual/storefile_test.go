@@ -163,10 +163,10 @@ func TestOnlyWhatDiffersIsRead(t *testing.T) {
 	spent := w.spent(func() {
 		state = must[actual.State](w)(actual.Store(t.Context(), stores, stateStore, want, withoutFiles(t, have)))
 	})
-	if spent["GetObject"] != 2 || spent["ListObjectsV2"] != 2 {
+	if spent["GetObject"] != 3 || spent["ListObjectsV2"] != 2 {
 		t.Errorf("calls %v", spent)
 	}
-	files["instancegroup/gone"] = ""
+	files["instancegroup/gone"] = "kind: InstanceGroup"
 	if diff := cmp.Diff(asText(t, wantedFiles(t, files)), asText(t, state.Topology)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

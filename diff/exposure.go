@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A sensitivePorts is a range of TCP ports in the security groups whose names begin with one of the prefixes.
+// A sensitivePorts is a range of TCP ports in the security groups whose names begin with one of the prefixes; without any, in all.
 type sensitivePorts struct {
 	service  string
 	from, to int
@@ -16,12 +16,12 @@ type sensitivePorts struct {
 
 // sensitive has the numbers of kops's package wellknownports.
 var sensitive = []sensitivePorts{
-	{"SSH", 22, 22, []string{""}},
-	{"the Kubernetes API", 443, 443, []string{"masters.", "api-elb."}},
-	{"the Kubernetes API", 8443, 8443, []string{"masters.", "api-elb."}},
-	{"etcd", 2379, 2383, []string{"masters."}}, // peers
-	{"etcd", 3991, 3997, []string{"masters."}}, // etcd-manager and quarantined members
-	{"etcd", 4001, 4005, []string{"masters."}}, // clients
+	{"SSH", 22, 22, nil},
+	{"the Kubernetes API", 443, 443, []string{"masters", "api-elb"}},
+	{"the Kubernetes API", 8443, 8443, []string{"masters", "api-elb"}},
+	{"etcd", 2379, 2383, []string{"masters"}}, // peers
+	{"etcd", 3991, 3997, []string{"masters"}}, // etcd-manager and quarantined members
+	{"etcd", 4001, 4005, []string{"masters"}}, // clients
 }
 
 // exposure names the services that a resource opens to a source which the wanted rules do not allow, as in "SSH, etcd".
@@ -33,7 +33,7 @@ func exposure(r topology.Resource, want topology.Topology) string {
 	}
 	var services []string
 	for _, s := range sensitive {
-		if !slices.ContainsFunc(s.groups, func(prefix string) bool { return strings.HasPrefix(rule.Group.Name, prefix) }) {
+		if prefix, _, _ := strings.Cut(rule.Group.Name, "."); s.groups != nil && !slices.Contains(s.groups, prefix) {
 			continue
 		}
 		for port := s.from; port <= s.to; port++ {

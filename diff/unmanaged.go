@@ -34,7 +34,7 @@ func (i Item) String() string {
 }
 
 // additive lists the fields in which kops update cluster --yes leaves what others have added. In all other fields it
-// either removes that, or no table of this package looks for it. TestKopsKeepsNothingThatQuorateRemoves checks both against
+// either removes that, or this package does not compare it. TestKopsKeepsNothingThatQuorateRemoves checks both against
 // the real kops.
 var additive = map[topology.Kind][]string{
 	topology.KindSubnet:           {"ipv6CIDR"},

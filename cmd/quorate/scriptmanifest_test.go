@@ -20,7 +20,11 @@ import (
 func annotateCommand(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) >= 3, "annotate FILE OBJECT KEY=VALUE|KEY-…")
 	text := ts.ReadFile(args[0])
-	at := regexp.MustCompile(`(?m)^  name: ` + regexp.QuoteMeta(args[1]) + `\n((?:  annotations:\n(?:    .*\n)*)?)`).FindStringSubmatchIndex(text)
+	name, annotations := `  name: `+regexp.QuoteMeta(args[1])+`\n`, `  annotations:\n(?:    .*\n)*`
+	at := regexp.MustCompile(`(?m)^(` + annotations + `)(?:  .*\n)*?` + name).FindStringSubmatchIndex(text) // kops sorts keys
+	if at == nil {
+		at = regexp.MustCompile(`(?m)^` + name + `((?:` + annotations + `)?)`).FindStringSubmatchIndex(text)
+	}
 	if at == nil {
 		ts.Fatalf("%s has no object %s", args[0], args[1])
 	}

@@ -251,7 +251,6 @@ func TestOnlyWhatWasAppliedToItsEndCanDrift(t *testing.T) {
 
 // Who goes back by a commit to what was applied once finds the rest of what came between, and no drift.
 func TestWhatBeginsTakesBackWhatWasApplied(t *testing.T) {
-	groups := []topology.Ref{{Kind: topology.KindSecurityGroup, Name: "a"}, {Kind: topology.KindSecurityGroup, Name: "b"}}
 	for _, c := range []struct {
 		marks         map[topology.Ref]topology.Tags
 		before, after string
@@ -261,9 +260,9 @@ func TestWhatBeginsTakesBackWhatWasApplied(t *testing.T) {
 		{marked("begun j", "begun j"), "begun k", "done k"},
 		{marked("begun k", "begun k"), "", "done k"},
 		{marked("done k", "done k"), "begun k", ""},
-		{marked("done k"), "begun k", "done k"},
+		{marked("done k", ""), "begun k", "done k"},
 	} {
-		if before, after := Before(c.marks, "k"), After(c.marks, groups, "k"); before != c.before || after != c.after {
+		if before, after := Before(c.marks, "k"), After(c.marks, "k"); before != c.before || after != c.after {
 			t.Errorf("%v: %q and %q", c.marks, before, after)
 		}
 	}
