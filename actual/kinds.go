@@ -38,7 +38,7 @@ var rows = map[topology.Kind]row{
 	topology.KindRouteTable:        {"route tables", calls{observeRouteTables}, convertRouteTables, false},
 	topology.KindSecurityGroup:     {"security groups", calls{observeSecurityGroups}, convertSecurityGroups, true},
 	topology.KindSecurityGroupRule: {"security group rules", calls{nil, observeSecurityGroupRules}, convertSecurityGroupRules, false},
-	topology.KindOIDCProvider:      {"OIDC providers", calls{observeOIDCProviders, observeOIDCProviderDetails}, convertOIDCProviders, false},
+	topology.KindOIDCProvider:      {"OIDC providers", unlessDenied(topology.KindOIDCProvider, observeOIDCProviders, observeOIDCProviderDetails), convertOIDCProviders, false},
 	topology.KindIAMRole:           {"IAM roles", unlessDenied(topology.KindIAMRole, observeIAMRoles, observePolicyNames, observeInlinePolicies), convertIAMRoles, false},
 	topology.KindInstanceProfile:   {"instance profiles", unlessDenied(topology.KindInstanceProfile, observeInstanceProfiles, observeProfilesOfRoles), convertInstanceProfiles, true},
 	topology.KindKeyPair:           {"key pairs", calls{observeKeyPairs}, convertKeyPairs, true},

@@ -28,6 +28,9 @@ func unlessDenied(kind topology.Kind, all ...func(context.Context, *observation)
 }
 
 func (o *observation) mayBeUnreadable(kind topology.Kind) bool {
+	if kind == topology.KindOIDCProvider { // roles need the ARN of a wanted one
+		return len(o.wanted(kind)) == 0 && o.mayBeUnreadable(topology.KindIAMRole)
+	}
 	return len(o.shared[kind]) == 0 && !slices.ContainsFunc(topology.TasksOf(kind), func(t topology.Task) bool {
 		lifecycle := o.scope.Lifecycles.Find(t.Name, "").Lifecycle
 		return lifecycle != topology.Ignore && lifecycle != topology.WarnIfInsufficientAccess

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
+	"strings"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 )
@@ -40,8 +41,13 @@ func (c Cluster) Problem(group, path, message string) Problem {
 	return source.Problem(Error, source.Find(cmp.Or(path, source.Quoted(message))), message)
 }
 
-// manifestDocument is JSON, which every reader of YAML reads.
+// manifestDocument is JSON, which every reader of YAML reads. It has none of Quorate's annotations, so that a change of
+// these alone does not run kops again.
 func manifestDocument(kind string, metadata kopsspec.Metadata, spec any) string {
+	metadata.Annotations = maps.Clone(metadata.Annotations)
+	if maps.DeleteFunc(metadata.Annotations, func(name, _ string) bool { return strings.HasPrefix(name, annotationPrefix) }); len(metadata.Annotations) == 0 {
+		metadata.Annotations = nil
+	}
 	return plainJSON(map[string]any{"apiVersion": "kops.k8s.io/v1alpha2", "kind": kind, "metadata": metadata, "spec": spec})
 }
 
