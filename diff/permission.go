@@ -28,7 +28,10 @@ func grantsOf(documents ...string) (grants []grant) {
 		var policy struct{ Statement any }
 		_ = json.Unmarshal([]byte(canonical(document, topology.CanonicalPolicy)), &policy)
 		for _, s := range asList(policy.Statement) {
-			statement, _ := s.(map[string]any)
+			statement, is := s.(map[string]any)
+			if !is {
+				continue
+			}
 			deny, actions, resources := statement["Effect"] == "Deny", asList(statement["Action"]), asList(statement["Resource"])
 			for _, key := range []string{"Sid", "Effect", "Action", "Resource"} {
 				delete(statement, key)

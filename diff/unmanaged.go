@@ -45,11 +45,13 @@ var additive = map[topology.Kind][]string{
 	topology.KindAutoScalingGroup: {"targetGroups", "metrics", "capacityRebalance"},
 }
 
-// kopsRemoves lists the exceptions to [additive]. kops owns two inline policies of a role by name. It also owns the list of
+// isExclusive lists the exceptions to [additive]. kops owns two inline policies of a role by name. It also owns the list of
 // attached policies, except in a service account's role that asks for none.
-func kopsRemoves(want topology.Resource, i Item) bool {
+func isExclusive(want topology.Resource, i Item) bool {
 	role, _ := want.(topology.IAMRole)
 	switch i.Field {
+	case "capacityRebalance":
+		return controlPlane(want) // AWS would replace etcd members without the quorum gate
 	case "inlinePolicies":
 		return i.Key == role.Name || i.Key == "additional."+role.Name
 	case "managedPolicies":
@@ -169,7 +171,7 @@ func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []s
 		var foreign []Item
 		if wanted && topology.Owner(w) == topology.Owned {
 			ours := itemsOf(w)
-			foreign = slices.DeleteFunc(itemsOf(h), func(i Item) bool { return slices.Contains(ours, i) || kopsRemoves(w, i) })
+			foreign = slices.DeleteFunc(itemsOf(h), func(i Item) bool { return slices.Contains(ours, i) || isExclusive(w, i) })
 		} else if !wanted && topology.Owner(h) == topology.Owned && cmp.Or(rows[ref.Kind].keep, recordKept(h)) == "" {
 			foreign = []Item{{Ref: ref}}
 		}

@@ -110,6 +110,7 @@ func TestCuttingAccessIsDestructive(t *testing.T) {
 		risk       diff.Risk
 	}{
 		"another statement":      {role(get), role(get + "," + put), diff.RiskInPlace},
+		"another policy":         {role(get), role(get, put), diff.RiskInPlace},
 		"a wider action":         {role(get), role(`{"Effect":"Allow","Action":"s3:*","Resource":"*"}`), diff.RiskInPlace},
 		"a moved statement":      {role(get, put), role(put, get), diff.RiskInPlace},
 		"a removed policy":       {role(get, put), role(get), diff.RiskDestructive},

@@ -143,7 +143,7 @@ func TestWhatIsAskedOrReportedIsLeftAsItIsUntilACommit(t *testing.T) {
 // The answer to drift is a commit, of which a person may be asked to approve like of any other: it names what
 // is put back, by the number of the status.
 func TestAnAnswerPutsBackWhatItNamesAndNothingElse(t *testing.T) {
-	for _, name := range []string{"the world may log in on control-plane nodes", "workers are made from something else", "a subnet appears with the cluster's tags"} {
+	for _, name := range []string{"the maximum of a group is raised", "workers are made from something else", "a managed policy is attached to a role"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m := meddlings[slices.IndexFunc(meddlings, func(m meddling) bool { return m.name == name })]
