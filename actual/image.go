@@ -65,12 +65,45 @@ func (o *observation) image(ctx context.Context, name string) (*ec2types.Image, 
 		id = aws.ToString(out.Parameter.Value)
 	}
 	question := imageQuestion(id)
-	question.IncludeDeprecated = aws.Bool(true) // a running cluster may well use one
-	out, err := o.clients.EC2.DescribeImages(ctx, &question)
+	images, err := awsapi.Images(ctx, o.clients.EC2, &question)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return newest(out.Images), nil
+	return newest(images), nil
+}
+
+// An AMI is what AWS says of one image id.
+type AMI struct {
+	// Exists is false for an image that is deregistered, disabled, or no longer shared with the account.
+	Exists bool
+	// Name is the one that its owner gave it.
+	Name string
+	// Image is how the topology writes the AMI where the launch template's own entry of [Scope.Spelled] means another.
+	Image string
+}
+
+func (o *observation) amis() map[string]AMI {
+	ids := append(o.templateImages(), slices.DeleteFunc(slices.Clone(o.scope.Images), func(name string) bool { return !strings.HasPrefix(name, "ami-") })...)
+	for _, image := range o.images.byName {
+		ids = append(ids, aws.ToString(image.ImageId))
+	}
+	amis := map[string]AMI{}
+	for _, id := range ids {
+		image := o.images.withID(id)
+		amis[id] = AMI{Exists: image.ImageId != nil, Name: aws.ToString(image.Name), Image: o.imageName("", id)}
+	}
+	return amis
+}
+
+func (o *observation) templateAMIs() map[topology.Ref][]string {
+	amis := map[topology.Ref][]string{}
+	for version, v := range o.launchTemplates.versions {
+		if ref, owned := o.refs[version.template]; owned && v.LaunchTemplateData != nil {
+			amis[ref] = append(amis[ref], aws.ToString(v.LaunchTemplateData.ImageId))
+			slices.Sort(amis[ref])
+		}
+	}
+	return amis
 }
 
 func observeImages(ctx context.Context, o *observation) error {

@@ -66,6 +66,7 @@ var rows = map[topology.Kind]row{
 // cluster ends.
 var (
 	imageRow     = row{"images", calls{observeImages, nil, observeStrayImages}, convertImages, false}
+	typeRow      = row{"instance types", calls{observeInstanceTypes}, foundElsewhere, false}
 	zoneRow      = row{"hosted zones", calls{observeHostedZone}, convertHostedZone, false}
 	apiRow       = row{"the address of the API", calls{nil, nil, observeAPIAddresses}, foundElsewhere, false}
 	instanceRow  = row{"instances", calls{observeInstances}, convertInstances, false}
@@ -75,7 +76,7 @@ var (
 
 // inOrder lists the rows so that each finds what it refers to converted already.
 func inOrder() []row {
-	order := []row{imageRow, zoneRow}
+	order := []row{imageRow, typeRow, zoneRow}
 	for _, kind := range topology.Kinds() {
 		order = append(order, rows[kind])
 	}

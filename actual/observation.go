@@ -11,6 +11,7 @@ import (
 	iamtypes "github.com/aws/aws-sdk-go-v2/service/iam/types"
 	dnstypes "github.com/aws/aws-sdk-go-v2/service/route53/types"
 
+	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -24,6 +25,7 @@ type observation struct {
 	shared  map[topology.Kind][]string // ids by kind
 
 	images          imageAnswers
+	instanceTypes   map[string]instancetype.Type
 	dhcpOptions     []ec2types.DhcpOptions
 	vpcs            vpcAnswers
 	gateways        []ec2types.InternetGateway

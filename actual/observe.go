@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -34,6 +35,8 @@ type Scope struct {
 	Images []string
 	// Spelled is the entry of Images that each launch template uses.
 	Spelled map[topology.Ref]string
+	// InstanceTypes are the names of the types that AWS is to describe.
+	InstanceTypes []string
 	// WrittenIPv6 are the subnets whose IPv6 range the manifest writes out, and not by its
 	// place in the block of the VPC.
 	WrittenIPv6 []topology.Ref
@@ -78,6 +81,12 @@ type Facts struct {
 	Architectures map[string]string
 	// RootSizes are the GiB that the root device of each of these images takes at least.
 	RootSizes map[string]int
+	// AMIs has every id that was observed: those that [Scope.Images] resolve to or name, and those of launch templates.
+	AMIs map[string]AMI
+	// TemplateAMIs lists, for each launch template, the AMIs of its newest version and of those that groups and instances use.
+	TemplateAMIs map[topology.Ref][]string
+	// InstanceTypes are those of [Scope.InstanceTypes] that the region has.
+	InstanceTypes map[string]instancetype.Type
 	// FreeAddresses counts the unused IPv4 addresses of each subnet found.
 	FreeAddresses map[topology.Ref]int
 	// NetworkLoadBalancers counts all of the region, not only the cluster's.
@@ -166,6 +175,7 @@ func (o *observation) state() (State, error) {
 func (o *observation) facts() Facts {
 	f := Facts{Architectures: map[string]string{}, RootSizes: map[string]int{}, FreeAddresses: map[topology.Ref]int{}, NetworkLoadBalancers: len(o.loadBalancers.found), API: o.apiEndpoint(), Marks: o.marks(), Desired: o.desiredCapacities()}
 	f.Unreadable = o.unreadableKinds()
+	f.AMIs, f.TemplateAMIs, f.InstanceTypes = o.amis(), o.templateAMIs(), o.instanceTypes
 	for name, image := range o.images.known() {
 		f.Architectures[name], f.RootSizes[name] = string(image.Architecture), rootSize(image)
 	}

@@ -30,7 +30,7 @@ func (o *observation) templateContent(name string, v ec2types.LaunchTemplateVers
 		SecurityGroups:    o.refsOf(card.Groups),
 		AssociatePublicIP: aws.ToBool(card.AssociatePublicIpAddress),
 		IPv6Addresses:     int(aws.ToInt32(card.Ipv6AddressCount)),
-		BlockDevices:      blockDevices(data.BlockDeviceMappings, aws.ToString(image.RootDeviceName)),
+		BlockDevices:      blockDevices(data.BlockDeviceMappings, cmp.Or(aws.ToString(image.RootDeviceName), likelyRoot(data.BlockDeviceMappings))),
 		HTTPTokens:        string(cmp.Or(metadata.HttpTokens, ec2types.LaunchTemplateHttpTokensStateOptional)),
 		HTTPHopLimit:      int(cmp.Or(aws.ToInt32(metadata.HttpPutResponseHopLimit), 1)),
 		MetadataIPv6:      metadata.HttpProtocolIpv6 == ec2types.LaunchTemplateInstanceMetadataProtocolIpv6Enabled,
@@ -87,6 +87,17 @@ func profileName(p *ec2types.LaunchTemplateIamInstanceProfileSpecification) stri
 	}
 	arn := aws.ToString(p.Arn)
 	return cmp.Or(aws.ToString(p.Name), arn[strings.LastIndex(arn, "/")+1:])
+}
+
+// likelyRoot is the root device of a template whose image is deregistered. The template must not seem to change with
+// that. Manifests may not give these names to other volumes.
+func likelyRoot(mappings []ec2types.LaunchTemplateBlockDeviceMapping) string {
+	for _, m := range mappings {
+		if name := aws.ToString(m.DeviceName); slices.Contains([]string{"/dev/xvda", "/dev/sda", "/dev/sda1"}, name) {
+			return name
+		}
+	}
+	return ""
 }
 
 // blockDevices puts the root device first and the others in the order of their names.

@@ -117,6 +117,8 @@ type Input struct {
 	SaveCreated func(ctx context.Context, changes creation.Log) error
 	// Rolling is the pace of each group, and Approved is that of the last manifests that were allowed to proceed.
 	Rolling, Approved map[topology.Ref]topology.RollingUpdate
+	// Stopped says that these manifests, or the last that were allowed to proceed, have the cluster at zero.
+	Stopped bool
 	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun; see desired.Policy.
 	Digest string
 	Paused condition.Condition
@@ -151,6 +153,9 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 		return r.end(ctx)
 	}
 	a.keys.expect(in.Plan)
+	if r.isStopped() || r.in.Plan.Stops() {
+		return r.runStopped(ctx, in)
+	}
 	r.validate(ctx, true)
 	report := Report{Repairs: slices.Concat(r.liftHalts(ctx), r.reboot(ctx), r.repair(ctx))}
 	report.Halted, report.Superseded = r.control.Halted(), r.in.Digest != in.Digest
@@ -219,7 +224,7 @@ func (in Input) onlyBegun() Input {
 	}
 	in.Plan.Changes = slices.DeleteFunc(slices.Clone(in.Plan.Changes), func(c diff.Change) bool {
 		behind := func(s order.Step) bool { return s.Change.Ref == c.Ref && len(s.After) > 0 }
-		return c.Effect != diff.Roll || c.Has("min") || slices.ContainsFunc(in.Steps, behind)
+		return c.Effect != diff.Roll || c.Has("min") || c.Stops() || slices.ContainsFunc(in.Steps, behind)
 	})
 	for _, tags := range in.Marks {
 		in.Digest = cmp.Or(repair.HaltedFor(tags), in.Digest)
@@ -260,6 +265,8 @@ type run struct {
 	nodes     map[string]kube.Node
 	nodesErr  error
 	validator *validator
+	// stop is set by [run.runStopped].
+	stop *stop
 
 	// etcdChange checks once for all steps whether etcd may get new members or a new version.
 	etcdChange    sync.Once
@@ -277,6 +284,7 @@ func (a *Applier) begin(in Input) *run {
 	r.control = &controlplane.Run{
 		CheckPause: a.checkPause,
 		Validator:  r.validator,
+		CheckImage: r.checkImage,
 		Observer:   a.observer(a.etcd, a.nodes, in.Rolling, r.known),
 		Input: controlplane.Input{
 			Plan: in.Plan, Want: in.Want, Have: in.Have, Marks: in.Marks, Planned: in.Status, Digest: in.Digest, Paused: in.Paused,

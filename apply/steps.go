@@ -140,6 +140,9 @@ func (o *Outcome) settle(c diff.Change, err error) {
 func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) (err error) {
 	defer condition.Recover(&err)
 	c, row := s.Change, r.applier.rows[s.Change.Ref.Kind]
+	if group, ok := c.Have.(topology.AutoScalingGroup); ok && r.in.Plan.Change(c.Ref).Stops() {
+		return r.stop.stopGroup(ctx, group, out)
+	}
 	if err := r.mayBegin(ctx, c); err != nil {
 		return err
 	}

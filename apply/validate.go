@@ -91,7 +91,7 @@ func (r *run) observeWorkloads(ctx context.Context, in *validation.Input, record
 func (r *run) validationInput() validation.Input {
 	in := validation.Input{
 		Cluster: validation.Cluster{At: r.now(), Instances: r.in.Instances}, Old: map[string]bool{}, Digest: r.in.Digest,
-		Proceeds: r.proceeds(), Changes: !r.in.Plan.Empty(), Creates: !r.hasControlPlane(), Bake: r.in.Checks.Bake,
+		Proceeds: r.proceeds(), Changes: !r.in.Plan.Empty(), Creates: !r.hasControlPlane() || r.isStopped(), Bake: r.in.Checks.Bake,
 		WantedAddons: diff.AddonHashes(r.in.Want), StoredAddons: diff.AddonHashes(r.in.Have),
 	}
 	if in.Creates {

@@ -148,7 +148,7 @@ func (r *run) judgeWorkers(ctx context.Context, whole bool) iter.Seq[controlplan
 			facts, err := r.workerFacts(ctx, have, group, nodes, whole)
 			j := controlplane.NotJudged(group, err)
 			if err == nil {
-				j = controlplane.Judgement{Group: group, Facts: facts.Group, Advice: facts.Judge()}
+				j = r.control.RequireImage(ctx, controlplane.Judgement{Group: group, Facts: facts.Group, Advice: facts.Judge()})
 			}
 			if j.Advice.Verb == repair.End && r.in.Paused.Code != "" {
 				j.Advice.Verb, j.Advice.Reason = repair.Wait, j.Advice.Reason.Suffix("; but not while the cluster is paused").By(condition.Author)

@@ -83,6 +83,11 @@ func (r *run) mayReplaceWorker(ctx context.Context, group topology.Ref, w worker
 	if err := r.applier.checkPause.Allow(ctx, disruption.Start); err != nil || verb != pace.Replace {
 		return err
 	}
+	if wanted, _ := topology.Find[topology.AutoScalingGroup](r.in.Want, group); !w.Detached { // a detached one has its replacement
+		if wait, waits := errors.AsType[*condition.WaitError](r.control.RequireLaunchable(ctx, wanted)); waits {
+			return wait
+		}
+	}
 	return r.validator.RecordDrain(ctx, w.node)
 }
 

@@ -37,7 +37,11 @@ type Facts struct {
 	PlanFailure condition.Condition
 	// Unconfirmed is set for a first plan that waits for its confirmation in Git.
 	Unconfirmed condition.Condition
-	Control     Fact[Control]
+	// Stopped says that the control plane is at zero, as the manifests ask. Only the lease is asked about then.
+	Stopped bool
+	// Deregistered are the pinned images that no longer exist, and Notices are those of [reconcile.Planned.Notices].
+	Deregistered, Notices []condition.Condition
+	Control               Fact[Control]
 	// Holder says who holds the cluster's lease; empty if it is free.
 	Holder Fact[string]
 	Groups Fact[[]vitals.Group]

@@ -70,6 +70,10 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 	}
 	state := planned.State
 	f := Facts{Cluster: planned.Cluster, State: state, Plan: planned.Plan, Steps: planned.Steps, PlanFailure: planned.PlanFailure, Unconfirmed: planned.AwaitsConfirmation()}
+	f.Stopped, f.Deregistered, f.Notices = planned.Stopped(), planned.DeregisteredImages(), planned.Notices()
+	if f.Stopped {
+		without = slices.DeleteFunc(Checks(), func(name string) bool { return appliesWhenStopped(name) && !slices.Contains(without, name) })
+	}
 	var all gosync.WaitGroup
 	ask := func(question func(), checks ...string) {
 		if slices.ContainsFunc(checks, func(name string) bool { return !slices.Contains(without, name) }) {

@@ -42,7 +42,9 @@ type Report struct {
 	Region  string    `json:"region"`
 	At      time.Time `json:"at"`
 	// Healthy is true if nothing failed and nothing is unknown; warnings do not count.
-	Healthy  bool      `json:"healthy"`
+	Healthy bool `json:"healthy"`
+	// Stopped is true if the cluster is at zero, as its manifests ask. That is a healthy state.
+	Stopped  bool      `json:"stopped,omitempty"`
 	Findings []Finding `json:"findings"`
 	// Without are the checks that were left out on request.
 	Without []string `json:"without,omitempty"`
@@ -80,6 +82,8 @@ var checks = []check{
 	{"certificates", certificates},
 }
 
+func appliesWhenStopped(check string) bool { return check == "manifest" || check == "lease" }
+
 // Checks are the names of all checks, in the order of a report.
 func Checks() []string {
 	names := make([]string, len(checks))
@@ -92,12 +96,15 @@ func Checks() []string {
 // Judge turns facts into a report, leaving out the checks named. Every check that is not left out has at least
 // one finding.
 func Judge(f Facts, without ...string) Report {
-	r := Report{Cluster: f.Cluster.Name, Region: f.Cluster.Region, At: f.At, Without: without}
+	r := Report{Cluster: f.Cluster.Name, Region: f.Cluster.Region, At: f.At, Stopped: f.Stopped, Without: without}
 	for _, c := range checks {
 		if slices.Contains(without, c.name) {
 			continue
 		}
-		found := c.judge(f)
+		found := ok("not checked: the cluster is stopped")
+		if !f.Stopped || appliesWhenStopped(c.name) {
+			found = c.judge(f)
+		}
 		if len(found) == 0 { // a check that says nothing has not run
 			found = []Finding{{Severity: Unknown, Message: "nothing was found to check"}}
 		}

@@ -26,6 +26,9 @@ func manifest(f Facts) []Finding {
 	if f.PlanFailure.Code != "" {
 		found = append(found, warning("", f.PlanFailure.String(), "").of(f.PlanFailure))
 	}
+	for _, gone := range f.Deregistered {
+		found = append(found, warning("", gone.Cause(), "").of(gone))
+	}
 	for _, c := range f.Plan.Forbidden() {
 		if c.Reason.Code == condition.KopsVersionUnasked { // the manifests and the cluster are fine, and the plan is of another kops
 			return append(found, warning("", c.Reason.String(), "").of(c.Reason))

@@ -47,6 +47,9 @@ func (r Report) Sum(paint Painter) string {
 		}
 	}
 	verdict, severity := "healthy", OK
+	if r.Stopped {
+		verdict = "stopped"
+	}
 	if !r.Healthy {
 		verdict, severity = "not healthy", Failure
 	}

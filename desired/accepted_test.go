@@ -63,8 +63,8 @@ func TestAGroupWithoutImageGetsThatOfKopsForItsVersionAndArchitecture(t *testing
 				t.Errorf("got %s, want %s", got, tc.want)
 			}
 			// A newer default replaces no instance.
-			have := topology.LaunchTemplate{Name: "nodes.k.example.com", Image: "ami-1", Ownership: topology.Owned}
-			found := clusters[0].Found(topologyOf(t, have))
+			request := ImageRequest{Template: topology.LaunchTemplate{Name: "nodes.k.example.com"}.Ref()}
+			found := clusters[0].WithImages([]PinnedImage{{ImageRequest: request, AMI: "ami-1", Image: "ami-1"}})
 			if got := template(t, asked(t, found), "nodes.k.example.com").Image; got != "ami-1" || found.Digest != clusters[0].Digest {
 				t.Errorf("the group would change its image to %s", got)
 			}
@@ -139,13 +139,4 @@ func template(t *testing.T, c Cluster, name string) topology.LaunchTemplate {
 		t.Fatalf("there is no launch template %s", name)
 	}
 	return found
-}
-
-func topologyOf(t *testing.T, resources ...topology.Resource) topology.Topology {
-	t.Helper()
-	built, err := topology.New(resources...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return built
 }

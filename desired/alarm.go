@@ -90,7 +90,7 @@ func (m manifest) alarm(name, description string, minutes int) topology.Alarm {
 	topic := []string{m.Metadata.Annotations[annotationPrefix+alarmsTopic]}
 	return topology.Alarm{
 		Name: name, Description: description, Period: 60, Periods: minutes, Datapoints: minutes,
-		AlarmActions: topic, OKActions: topic, Enabled: true, Tags: topology.Tags(m.Spec.CloudLabels).With(topology.BaseTags(m.Name(), name)), Ownership: topology.Owned,
+		AlarmActions: topic, OKActions: topic, Enabled: !m.isStopped(), Tags: topology.Tags(m.Spec.CloudLabels).With(topology.BaseTags(m.Name(), name)), Ownership: topology.Owned,
 	}
 }
 

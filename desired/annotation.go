@@ -64,7 +64,9 @@ var (
 			"what is gone for good and may be made again: an etcd volume, or the VPC of a cluster that is to be built again. The status that refuses to make it names the id ([restoring](restoring.md))"},
 
 		allowDowntime: {isBool, "`true`, `false` (default)",
-			"whether the instance of the only control-plane node may be replaced: the API and etcd are down until its successor is ready. A cluster with several control-plane nodes never needs it"},
+			"whether the API and etcd may go down: to [stop the cluster](stopping.md), or to replace its only control-plane node. It changes nothing about the rollout of several control-plane nodes"},
+		refreshImage: {isSentence, "any new text: `\"CVE-2026-1234\"`", "the image names of all groups are resolved again, once ([images](images.md))"},
+		followImage:  {isBool, "`true`, `false` (default)", "whether a newer image is rolled out without a commit, within the windows and approvals of `quorate.yaml` ([images](images.md))"},
 		kopsVersion: {isKopsVersion, "a version: `1.36.2`",
 			"the cluster changes to that version of kops, for which there must be a `quorate-kops` ([adopting](adopting.md)); without it the cluster stays with the version that last wrote its state store"},
 		snapshotMaxAge: {isSnapshotAge, "a time from five minutes to 24 hours: `\"1h\"`",
@@ -82,6 +84,8 @@ var (
 		rollAt:          {isMoment, "as on the Cluster", "the same, for this group; the cluster's counts, too"},
 		maxInstanceAge:  {isAge, "as on the Cluster", "the same, for this group"},
 		readyWithin:     {isRecoveryTime, "as on the Cluster", "the same, for this group"},
+		refreshImage:    {isSentence, "as on the Cluster", "the same, for this group; the cluster's counts, too"},
+		followImage:     {isBool, "as on the Cluster", "the same, for this group"},
 		allowDowntime:   {isBool, "as on the Cluster", "the same, on the instance group of the only control-plane node"},
 	}
 )
@@ -91,6 +95,8 @@ type Policy struct {
 	// Deletion orders the end of the cluster: quorate.dev/deletion, whose value must be the
 	// cluster's name.
 	Deletion bool
+	// Stopped says that all control-plane groups are at zero, with quorate.dev/allow-downtime.
+	Stopped bool
 	// Prune removes what is the cluster's own and no longer wanted: quorate.dev/prune, true unless it
 	// is written "false".
 	Prune bool
@@ -127,6 +133,7 @@ func (m manifest) policy() Policy {
 	overrides, _ := ParseLifecycleOverrides(m.Metadata.Annotations[LifecycleAnnotation])
 	return Policy{
 		Deletion: deletion,
+		Stopped:  m.isStopped(),
 		Prune:    m.Metadata.Annotations[annotationPrefix+"prune"] != "false",
 		Paused:   strings.TrimSpace(m.Metadata.Annotations[annotationPrefix+"paused"]),
 

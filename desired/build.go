@@ -42,6 +42,8 @@ type Cluster struct {
 	Unanswered string
 	// SecretsDigest changes with the keysets and secrets in the state store. It is empty before the store was read.
 	SecretsDigest string
+	// FollowedImages lists the AMIs of the groups with quorate.dev/follow-image; see [Cluster.WithImages].
+	FollowedImages string
 	// KubernetesVersion is as the manifest writes it, or as [Cluster.At] was told.
 	KubernetesVersion string
 	// UpgradeSteps are the versions to go through on the way there, by the minor version that each is of.

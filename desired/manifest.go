@@ -20,6 +20,8 @@ type manifest struct {
 	keys    []kopsspec.SSHCredential
 	brought []kopsspec.Object
 	region  string
+	// images are by the name of the launch template; see [Cluster.WithImages].
+	images map[string]PinnedImage
 	// broken is set when a document could not be decoded whole: rules still run, but nothing is built.
 	broken bool
 }

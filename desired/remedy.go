@@ -1,12 +1,11 @@
 package desired
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/desired/instancetype"
-	"github.com/quorate/quorate/desired/kopsspec"
 )
 
 // Remedy says how to correct the field of an instance group at a YAML path that kops has refused, where kops itself
@@ -37,21 +36,10 @@ func (c Cluster) Remedy(group, path string) string {
 }
 
 func instanceTypeRemedy(names ...string) string {
-	known := func(yield func(string) bool) {
-		for t := range instancetype.All() {
-			if !yield(t.Name) {
-				return
-			}
-		}
-	}
 	for _, name := range names {
-		if _, ok := instancetype.Find(name); ok || name == "" {
-			continue
+		if _, ok := instancetype.Find(name); !ok && name != "" {
+			return cmp.Or(suggestType(name), "write an EC2 instance type such as m5.large")
 		}
-		if nearest, ok := kopsspec.Nearest(name, known); ok {
-			return fmt.Sprintf("did you mean %q?", nearest)
-		}
-		return "write an EC2 instance type such as m5.large, or update Quorate if the type is new"
 	}
 	return ""
 }

@@ -50,7 +50,7 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 		MaxAge:      cmp.Or(duration(g.Metadata.Annotations, maxInstanceAge), duration(m.Metadata.Annotations, maxInstanceAge)),
 		ReadyWithin: cmp.Or(duration(g.Metadata.Annotations, readyWithin), duration(m.Metadata.Annotations, readyWithin), topology.DefaultReadyWithin),
 
-		AllowDowntime:  g.Role() == kopsspec.ControlPlane && (m.Metadata.Annotations[annotationPrefix+allowDowntime] == "true" || g.Metadata.Annotations[annotationPrefix+allowDowntime] == "true"),
+		AllowDowntime:  m.allowsDowntime(g),
 		SnapshotMaxAge: m.snapshotMaxAge(g),
 		ParallelGroups: parallel,
 		IgnoreHealth:   splitList(m.Metadata.Annotations[annotationPrefix+ignoreHealth]),

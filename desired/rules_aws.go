@@ -238,7 +238,8 @@ func diskRule(m manifest, r *report) {
 }
 
 // deviceName is a name that EC2 takes for an additional disk (Amazon EC2 User Guide, "Device names for volumes").
-var deviceName = regexp.MustCompile(`^/dev/(sd[a-z]([1-9]|1[0-5])?|xvd[a-z][a-z]?|hd[a-z]([1-9]|1[0-5])?)$`)
+// The API reference of BlockDeviceMapping also has them without /dev/.
+var deviceName = regexp.MustCompile(`^(/dev/)?(sd[a-z]([1-9]|1[0-5])?|xvd[a-z][a-z]?|hd[a-z]([1-9]|1[0-5])?)$`)
 
 // rootDevices are the names that images give to the disk they boot from.
 var rootDevices = []string{"/dev/xvda", "/dev/sda", "/dev/sda1"}
@@ -247,13 +248,14 @@ func deviceRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		taken := slices.Clone(rootDevices)
 		for i, v := range g.Spec.Volumes {
+			device := "/dev/" + strings.TrimPrefix(v.Device, "/dev/")
 			switch path := item("spec.volumes", i) + ".device"; {
 			case !deviceName.MatchString(v.Device):
 				r.errorf(g.Source, path, "%q is no device that EC2 attaches a volume as; write one such as /dev/xvdd or /dev/sdf", v.Device)
-			case slices.Contains(taken, v.Device):
+			case slices.Contains(taken, device):
 				r.errorf(g.Source, path, "%s is another disk of the instance, or the one that it boots from; choose another device", v.Device)
 			}
-			taken = append(taken, v.Device)
+			taken = append(taken, device)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func etcdMainRule(m manifest, r *report) {
 func etcdCountRule(m manifest, r *report) {
 	for i, e := range m.Spec.EtcdClusters {
 		if n := len(e.Members); n > maxEtcdMembers {
-			r.errorf(m.Source, etcdPath(i, "etcdMembers"), "etcd cluster %s has %d members, and more than %d only make it slower; use 3 or 5", e.Name, n, maxEtcdMembers)
+			r.warnf(m.Source, etcdPath(i, "etcdMembers"), "etcd cluster %s has %d members, and more than %d only make it slower; use 3 or 5", e.Name, n, maxEtcdMembers)
 		}
 	}
 }
@@ -43,8 +43,8 @@ func etcdCountRule(m manifest, r *report) {
 func etcdMemberRule(m manifest, r *report) {
 	for i, e := range m.Spec.EtcdClusters {
 		for j, member := range e.Members {
-			if !dnsLabel.MatchString(member.Name) {
-				r.errorf(m.Source, memberPath(i, j, "name"), "%q cannot be part of a DNS name; use lower-case letters, digits and dashes", member.Name)
+			if !groupNameSyntax.MatchString(member.Name) { // kops names members after groups and subnets, and they cannot be renamed
+				r.errorf(m.Source, memberPath(i, j, "name"), "%q cannot be part of a host name; use letters, digits and dashes", member.Name)
 			}
 			switch g := m.group(member.InstanceGroup); {
 			case member.InstanceGroup == "": // kops says so

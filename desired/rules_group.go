@@ -13,6 +13,8 @@ import (
 var groupRules = []rule{
 	{"groups have names of their own", groupNameRule},
 	{"a control-plane group is one instance in one zone", controlPlaneRule},
+	{"a cluster stops as a whole", stopRule},
+	{"instance types are known", machineTypeRule},
 	{"AWS does not end control-plane nodes", endRule},
 	{"a group has an image", imageRule},
 	{"groups of Karpenter have one", karpenterRule},
@@ -45,7 +47,11 @@ func groupNameRule(m manifest, r *report) {
 // controlPlaneRule: a member's volume exists once and in one zone, so that its instance does too.
 func controlPlaneRule(m manifest, r *report) {
 	for _, g := range m.controlPlane() {
-		if low, high := number(g.Spec.MinSize, 1), number(g.Spec.MaxSize, 1); low != 1 || high != 1 {
+		switch low, high := number(g.Spec.MinSize, 1), number(g.Spec.MaxSize, 1); {
+		case m.isStopped():
+		case isAtZero(g):
+			r.errorf(g.Source, "spec.maxSize", "control-plane group %s is at zero while others run, so etcd would lack its members; write minSize: 1 and maxSize: 1, or stop the whole cluster: all groups at zero, with %s", g.Name(), AllowDowntime)
+		case low != 1 || high != 1:
 			r.errorf(g.Source, "spec.maxSize", "control-plane group %s has size %d to %d and must be exactly one instance, because an etcd volume attaches to one; write minSize: 1 and maxSize: 1, and add groups for more control-plane nodes",
 				g.Name(), low, high)
 		}
@@ -75,17 +81,6 @@ func karpenterRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		if g.Karpenter() && g.Role() == kopsspec.Node && !m.Spec.Karpenter.Enabled { // kops refuses it for other roles
 			r.warnf(g.Source, "spec.manager", "Karpenter is off, so group %s gets no instances; write karpenter: {enabled: true} in the cluster", g.Name())
-		}
-	}
-}
-
-// imageRule says that the manifest names no image, and what follows from it.
-func imageRule(m manifest, r *report) {
-	for _, g := range m.groups {
-		if g.Spec.Image == "" && g.Karpenter() {
-			r.errorf(g.Source, "spec.image", "group %s names no image, so Karpenter would replace its nodes without a commit whenever kops's default changes; write the image down", g.Name())
-		} else if g.Spec.Image == "" {
-			r.warnf(g.Source, "spec.image", "group %s names no image, so its first instances get kops's default, which the plan names, and later ones the same; write it down to change it", g.Name())
 		}
 	}
 }

@@ -147,7 +147,7 @@ var cases = map[string][]ruleCase{
 		one(memberA, memberA+moreMembers(6), `spec.etcdClusters[0].etcdMembers: etcd cluster main has 9 members, and more than 7 only make it slower`),
 	},
 	"etcd members run on control-plane nodes": {
-		one(memberA, "    - name: A\n      instanceGroup: master-a\n", `spec.etcdClusters[0].etcdMembers[0].name: "A" cannot be part of a DNS name`),
+		one(memberA, "    - name: a/b\n      instanceGroup: master-a\n", `spec.etcdClusters[0].etcdMembers[0].name: "a/b" cannot be part of a host name`),
 		one(memberA, "    - name: a\n      instanceGroup: master-x\n", `spec.etcdClusters[0].etcdMembers[0].instanceGroup: there is no instance group "master-x"`),
 		one(memberA, "    - name: a\n      instanceGroup: nodes\n", `spec.etcdClusters[0].etcdMembers[0].instanceGroup: group nodes has the role Node`),
 	},
@@ -168,11 +168,18 @@ var cases = map[string][]ruleCase{
 		{[]edit{{"*k.example.com", strings.Repeat("k", 60) + "." + strings.Repeat("k", 40)}, {"  name: nodes\n", "  name: nodes-of-a-team-with-a-long-name\n"}},
 			`metadata.name: the launch template of group nodes-of-a-team-with-a-long-name would be named nodes-of-a-team-with-a-long-name.kkk`},
 	},
+	"a cluster stops as a whole": {
+		{controlPlaneAtZero, `spec.maxSize: set quorate.dev/allow-downtime: "true" on the Cluster to stop it`},
+		{controlPlaneAtZero, `spec.minSize: the control plane is at zero, and group nodes cannot run without it`},
+	},
+	"instance types are known": {
+		one("machineType: t3.medium\n  minSize: 3", "machineType: m5.lrage\n  minSize: 3", `spec.machineType: instance type "m5.lrage" is not in Quorate's list, so a plan asks AWS about it; did you mean "m5.large"?`),
+	},
 	"a control-plane group is one instance in one zone": {
 		one(masterA+"  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 1\n  maxSize: 1\n", masterA+"  minSize: 1\n  maxSize: 3\n",
 			`spec.maxSize: control-plane group master-a has size 1 to 3 and must be exactly one instance`),
 		one(masterA+"  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 1\n  maxSize: 1\n", masterA+"  minSize: 0\n  maxSize: 0\n",
-			`spec.maxSize: control-plane group master-a has size 0 to 0 and must be exactly one instance`),
+			`spec.maxSize: control-plane group master-a is at zero while others run`),
 		one("subnets: [a]", "subnets: [a, b]", `spec.subnets: control-plane group master-a has subnets in 2 zones and must be in exactly one`),
 		one("  subnets: [a]\n", "", `spec.subnets: control-plane group master-a has subnets in 0 zones`),
 	},
@@ -329,6 +336,8 @@ func apply(t *testing.T, manifest string, edits []edit) string {
 	}
 	return manifest
 }
+
+var controlPlaneAtZero = []edit{{"*minSize: 1\n  maxSize: 1\n", "minSize: 0\n  maxSize: 0\n"}}
 
 // TestEveryRuleFindsItsMistakes runs each rule alone on a manifest with a mistake. That the good manifest has
 // none is the business of the golden files.

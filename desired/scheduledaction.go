@@ -23,6 +23,9 @@ const scalingSchedule = "scaling-schedule"
 const maxScheduledActions = 125
 
 func (m manifest) scheduledActions() []topology.Resource {
+	if m.isStopped() {
+		return nil // a schedule would start workers without a control plane
+	}
 	var actions []topology.Resource
 	for _, g := range m.groups {
 		times, _ := parseSchedule(g.Metadata.Annotations[annotationPrefix+scalingSchedule])

@@ -26,6 +26,10 @@ type Settings struct {
 	BackupStores map[string]string `json:"backupStores,omitempty"`
 	// Paused is the value of quorate.dev/paused.
 	Paused string `json:"paused,omitempty"`
+	// Stopped is [Policy.Stopped].
+	Stopped bool `json:"stopped,omitempty"`
+	// Images are the pins by Auto Scaling group. They come from a plan, so [Cluster.Settings] has none.
+	Images map[topology.Ref]ImagePin `json:"images,omitempty"`
 	// Digest is that of the manifests, and Rolling the rolling update settings of each group.
 	Digest  string                                  `json:"digest,omitempty"`
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
@@ -39,7 +43,7 @@ func (c Cluster) Settings() Settings {
 	spec := c.manifest.Spec
 	s := Settings{
 		Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase, KeyStore: spec.KeyStore, SecretStore: spec.SecretStore,
-		KubernetesVersion: c.KubernetesVersion, API: c.API, BackupStores: map[string]string{}, Paused: c.Policy.Paused, Digest: c.Digest, Rolling: c.Rolling,
+		KubernetesVersion: c.KubernetesVersion, API: c.API, BackupStores: map[string]string{}, Paused: c.Policy.Paused, Stopped: c.Policy.Stopped, Digest: c.Digest, Rolling: c.Rolling,
 	}
 	if lb := c.manifest.apiBalancer(); lb != nil {
 		s.LoadBalancerClass, s.SSLCertificate = lb.Class, lb.SSLCertificate
@@ -54,7 +58,7 @@ func (c Cluster) Settings() Settings {
 func (s Settings) Cluster() Cluster {
 	c := Cluster{
 		Name: s.Name, Region: s.Region, ConfigBase: s.ConfigBase, KubernetesVersion: s.KubernetesVersion, API: s.API,
-		Policy: Policy{Paused: s.Paused}, Digest: s.Digest, Rolling: s.Rolling,
+		Policy: Policy{Paused: s.Paused, Stopped: s.Stopped}, Digest: s.Digest, Rolling: s.Rolling,
 	}
 	spec := &c.manifest.Spec
 	spec.KeyStore, spec.SecretStore = s.KeyStore, s.SecretStore

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"encoding/binary"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/topology"
@@ -23,7 +23,7 @@ func (c Cluster) Sketch(account string) rendering.Request {
 	r := rendering.Request{
 		Sketch: true, Manifests: c.Documents(), StateStore: c.StateStore(),
 		Account: rendering.Account{ID: account, Partition: m.partition(), Region: m.region},
-		Images:  map[string]rendering.Image{}, Profiles: map[string]string{},
+		Images:  map[string]rendering.Image{}, Profiles: map[string]string{}, InstanceTypes: m.placeholderTypes(),
 	}
 	for _, s := range m.Spec.Subnets {
 		r.Account.Zones = append(r.Account.Zones, s.Zone)
@@ -48,11 +48,9 @@ func (c Cluster) Sketch(account string) rendering.Request {
 		if g.Spec.Image == "" {
 			continue
 		}
-		image := rendering.Image{ID: g.Spec.Image, RootDevice: rendering.UsualDevice, Architecture: "x86_64"}
-		if t, known := instancetype.Find(g.Spec.MachineType); known && t.Runs("arm64") {
-			image.Architecture = "arm64"
+		if _, listed := listedType(g); listed || r.Images[g.Spec.Image].ID == "" {
+			r.Images[g.Spec.Image] = rendering.Image{ID: g.Spec.Image, RootDevice: rendering.UsualDevice, Architecture: architectureOf(g)}
 		}
-		r.Images[g.Spec.Image] = image
 	}
 	return r
 }
@@ -68,7 +66,7 @@ func (c Cluster) StateStore() string {
 
 // givenNetwork makes up the ranges that the manifest leaves to AWS.
 func (m manifest) givenNetwork() rendering.Network {
-	whole := cmp.Or(m.Spec.NetworkCIDR, unknownNetwork)
+	whole := cmp.Or(m.Spec.NetworkCIDR, m.placeholderNetwork())
 	network, free := rendering.Network{ID: m.Spec.NetworkID, CIDR: whole}, parts(whole)
 	for _, s := range m.Spec.Subnets {
 		if s.ID == "" {
@@ -83,6 +81,54 @@ func (m manifest) givenNetwork() rendering.Network {
 		network.Subnets = append(network.Subnets, rendering.Subnet{ID: s.ID, Zone: s.Zone, CIDR: s.CIDR})
 	}
 	return network
+}
+
+// largestVPC is the shortest prefix that AWS gives a range of a VPC.
+const largestVPC = 16
+
+// placeholderNetwork stands for the range of a VPC that is given by id. If every subnet has its range, it is the smallest
+// that holds them: the real one contains it, so what kops has against it is true of the real one, too.
+func (m manifest) placeholderNetwork() string {
+	var network netip.Prefix
+	needsRoom := false
+	for _, s := range m.Spec.Subnets {
+		subnet := parseRange(s.CIDR)
+		needsRoom = needsRoom || s.CIDR == ""
+		if !subnet.Addr().Is4() || slices.ContainsFunc(m.Spec.AdditionalNetworkCIDRs, func(text string) bool { return parseRange(text).Overlaps(subnet) }) {
+			continue
+		}
+		network = cmp.Or(network, subnet)
+		for network.Bits() > largestVPC && (network.Bits() > subnet.Bits() || !network.Contains(subnet.Addr())) {
+			network = netip.PrefixFrom(network.Addr(), network.Bits()-1).Masked()
+		}
+	}
+	switch {
+	case !network.IsValid():
+		return unknownNetwork
+	case needsRoom:
+		network = netip.PrefixFrom(network.Addr(), largestVPC)
+	}
+	return network.Masked().String()
+}
+
+var ipv4Range = regexp.MustCompile(`\b\d{1,3}(\.\d{1,3}){3}/\d{1,2}\b`)
+
+// HidePlaceholders replaces the address ranges that [Cluster.Sketch] makes up, and those that kops derives from them, in
+// a text that was rendered from a sketch.
+func (c Cluster) HidePlaceholders(text string) string {
+	m := c.manifest
+	if m.Spec.NetworkID == "" {
+		return text
+	}
+	network, written := m.givenNetwork(), ipv4Range.FindAllString(strings.Join(c.Documents(), "\n"), -1)
+	whole := parseRange(network.CIDR)
+	return ipv4Range.ReplaceAllStringFunc(text, func(found string) string {
+		derived := m.Spec.NetworkCIDR == "" && whole.Overlaps(parseRange(found)) && whole.Bits() <= parseRange(found).Bits()
+		if !slices.Contains(written, found) && (derived || slices.ContainsFunc(network.Subnets, func(s rendering.Subnet) bool { return s.CIDR == found })) {
+			return "(read from AWS)"
+		}
+		return found
+	})
 }
 
 // parts cuts an IPv4 range into 64 equal ones; one that is too small gives none.

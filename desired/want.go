@@ -34,11 +34,7 @@ func (m manifest) dress(r topology.Resource) topology.Resource {
 		}
 		return typed
 	case topology.LaunchTemplate:
-		for _, g := range m.groups {
-			if m.groupRef(g).Name == typed.Name {
-				typed.Image = cmp.Or(g.Spec.Image, typed.Image) // what is there stays, where the manifest names none: see [Cluster.Found]
-			}
-		}
+		typed.Image = cmp.Or(m.images[typed.Name].Image, typed.Image)
 		return typed
 	case topology.AutoScalingGroup:
 		for _, g := range m.groups {

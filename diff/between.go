@@ -19,14 +19,16 @@ func (p Policy) Between(want, have topology.Topology, instances []topology.Insta
 
 func (p Policy) compare(have topology.Topology, instances []topology.Instance) Plan {
 	var plan Plan
+	var overridden []topology.Ref
 	want := p.want
 	for ref, w := range want.All() {
 		h, found := have.Get(ref)
-		if !found && p.waits(w, have) {
+		if !found && p.waits(w, have) || found && p.isBlockedTemplate(ref) {
 			continue
 		}
 		w, managed := p.applyLifecycles(&plan, p.keepUnmanagedEntries(w, h), h)
 		if !managed {
+			overridden = append(overridden, ref)
 			continue
 		}
 		w = spread(p.hold(w, h), h, instances)
@@ -35,7 +37,9 @@ func (p Policy) compare(have topology.Topology, instances []topology.Instance) P
 		c.refuseSpotShare(instances)
 		c.refuseRename(want, have)
 		if differs && c.excuse(want, have) {
-			c.shrink(instances)
+			if !p.Stopped {
+				c.shrink(instances)
+			}
 			plan.noteKarpenter(c, instances)
 			plan.Changes = append(plan.Changes, c)
 		}
@@ -51,10 +55,14 @@ func (p Policy) compare(have topology.Topology, instances []topology.Instance) P
 	p.listUnmanaged(&plan)
 	p.warnOfUnusedOverrides(&plan, have)
 	plan.disband(instances)
+	if p.Stopped {
+		plan.planStop(want, have, instances, overridden)
+	}
 	plan.explainTakenBack(have)
 	plan.tellUserData(want, have)
 	slices.SortFunc(plan.Changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
 	plan.noteFollowers(have)
+	p.noteBlocked(&plan, have, instances)
 	p.noteDeferred(&plan, want, have)
 	p.noteLeftToOwner(&plan, want, instances)
 	for _, settings := range p.Rolling {
@@ -75,7 +83,7 @@ func (p Policy) changeOf(want, have topology.Resource, found bool, instances []t
 	}
 	c.Fields = rows[c.Ref.Kind].compare(want, have)
 	p.consent(c.Fields)
-	if group, ok := want.(topology.AutoScalingGroup); ok {
+	if group, ok := want.(topology.AutoScalingGroup); ok && !p.Stopped && !p.isFrozen(group) {
 		c.Old = p.outOfDate(group, instances)
 		if c.Old = append(c.Old, p.expired(c, instances)...); p.leavesToOwner(group, c.Old, instances) {
 			c.Old = nil

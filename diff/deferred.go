@@ -11,7 +11,7 @@ import (
 func (p Policy) hold(want, have topology.Resource) topology.Resource {
 	group, ok := want.(topology.AutoScalingGroup)
 	now, there := have.(topology.AutoScalingGroup)
-	if !ok || !there || p.Deferred[group.Ref()] == "" {
+	if !ok || !there || p.Deferred[group.Ref()] == "" && !p.isFrozen(group) {
 		return want
 	}
 	group.LaunchTemplate, group.Template = now.LaunchTemplate, now.Template

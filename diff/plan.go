@@ -31,6 +31,8 @@ type Plan struct {
 	ParallelGroups int
 	// LeftToOwner counts the outdated instances that stay because their groups have drainAndTerminate: false.
 	LeftToOwner int
+	// Blocked has a reason for each rollout that the manifests ask for and that cannot begin; see [Policy.Blocked].
+	Blocked []condition.Condition
 	// addonRolls follow once the addons are updated; see [Plan.WithAddonRolls].
 	addonRolls []Change
 	// Notes tell what is nothing to change now, and good to know.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -27,6 +28,11 @@ type Policy struct {
 	Unmanaged []Unmanaged
 	// Lifecycles say which resources are only compared, or ignored.
 	Lifecycles topology.LifecycleOverrides
+	// Blocked are the groups whose image is deregistered, each with the reason. They keep their launch template, and none of
+	// their instances is replaced.
+	Blocked map[topology.Ref]condition.Condition
+	// Stopped says that the manifests have the whole cluster at zero.
+	Stopped bool
 
 	want topology.Topology // of the plan that is being made
 	// markedByAddon says by instance id why an addon will mark its node; see predictAddonRolls.

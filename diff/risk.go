@@ -81,6 +81,9 @@ func (p Plan) Risks() map[Risk]int {
 	for _, c := range p.Changes {
 		counts[max(c.risk(running), p.scalesIn(c))]++
 	}
+	if p.Stops() { // every workload goes down, so a rule for any of the three highest risks applies
+		counts[RiskDestructive]++
+	}
 	for _, group := range p.relaxed {
 		if p.Change(group.Ref()).Effect != Roll {
 			counts[Change{Effect: Roll, Want: group}.risk(running)]++
@@ -154,7 +157,10 @@ func (f FieldChange) CutsAccess() bool {
 
 // risk of one change; running says that there is a control plane already.
 func (c Change) risk(running bool) Risk {
-	if c.MovesKarpenter() {
+	switch stops := c.Stops() && c.Effect != Delete; {
+	case stops && controlPlane(c.Have):
+		return RiskQuorum
+	case stops, c.MovesKarpenter():
 		return RiskRolling
 	}
 	if c.Effect != Forbid && slices.ContainsFunc(c.Fields, FieldChange.CutsAccess) {

@@ -21,7 +21,7 @@ func Gather(ctx context.Context, s checkup.Sources, c desired.Cluster) (f Facts,
 	if f.Plan.EndsCluster() || len(topology.ControlPlaneGroups(f.State.Topology)) == 0 {
 		f.Control = checkup.Fact[checkup.Control]{} // it goes, however it is, or is yet to come
 	}
-	if s.Kubernetes != nil {
+	if s.Kubernetes != nil && !f.Stopped {
 		f.Drains = drains(ctx, s.Kubernetes, f)
 	}
 	return f, nil

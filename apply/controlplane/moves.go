@@ -49,6 +49,9 @@ func (p *replacement) make(ctx context.Context, verb rollout.Verb) error {
 	case rollout.CheckAgain:
 		// Draining takes minutes, in which another instance may have failed.
 		p.facts.Sure = true
+		if err := p.RequireLaunchable(ctx, p.group); err != nil {
+			return err
+		}
 		return p.checkAgain(ctx)
 	case rollout.Terminate:
 		return p.terminate(ctx)

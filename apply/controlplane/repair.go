@@ -100,7 +100,7 @@ func (r *Run) judge(ctx context.Context, s Status, n Node) Judgement {
 	if err != nil {
 		return NotJudged(n.wanted, err)
 	}
-	j := Judgement{Group: n.wanted, Facts: facts.Group, Advice: facts.Judge()}
+	j := r.RequireImage(ctx, Judgement{Group: n.wanted, Facts: facts.Group, Advice: facts.Judge()})
 	if j.Advice.Verb != repair.End {
 		return j
 	}
@@ -115,6 +115,34 @@ func (r *Run) judge(ctx context.Context, s Status, n Node) Judgement {
 		j.Advice.Verb, j.Advice.Reason = repair.Wait, j.Advice.Reason.Suffix(", when the control-plane node that was just terminated has recovered")
 	}
 	return j
+}
+
+// RequireImage turns a repair or a rollback into a wait if the group could not launch the replacement.
+func (r *Run) RequireImage(ctx context.Context, j Judgement) Judgement {
+	version := map[repair.Verb]string{repair.End: j.Facts.Pinned, repair.Return: j.Facts.Pinned, repair.StepBack: j.Facts.Marks.Halt.Good}[j.Advice.Verb]
+	if version == "" || r.CheckImage == nil {
+		return j
+	}
+	if why := r.CheckImage(ctx, j.Group, version); why.Code != "" {
+		j.Advice.Verb, j.Advice.Reason = repair.Wait, why.Suffix(" (a repair waits for that: "+j.Advice.Reason.String()+")")
+	}
+	return j
+}
+
+// RequireLaunchable returns a [*condition.WaitError] if the image that the group launches now is deregistered. It is called
+// before a rollout terminates an instance, because the plan may rest on cached responses.
+func (r *Run) RequireLaunchable(ctx context.Context, group topology.AutoScalingGroup) error {
+	if r.CheckImage == nil {
+		return nil
+	}
+	live, err := r.Writer.Group(ctx, group.Name)
+	if err != nil {
+		return err
+	}
+	if why := r.CheckImage(ctx, group, live.Pinned); why.Code != "" {
+		return &condition.WaitError{Reason: why, Idle: true}
+	}
+	return nil
 }
 
 // Follow does the next thing about each group that needs it, and reports what an operator needs to know.

@@ -26,6 +26,8 @@ type Run struct {
 	CheckPause disruption.PauseCheck
 	// Validator compares nodes, pods and checks with the cluster before the rollout.
 	Validator Validator
+	// CheckImage returns a condition if a version of the group's launch template has a deregistered image.
+	CheckImage func(ctx context.Context, group topology.AutoScalingGroup, version string) condition.Condition
 
 	// seen is the control plane before the first step, and changed that something was done since.
 	seen    *Status

@@ -20,6 +20,9 @@ const (
 	WorkerBudget Issuer = "worker budget"
 	// Teardown deletes a cluster, or a resource that the manifests no longer have.
 	Teardown Issuer = "teardown"
+	// Stop takes all groups of a cluster to zero, as manifests with quorate.dev/allow-downtime ask. Besides Teardown, it
+	// is the only issuer that gives up the quorum of several members.
+	Stop Issuer = "stop"
 	// Recovery takes nothing from a running instance, and must work while the gate is closed: it rolls a group back to
 	// its previous template, or acts on an instance that EC2 reports as dead.
 	Recovery Issuer = "recovery"

@@ -56,6 +56,9 @@ func Steps(plan diff.Plan, now Status) []Step {
 	if plan.EndsCluster() {
 		return ending(changes)
 	}
+	if plan.Stops() {
+		return stopping(plan, changes)
+	}
 	in := sorted(changes)
 	steps := append(behind(in.detached, nil, ""), byNeed(in.surroundings, nil)...)
 	steps = append(steps, behind(in.etcd, steps, "after a crash, only the new templates tell that the control plane has yet to roll")...)

@@ -45,8 +45,15 @@ groups:
         annotations:
           summary: "{{ $value }} resources of {{ $labels.cluster }} have drifted ({{ $labels.class }})"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratedrift
+      - alert: QuorateImageDeregistered
+        expr: quorate_image_groups{state="deregistered"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} instance groups of {{ $labels.cluster }} cannot launch instances, because their image is deregistered"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quorateimagederegistered
       - alert: QuorateBackupOld
-        expr: time() - quorate_backup_timestamp_seconds > 2 * 3600
+        expr: time() - quorate_backup_timestamp_seconds > 2 * 3600 unless on (cluster) quorate_stopped == 1
         for: 30m
         labels: {severity: warning}
         annotations:

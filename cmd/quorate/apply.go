@@ -172,6 +172,8 @@ func (a *application) reconciles(ctx context.Context, session *sync.Session) (re
 			return result, explained(result.Err)
 		case result.Converged():
 			return result, nil
+		case result.BlockedByImage():
+			return result, errors.New(result.Reason())
 		case result.Hold.Code == condition.Paused && !result.InProgress():
 			return result, fmt.Errorf("stopped: %s", result.Hold)
 		case report.State() == apply.Failed && !result.InProgress(): // a refused plan still brings a roll to a safe point

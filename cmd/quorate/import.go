@@ -110,6 +110,13 @@ func (i importing) write(c *cobra.Command, cluster kopsstore.Cluster) error {
 	for _, f := range cluster.Files {
 		files = append(files, desired.File{Name: filepath.Join(dir, f.Name), Data: f.Data})
 	}
+	if desired.StopsWithoutConsent(files) {
+		if err := cluster.Annotate(desired.AllowDowntime, "true"); err != nil {
+			return err
+		}
+		files[0].Data = cluster.Files[0].Data
+		fmt.Fprintf(w, "the cluster is stopped, so its manifest gets %s\n", desired.AllowDowntime)
+	}
 	if err := i.writeFiles(dir, files); err != nil {
 		return err
 	}

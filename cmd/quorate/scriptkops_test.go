@@ -213,21 +213,39 @@ const (
 	writeLimit = 10 * time.Second
 )
 
-func write(ctx context.Context, manifest string) error {
-	cluster, _, err := (&selection{paths: []string{manifest}}).cluster(ctx, io.Discard)
-	if err != nil {
-		return err
+// etcdMain is the program: etcd MANIFEST put|get KEY
+//
+// put writes the key into the cluster's main etcd, with its name as the value. get prints the value.
+func etcdMain() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	cluster, _, err := (&selection{paths: os.Args[1:2]}).cluster(ctx, io.Discard)
+	leave(err)
+	etcd, err := dialEtcd(ctx, cluster)
+	leave(err)
+	defer etcd.Close()
+	if os.Args[2] == "put" {
+		leave(put(etcd, os.Args[3]))
+		return
 	}
+	found, err := etcd.Get(ctx, os.Args[3])
+	leave(err)
+	for _, kv := range found.Kvs {
+		fmt.Println(string(kv.Value))
+	}
+}
+
+func dialEtcd(ctx context.Context, cluster desired.Cluster) (*clientv3.Client, error) {
 	store, err := access.New(access.Config{}).Buckets(cluster).Open(ctx, cluster.ConfigBase)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	authority, err := kopskeys.Open(ctx, store, "", kopskeys.Etcd("main"))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	config := kopskeys.TLS(time.Now, authority)
-	etcd, err := clientv3.New(clientv3.Config{
+	return clientv3.New(clientv3.Config{
 		Endpoints: []string{"https://127.0.0.1"}, TLS: config, Logger: zap.NewNop(),
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			all, err := connect(ctx, cluster)
@@ -238,6 +256,14 @@ func write(ctx context.Context, manifest string) error {
 			return all[0], nil
 		})},
 	})
+}
+
+func write(ctx context.Context, manifest string) error {
+	cluster, _, err := (&selection{paths: []string{manifest}}).cluster(ctx, io.Discard)
+	if err != nil {
+		return err
+	}
+	etcd, err := dialEtcd(ctx, cluster)
 	if err != nil {
 		return err
 	}

@@ -87,8 +87,10 @@ type clusterStatus struct {
 	Etcd       []web.Etcd      `json:"etcd,omitempty"`
 	State      condition.State `json:"state"`
 	// Waiting are conditions, or a service's JSON of them: their sentences do not survive decoding.
-	Waiting any    `json:"waiting"`
-	Error   string `json:"error,omitempty"`
+	Waiting any `json:"waiting"`
+	// Notices keep nothing from happening: the cluster is stopped, or a newer image exists.
+	Notices []string `json:"notices,omitempty"`
+	Error   string   `json:"error,omitempty"`
 
 	why    condition.Condition
 	unseen bool
@@ -157,6 +159,9 @@ func (x *chosen) status(ctx context.Context, c desired.Cluster) clusterStatus {
 	waiting := explain.Of(facts).Waiting
 	s.Etcd, s.Waiting, s.unseen = web.EtcdOf(facts.Control.Value.Status.Quorum()), waiting, slices.ContainsFunc(waiting, condition.Condition.Unseen)
 	s.State, s.why = condition.Foremost(waiting)
+	for _, notice := range facts.Notices {
+		s.Notices = append(s.Notices, notice.String())
+	}
 	return s
 }
 
@@ -184,7 +189,7 @@ func printStatuses(w io.Writer, all []clusterStatus) error {
 			worst := slices.MinFunc(s.Etcd, func(a, b web.Etcd) int { return cmp.Compare(a.Healthy-a.Majority, b.Healthy-b.Majority) })
 			health = fmt.Sprintf("%d/%d", worst.Healthy, worst.Voters)
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%.7s\t%s\t%s\t%s\t%s\n", s.Cluster, s.Region, s.Kubernetes, cmp.Or(s.Commit, "-"), health, s.State, s.why.Who, brief(s.why))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%.7s\t%s\t%s\t%s\t%s\n", s.Cluster, s.Region, s.Kubernetes, cmp.Or(s.Commit, "-"), health, s.State, s.why.Who, cmp.Or(brief(s.why), printable.Line(strings.Join(s.Notices, "; "))))
 	}
 	return table.Flush()
 }
@@ -209,7 +214,7 @@ func (r remote) statuses(ctx context.Context, problems io.Writer) (all []cluster
 		for i, raw := range c.Waiting {
 			err = errors.Join(err, json.Unmarshal(raw, &waiting[i]))
 		}
-		s := clusterStatus{Cluster: c.Name, Region: c.Region, Kubernetes: c.Kubernetes, Commit: c.Commit.Hash, Etcd: c.Etcd, State: c.State, Waiting: append([]json.RawMessage{}, c.Waiting...)}
+		s := clusterStatus{Cluster: c.Name, Region: c.Region, Kubernetes: c.Kubernetes, Commit: c.Commit.Hash, Etcd: c.Etcd, State: c.State, Notices: c.Notices, Waiting: append([]json.RawMessage{}, c.Waiting...)}
 		s.unseen = c.State == condition.Unknown || slices.ContainsFunc(waiting, condition.Condition.Unseen)
 		if _, why := condition.Foremost(waiting); c.State != condition.Ready {
 			s.why = why.Worded(c.Text)

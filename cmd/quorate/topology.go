@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -47,12 +48,17 @@ kops update cluster --target terraform.`,
 				if err != nil {
 					return err
 				}
-				return writeJSON(c.OutOrStdout(), text)
+				return writeJSON(c.OutOrStdout(), json.RawMessage(cluster.HidePlaceholders(string(text))))
 			}
 			if cluster, err = bootfiles.Sketch(c.Context(), kops, cluster, account); err != nil {
 				return err
 			}
-			return printTopology(c.OutOrStdout(), output, cluster)
+			var text strings.Builder
+			if err := printTopology(&text, output, cluster); err != nil {
+				return err
+			}
+			_, err = io.WriteString(c.OutOrStdout(), cluster.HidePlaceholders(text.String()))
+			return err
 		},
 	}
 	chosen.flags(c)

@@ -102,8 +102,11 @@ func (c cloud) DefaultInstanceType(_ *kops.Cluster, ig *kops.InstanceGroup) (str
 	return family + "." + size, nil
 }
 
-func (cloud) DescribeInstanceType(name string) (*ec2types.InstanceTypeInfo, error) {
-	t, found := instancetype.Find(name)
+func (c cloud) DescribeInstanceType(name string) (*ec2types.InstanceTypeInfo, error) {
+	t, found := c.request.InstanceTypes[name]
+	if !found {
+		t, found = instancetype.Find(name)
+	}
 	if !found {
 		return nil, fmt.Errorf("instance type %q is not known", name)
 	}

@@ -33,6 +33,8 @@ import (
 // world is all that kops works with: the manifests, AWS and the state store as the request tells them.
 type world struct {
 	cluster *kops.Cluster
+	// config is the cluster as the state store keeps it: without the hosted zone that kops looks up at every run.
+	config  *kops.Cluster
 	groups  []*kops.InstanceGroup
 	objects kubemanifest.ObjectList // of other APIs, for the cluster itself
 	keys    []*kops.SSHCredential
@@ -68,9 +70,6 @@ func worldOf(ctx context.Context, request rendering.Request) (*world, error) {
 		w.cluster.Spec.ConfigStore.Base = strings.TrimSuffix(request.StateStore, "/") + "/" + w.cluster.Name
 	}
 	w.cloud = newCloud(request, w.cluster.Name)
-	if w.cluster.Spec.DNSZone == "" && w.cluster.PublishesDNSRecords() {
-		w.cluster.Spec.DNSZone = w.cloud.defaultZone(w.cluster)
-	}
 	w.store.region = cmp.Or(request.DiscoveryRegion, request.Account.Region)
 	fs, err := w.store.open(ctx, request.Account.Region)
 	if err != nil {
@@ -99,8 +98,7 @@ func worldOf(ctx context.Context, request rendering.Request) (*world, error) {
 		return nil, err
 	}
 	w.clientset = vfsclientset.NewVFSClientset(fs, base)
-	w.assign(fs)
-	w.rememberTimes()
+	w.complete(fs)
 	if err := w.storeObjects(); err != nil {
 		return nil, err
 	}
@@ -118,6 +116,24 @@ func (w *world) place(path string) string {
 	stores := w.cluster.Spec.ConfigStore
 	elsewhere := map[string]string{"pki": strings.TrimRight(stores.Keypairs, "/"), "secrets": strings.TrimRight(stores.Secrets, "/")}
 	return strings.TrimPrefix(topology.StoreURL(stores.Base, elsewhere, path), "s3://")
+}
+
+// complete adds to the cluster what kops would add, and decides what the state store keeps of that. A stored manifest
+// that equals the one in Git stays as it is, even if kops never wrote its assignments into it.
+func (w *world) complete(fs *vfs.VFSContext) {
+	old, stored := w.storedObject("config").(*kops.Cluster)
+	unchanged := stored && apiequality.Semantic.DeepEqual(old.Spec, w.cluster.Spec)
+	if !unchanged {
+		w.assign(fs)
+	}
+	w.rememberTimes()
+	w.config = w.cluster.DeepCopy()
+	if unchanged {
+		w.assign(fs)
+	}
+	if w.cluster.Spec.DNSZone == "" && w.cluster.PublishesDNSRecords() {
+		w.cluster.Spec.DNSZone = w.cloud.defaultZone(w.cluster)
+	}
 }
 
 // assign fills in what kops's commands decide once, and write down with the manifest: ranges, and what no proxy is asked for.
@@ -247,7 +263,7 @@ func (w *world) storedObject(path string) runtime.Object {
 
 // keepManifests adds the documents as kops's commands read them back from the store.
 func (c *collection) keepManifests() error {
-	if err := c.keep("config", c.cluster); err != nil {
+	if err := c.keep("config", c.config); err != nil {
 		return err
 	}
 	for _, g := range c.groups {

@@ -1,5 +1,7 @@
 package rendering
 
+import "github.com/quorate/quorate/desired/instancetype"
+
 // A Request is everything that the bytes depend on: two equal requests to one version of kops have the same
 // [Result]. It holds no private key and no credentials.
 type Request struct {
@@ -27,6 +29,8 @@ type Request struct {
 	LoadBalancer LoadBalancer     `json:"loadBalancer,omitzero"`
 	HostedZone   HostedZone       `json:"hostedZone,omitzero"`
 	Images       map[string]Image `json:"images,omitempty"` // by the names that the manifests use
+	// InstanceTypes describe, by name, the types that the manifests use and package instancetype lacks.
+	InstanceTypes map[string]instancetype.Type `json:"instanceTypes,omitempty"`
 	// Profiles are the roles in the instance profiles that the manifests give, by the profile's name.
 	Profiles    map[string]string `json:"profiles,omitempty"`
 	Environment map[string]string `json:"environment,omitempty"`

@@ -33,6 +33,7 @@ var permitUsers = map[string][]string{
 	"disruption.QuorumGate":   {"apply/controlplane/permit.go"},
 	"disruption.WorkerBudget": {"apply/permit.go"},
 	"disruption.Teardown":     {"apply/permit.go"},
+	"disruption.Stop":         {"apply/stop.go"},
 	"disruption.Recovery":     {"apply/controlplane/repair.go", "apply/early.go"},
 	"External":                {"internal/awsapi/clients.go", "internal/awsapi/permit.go"},
 }

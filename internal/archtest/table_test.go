@@ -21,9 +21,9 @@ var table = map[string]row{
 	"desired":              {[]string{"condition", "desired/instancetype", "desired/kopsspec", "desired/rendering", "topology"}, pureStage},
 	"desired/instancetype": {nil, "it is AWS's list of what it sells, and no opinion of ours"},
 	"desired/kopsspec":     {[]string{"internal/printable"}, "it is the manifest format and knows nothing of what we make of it"},
-	"desired/rendering":    {[]string{"topology"}, "it is the question to kops and its answer, which a program of another module shares"},
+	"desired/rendering":    {[]string{"desired/instancetype", "topology"}, "it is the question to kops and its answer, which a program of another module shares"},
 
-	"actual":         {[]string{"condition", "internal/awsapi", "internal/kopsstore", "topology"}, noSibling},
+	"actual":         {[]string{"condition", "desired/instancetype", "internal/awsapi", "internal/kopsstore", "topology"}, noSibling},
 	"actual/history": {[]string{"internal/awsapi"}, "it tells who did something, and knows neither kinds nor plans"},
 	"actual/vitals":  {[]string{"internal/awsapi", "topology"}, "it reads what no plan asks for, so no plan can come to depend on it"},
 
@@ -182,7 +182,7 @@ var table = map[string]row{
 	"sim/randomuser":          {nil, "it holds tests only, and these may import what they like"},
 	"sim/resizing":            {nil, "it holds tests only, and these may import what they like"},
 	"sim/realmachines":        {nil, "it holds tests only, and these may import what they like"},
-	"internal/instancetypes":  {[]string{"desired/instancetype", "internal/awsapi"}, "it asks AWS and writes down the answer"},
+	"internal/instancetypes":  {[]string{"actual", "desired/instancetype", "internal/awsapi"}, "it asks AWS and writes down the answer"},
 	"sim/kopsfiles":           {[]string{"sim/keyset"}, "it writes kops's formats by hand, for tests of those who read them"},
 	"sim/kopstest":            {[]string{"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/testprocess"}, "it is somebody else's kops and knows nothing of ours"},
 	"sim/doctest":             {nil, "it only knows Markdown"},

@@ -5,7 +5,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -17,10 +16,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/internal/awsapi"
 )
@@ -95,30 +94,8 @@ func sold(ctx context.Context, region string) (map[string]instancetype.Type, err
 	found := map[string]instancetype.Type{}
 	for _, info := range described {
 		if slices.ContainsFunc(offered, func(o types.InstanceTypeOffering) bool { return o.InstanceType == info.InstanceType }) {
-			found[string(info.InstanceType)] = convert(info)
+			found[string(info.InstanceType)] = actual.ConvertInstanceType(info)
 		}
 	}
 	return found, err
-}
-
-func convert(info types.InstanceTypeInfo) instancetype.Type {
-	t := instancetype.Type{
-		Name: string(info.InstanceType), BareMetal: aws.ToBool(info.BareMetal), Burstable: aws.ToBool(info.BurstablePerformanceSupported),
-		VCPUs:         int(aws.ToInt32(cmp.Or(info.VCpuInfo, &types.VCpuInfo{}).DefaultVCpus)),
-		MemoryMiB:     int(aws.ToInt64(cmp.Or(info.MemoryInfo, &types.MemoryInfo{}).SizeInMiB)),
-		Interfaces:    int(aws.ToInt32(cmp.Or(info.NetworkInfo, &types.NetworkInfo{}).MaximumNetworkInterfaces)),
-		AddressesEach: int(aws.ToInt32(cmp.Or(info.NetworkInfo, &types.NetworkInfo{}).Ipv4AddressesPerInterface)),
-	}
-	t.Nitro = info.Hypervisor == types.InstanceTypeHypervisorNitro || t.BareMetal
-	for _, a := range cmp.Or(info.ProcessorInfo, &types.ProcessorInfo{}).SupportedArchitectures {
-		t.Architectures = append(t.Architectures, string(a))
-	}
-	slices.Sort(t.Architectures)
-	for _, g := range cmp.Or(info.GpuInfo, &types.GpuInfo{}).Gpus {
-		t.GPUs += int(aws.ToInt32(g.Count))
-	}
-	for _, d := range cmp.Or(info.InstanceStorageInfo, &types.InstanceStorageInfo{}).Disks {
-		t.Disks += int(aws.ToInt32(d.Count))
-	}
-	return t
 }

@@ -90,7 +90,7 @@ func (c Cluster) Annotate(key, value string) error {
 	data := regexp.MustCompile(`(?m)^    `+regexp.QuoteMeta(key)+`:.*\n(?:     .*\n)*`).ReplaceAll(c.Files[0].Data, nil)
 	data, ok := addMetadata(data, "annotations", key, strconv.Quote(value))
 	if !ok {
-		return fmt.Errorf("the metadata of the stored Cluster is not in kops's layout; import without lifecycle overrides, and add the annotation %s yourself", key)
+		return fmt.Errorf("the metadata of the stored Cluster is not in kops's layout; write it again with kops edit cluster, or add the annotation %s there", key)
 	}
 	c.Files[0].Data = data
 	return nil

@@ -100,7 +100,7 @@ var observing = []grant{
 		autoscaling:DescribeScalingActivities autoscaling:DescribeScheduledActions autoscaling:DescribeWarmPool
 		cloudwatch:DescribeAlarms cloudwatch:ListTagsForResource
 		ec2:DescribeAccountAttributes ec2:DescribeAddresses ec2:DescribeAvailabilityZones ec2:DescribeDhcpOptions ec2:DescribeEgressOnlyInternetGateways ec2:DescribeImages
-		ec2:DescribeInstanceStatus ec2:DescribeInstanceTypeOfferings ec2:DescribeInstances ec2:DescribeInternetGateways ec2:DescribeKeyPairs
+		ec2:DescribeInstanceStatus ec2:DescribeInstanceTypeOfferings ec2:DescribeInstanceTypes ec2:DescribeInstances ec2:DescribeInternetGateways ec2:DescribeKeyPairs
 		ec2:DescribeLaunchTemplateVersions ec2:DescribeLaunchTemplates ec2:DescribeNatGateways ec2:DescribeNetworkInterfaces
 		ec2:DescribeRouteTables ec2:DescribeSecurityGroupRules ec2:DescribeSecurityGroups ec2:DescribeSnapshots ec2:DescribeSubnets
 		ec2:DescribeVolumes ec2:DescribeVpcAttribute ec2:DescribeVpcs

@@ -1,6 +1,7 @@
 package awssim
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"regexp"
@@ -72,7 +73,7 @@ func (w *world) image(id string) (image, error) {
 	if m == nil {
 		return image{}, refuse("InvalidAMIID.Malformed", "Invalid id: \"%s\"", id)
 	}
-	if strings.Trim(m[1], "0") == "" {
+	if strings.Trim(m[1], "0") == "" || slices.Contains(w.region.catalog.Deregistered, id) {
 		return image{}, refuse("InvalidAMIID.NotFound", "The image id '[%s]' does not exist", id)
 	}
 	if i, known := w.region.images[id]; known {
@@ -112,8 +113,8 @@ type describeImagesOutput struct {
 
 func (w *world) describeImages(in describeImagesInput) (describeImagesOutput, error) {
 	rows := map[string]image{}
-	for _, name := range namesAsked(in.Filters) {
-		if i, exists := namedImage(name); exists && ownedBy(i, in.Owners) {
+	for _, name := range w.namesAsked(in.Filters) {
+		if i, exists := w.publishedImage(name); exists && ownedBy(i, in.Owners) {
 			rows[i.ID] = i
 			w.region.rememberImage(i)
 		}
@@ -131,19 +132,39 @@ func (w *world) describeImages(in describeImagesInput) (describeImagesOutput, er
 
 // namesAsked are the well-known names and those of the name filter. Where a pattern matches none
 // of the well-known, the simulator has the one image of 2026-08-01 that it describes.
-func namesAsked(filters []filter) []string {
-	names := slices.Clone(wellKnown)
+func (w *world) namesAsked(filters []filter) []string {
+	names := w.released(wellKnown...)
 	for _, f := range filters {
 		if f.Name != "name" {
 			continue
 		}
 		for _, pattern := range f.Values {
-			if !slices.ContainsFunc(wellKnown, func(name string) bool { return like(pattern, name) }) {
-				names = append(names, strings.NewReplacer("*", "20260801", "?", "0").Replace(pattern))
+			if !strings.ContainsAny(pattern, "*?") {
+				names = append(names, pattern)
+			} else if !slices.ContainsFunc(wellKnown, func(name string) bool { return like(pattern, name) }) {
+				names = append(names, w.released(strings.NewReplacer("*", firstRelease, "?", "0").Replace(pattern))...)
 			}
 		}
 	}
 	return names
+}
+
+// firstRelease is the date in the names of the well-known images.
+const firstRelease = "20260801"
+
+// released returns the names as the publishers' newest release has them.
+func (w *world) released(names ...string) (newest []string) {
+	for _, name := range names {
+		if !w.region.catalog.Unpublished {
+			newest = append(newest, strings.ReplaceAll(name, firstRelease, cmp.Or(w.region.catalog.Release, firstRelease)))
+		}
+	}
+	return newest
+}
+
+func (w *world) publishedImage(name string) (image, bool) {
+	i, exists := namedImage(name)
+	return i, exists && !slices.Contains(w.region.catalog.Deregistered, i.ID)
 }
 
 // ownerAliases are the words DescribeImages takes for accounts.

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/quorate/quorate/desired/instancetype"
 )
 
 // instance is a virtual instance.
@@ -187,7 +185,7 @@ func (w *world) checkLaunch(i *instance) error {
 	if i.Image, err = w.image(d.ImageID); err != nil {
 		return err
 	}
-	t, exists := instancetype.Find(i.Type)
+	t, exists := w.instanceType(i.Type)
 	if !exists {
 		return refuse("InvalidParameterValue", "Invalid value '%s' for InstanceType.", i.Type)
 	}

@@ -10,10 +10,13 @@ import (
 )
 
 // allInstanceTypes lists the catalogue by name.
-func allInstanceTypes() map[string]instancetype.Type {
+func (w *world) allInstanceTypes() map[string]instancetype.Type {
 	all := map[string]instancetype.Type{}
 	for t := range instancetype.All() {
 		all[t.Name] = t
+	}
+	for name := range w.region.catalog.NewTypes {
+		all[name], _ = w.instanceType(name)
 	}
 	return all
 }
@@ -38,7 +41,7 @@ type describeInstanceTypesOutput struct {
 }
 
 func (w *world) describeInstanceTypes(in describeInstanceTypesInput) (describeInstanceTypesOutput, error) {
-	rows := allInstanceTypes()
+	rows := w.allInstanceTypes()
 	for _, name := range in.Types {
 		if _, exists := rows[name]; !exists {
 			return describeInstanceTypesOutput{}, refuse("InvalidInstanceType", "The following supplied instance types do not exist: [%s]", name)
@@ -169,7 +172,7 @@ func (w *world) describeOfferings(in describeOfferingsInput) (describeOfferingsO
 		return describeOfferingsOutput{}, refuse("InvalidParameterValue", "Value (%s) for parameter locationType is invalid.", in.LocationType)
 	}
 	rows := map[string]offering{}
-	for _, name := range slices.Sorted(maps.Keys(allInstanceTypes())) {
+	for _, name := range slices.Sorted(maps.Keys(w.allInstanceTypes())) {
 		for _, l := range locations {
 			if !w.region.unoffered[Offer{name, w.zoneOf(l)}] {
 				rows[fmt.Sprintf("%s %s", name, l)] = offering{name, in.LocationType, l}

@@ -35,7 +35,7 @@ func (w *world) getParameter(in getParameterInput) (getParameterOutput, error) {
 		if !strings.HasPrefix(in.Name, p.prefix) {
 			continue
 		}
-		for _, name := range wellKnown {
+		for _, name := range w.released(wellKnown...) {
 			i, _ := namedImage(name)
 			if strings.Contains(name, p.image) && i.Architecture == architectureOf(in.Name) {
 				w.region.rememberImage(i)

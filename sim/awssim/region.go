@@ -61,6 +61,7 @@ type Region struct {
 	images     map[string]image // those found by name so far
 	quotas     map[string]float64
 	unoffered  map[Offer]bool
+	catalog    Catalog
 	breakdowns breakdowns
 	principals map[string]string // ARNs by access key
 	calling    Call              // the one that runs

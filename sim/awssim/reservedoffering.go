@@ -36,7 +36,7 @@ func (w *world) describeReservedOfferings(in describeReservedOfferingsInput) (de
 	if in.InstanceType == "" {
 		return describeReservedOfferingsOutput{}, refuse("InvalidParameterValue", "the simulated region lists the offerings of one instance type only")
 	}
-	if _, exists := allInstanceTypes()[in.InstanceType]; !exists {
+	if _, exists := w.allInstanceTypes()[in.InstanceType]; !exists {
 		return describeReservedOfferingsOutput{}, refuse("InvalidParameterValue", "Invalid instance type: %s", in.InstanceType)
 	}
 	var list []reservedOffering

@@ -41,6 +41,8 @@ type Faults struct {
 	ALBAddresses   int             `json:"albAddresses"`
 	// Faults are those of nodes, pods and addons. Their JSON keys are at the same level as the others.
 	kopsnode.Faults
+	// Catalog has newer images and instance types, likewise.
+	awssim.Catalog
 
 	// BlockTransfers makes every transfer of etcd leadership time out.
 	BlockTransfers bool `json:"blockTransfers,omitempty"`
@@ -140,6 +142,7 @@ func (s *switchboard) set(f Faults) error {
 	}
 	s.now = f
 	s.nodes.SetFaults(f.Faults)
+	s.region.SetCatalog(f.Catalog)
 	s.region.SetIntercept(f.intercept)
 	var denied func(awssim.Call) bool
 	if len(f.Deny) > 0 {

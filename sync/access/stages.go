@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
@@ -35,6 +36,9 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		Now: p.cfg.Environment.Now, Store: p.ClusterStore,
 		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 			return actual.Observe(ctx, c.reader, scope)
+		},
+		StoredImage: func(ctx context.Context, cluster desired.Cluster, group string) (string, bool, error) {
+			return bootfiles.StoredImage(ctx, c.stores, cluster, group)
 		},
 		Preflight: func(ctx context.Context, in preflight.Input) (preflight.Findings, error) {
 			in.ReadOnly = p.cfg.ReadOnly

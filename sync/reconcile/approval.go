@@ -52,7 +52,7 @@ func (r Result) Outcome(c desired.Cluster, commit string) promotion.Outcome {
 
 // carriedOut reports that nothing is left to be changed, whether it works or not.
 func (r Result) carriedOut() bool {
-	return r.Err == nil && r.Planned.Plan.Empty() && r.Planned.Plan.UpgradeStep.Last() && !r.BlockedByRules()
+	return r.Err == nil && r.Planned.Plan.Empty() && len(r.Planned.Plan.Blocked) == 0 && r.Planned.Plan.UpgradeStep.Last() && !r.BlockedByRules()
 }
 
 // trouble says why a cluster cannot be taken for healthy after the reconcile, and whether that comes and goes by itself.
@@ -66,6 +66,10 @@ func (r Result) trouble() (why string, transient bool) {
 		return r.Hold.String(), false
 	case r.BlockedByRules() && r.Report.State() != apply.Failed:
 		return "it has drifted: " + r.Decision.Reason.String(), false
+	case r.BlockedByImage():
+		return r.Reason(), false
+	case r.Planned.Stopped():
+		return "it is stopped", false // it has not tried the change out for later environments
 	case r.Converged():
 		return r.Report.Health.Problem.Cause(), r.Report.Health.Transient
 	case r.Report.State() == apply.Done:

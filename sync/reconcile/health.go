@@ -58,7 +58,7 @@ func (p Planner) Inspect(ctx context.Context, c desired.Cluster) (Planned, error
 // observeControlPlane is the health of a cluster that is not changed. The report is empty if that is unknown.
 func (p Planner) observeControlPlane(ctx context.Context, planned Planned) apply.Report {
 	// Without a certificate no member answers, which an alert would report as lost quorum.
-	if len(topology.ControlPlaneGroups(planned.State.Topology)) == 0 || !p.CanProbeEtcd {
+	if len(topology.ControlPlaneGroups(planned.State.Topology)) == 0 || !p.CanProbeEtcd || planned.Stopped() {
 		return apply.Report{}
 	}
 	c := planned.Cluster

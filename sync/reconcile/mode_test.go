@@ -25,7 +25,7 @@ func TestAHeldRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 		"a forbidden change": {func(n *scenario) {
 			n.commits(strings.ReplaceAll(large, "172.20.", "172.21."), "another range")
 		}, ""},
-		"a manifest that kops refuses": {func(n *scenario) { n.commitsUnrendered(strings.ReplaceAll(large, "m5.large", "m5.lrage")) }, condition.ManifestRefused},
+		"a manifest that kops refuses": {func(n *scenario) { n.commitsUnrendered(strings.ReplaceAll(large, "m5.large", "m5large")) }, condition.ManifestRefused},
 		"an image that does not exist": {func(n *scenario) {
 			n.commits(regexp.MustCompile(`image: .*`).ReplaceAllString(large, "image: ami-00000000000000000"), "another image")
 		}, ""},

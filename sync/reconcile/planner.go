@@ -33,6 +33,8 @@ type Planner struct {
 	Observe Observe
 	// Kops is asked what the cluster is.
 	Kops Kops
+	// StoredImage is [bootfiles.StoredImage] for the cluster's state store.
+	StoredImage func(ctx context.Context, c desired.Cluster, instanceGroup string) (image string, found bool, err error)
 	// Prices tell what a plan costs; without any it is not said.
 	Prices prices.Table
 	// Preflight is asked before a plan with changes counts as applicable.
@@ -53,6 +55,8 @@ type Planner struct {
 	drift *drift.Tracker
 	// checked is set by the reconciler, too. Without it every plan gets a preflight and a rehearsal.
 	checked *planChecks
+	// imageWait, if the reconciler sets it, is why no group follows a newer image now.
+	imageWait condition.Condition
 }
 
 // Planned is one comparison with both its sides.
@@ -66,6 +70,8 @@ type Planned struct {
 	Status *controlplane.Status
 	// Drift tells what appeared since the manifests were applied; nil where drift is not tracked.
 	Drift *drift.Report
+	// Images has the AMI of each group with a launch template, in the order of the manifests.
+	Images []GroupImage
 	// Identity is where the cluster was seen.
 	Identity identity.Result
 	// FirstPlan is nil unless the cluster exists in AWS, and Quorate has never applied it.
@@ -92,6 +98,7 @@ type Planned struct {
 	orderedBy  order.Status                   // what the order of the steps goes by
 	compared   bool                           // kops took the manifests, so that State has the state store, too
 	incomplete bool                           // AWS did not show something at first, or Kubernetes did not answer, so no response is reused
+	imageWait  condition.Condition            // see [Planner]
 }
 
 // Plan observes AWS and plans. It makes describing calls and dry runs only. Manifests that kops refuses give a plan with
@@ -127,10 +134,13 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	if err != nil {
 		return Planned{}, err
 	}
-	c = c.Found(state.Topology)
+	c, images, err := p.pinImages(awsapi.WithConfiguration(ctx), c, &state, stored.accepted)
+	if err != nil {
+		return Planned{}, err
+	}
 	known := p.nodes(ctx, c, state.Instances)
 	state.Instances = known.versions(state.Instances)
-	planned, err := p.compare(awsapi.WithConfiguration(ctx), c, state, at, known.marked(), stored.accepted.Inventory)
+	planned, err := p.compare(awsapi.WithConfiguration(ctx), Planned{Cluster: c, State: state, At: at, Images: images, imageWait: p.imageWait}, known.marked(), stored.accepted.Inventory)
 	planned.incomplete = incomplete || known.err != nil
 	planned.Identity, planned.accepted, planned.Cluster.Policy.Paused = seen, stored.accepted, stored.paused(c.Policy.Paused)
 	if err != nil {
@@ -224,8 +234,8 @@ func gaps(c desired.Cluster, state actual.State) (n int) {
 }
 
 // compare plans the end of the cluster, or the next upgrade step, or all of the way.
-func (p Planner) compare(ctx context.Context, c desired.Cluster, state actual.State, at time.Time, marked map[string]bool, recorded diff.Inventory) (Planned, error) {
-	planned := Planned{Cluster: c, State: state, At: at}
+func (p Planner) compare(ctx context.Context, planned Planned, marked map[string]bool, recorded diff.Inventory) (Planned, error) {
+	c, state, at := planned.Cluster, planned.State, planned.At
 	overrides, warnings := lifecycles(c, state.Facts)
 	if c.Policy.Deletion {
 		planned.Plan = diff.Teardown(state.Topology, state.Instances)
@@ -245,13 +255,14 @@ func (p Planner) compare(ctx context.Context, c desired.Cluster, state actual.St
 			return planned, err
 		}
 		policy.Lifecycles, policy.Unmanaged = overrides, diff.FindUnmanaged(next.cluster.Topology, next.state.Topology, planned.inventory, c.Policy.RemoveUnmanaged)
+		policy.Blocked, policy.Stopped = blockedGroups(planned.Images), c.Policy.Stopped
 		planned.Cluster, planned.State, planned.compared = next.cluster, next.state, true
 		planned.Plan = policy.Between(next.cluster.Topology, next.state.Topology, next.state.Instances)
 		planned.Plan.UpgradeStep = next.upgradeStep
 		planned.refuseUnaskedKops()
-		for _, t := range next.cluster.DefaultImages() {
-			planned.Plan.Notes = append(planned.Plan.Notes, diff.Note{Ref: t.Ref(), Text: "its group names no image, and gets kops's default: " + t.Image})
-		}
+		planned.refuseUpgrade(policy.Blocked)
+		planned.checkStop(policy.Blocked)
+		planned.noteImages()
 	}
 	planned.Plan.Cluster, planned.Plan.Region, planned.Plan.Warnings = c.Name, c.Region, append(warnings, planned.Plan.Warnings...)
 	for _, l := range planned.State.Lacking {
@@ -305,7 +316,7 @@ var byName = map[topology.Kind]bool{
 // gives by id, those that can only be found by name, its names in the hosted
 // zone, and the images that it names.
 func ScopeOf(c desired.Cluster) actual.Scope {
-	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Ends: c.Policy.Deletion, Images: c.Images(), Spelled: map[topology.Ref]string{}}
+	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Ends: c.Policy.Deletion, Images: c.Images(), InstanceTypes: c.UnlistedTypes(), Spelled: map[topology.Ref]string{}}
 	for ref, r := range c.Topology.All() {
 		if topology.Owner(r) == topology.Shared {
 			scope.Shared = append(scope.Shared, ref)

@@ -139,7 +139,7 @@ func (r *Reconciler) plan(ctx context.Context, req Request, accept func(Planned)
 	if w, result.Err = r.connect(ctx, req); result.Err != nil {
 		return w, result
 	}
-	if result.Planned, result.Err = w.planner.Plan(ctx, req.Cluster); result.Err != nil {
+	if result.Planned, result.Err = w.planFollowing(ctx); result.Err != nil {
 		return w, result
 	}
 	if !accept(result.Planned) {
@@ -254,6 +254,7 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 		Plan: p.Plan, Steps: p.Steps, Want: p.Cluster.Topology, Have: p.State.Topology,
 		Bindings: p.State.Bindings, Instances: p.State.Instances, Desired: p.State.Facts.Desired, Rolling: p.Cluster.Rolling, Approved: p.accepted.Rolling,
 		Marks: p.State.Facts.Marks, Status: p.Status, Created: p.Identity.Identity.Created, Digest: c.Digest, Paused: p.pause(),
+		Stopped: c.Policy.Stopped || p.accepted.Stopped,
 	}
 }
 

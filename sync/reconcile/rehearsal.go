@@ -30,9 +30,9 @@ type nodes struct {
 }
 
 // nodes asks once for a plan. There is nothing to ask about a cluster without instances, or one
-// that ends.
+// that ends or stops.
 func (p Planner) nodes(ctx context.Context, c desired.Cluster, instances []topology.Instance) nodes {
-	if p.Kubernetes == nil || len(instances) == 0 || c.Policy.Deletion {
+	if p.Kubernetes == nil || len(instances) == 0 || c.Policy.Deletion || c.Policy.Stopped {
 		return nodes{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, nodesLimit)

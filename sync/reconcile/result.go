@@ -44,7 +44,7 @@ func (r Result) settled() bool {
 
 // Idle reports that nothing more happens before the next commit, or the next check for drift.
 func (r Result) Idle() bool {
-	return r.Err == nil && (len(r.Planned.Plan.Forbidden()) > 0 && !r.Report.Recovering || r.settled() || r.Report.Stopped() && !r.Report.Acted())
+	return r.Err == nil && (len(r.Planned.Plan.Forbidden()) > 0 && !r.Report.Recovering || r.settled() || r.BlockedByImage() || r.Report.Stopped() && !r.Report.Acted())
 }
 
 // Failed reports that the cluster should be tried again, after longer and longer pauses.
@@ -81,8 +81,10 @@ func (r Result) rests() bool {
 func (r Result) Blocked() bool { return len(r.blocks()) > 0 && !r.Report.Acted() }
 
 // NeedsAction reports that nothing more happens by itself: what an operator must remove is in the way of a
-// cluster's end, or a roll halted and its group has recovered on the template that worked.
-func (r Result) NeedsAction() bool { return r.Blocked() || r.Report.Stopped() && !r.Report.Acted() }
+// cluster's end, or a roll halted and its group has recovered on the template that worked, or an image is deregistered.
+func (r Result) NeedsAction() bool {
+	return r.Blocked() || r.BlockedByImage() || r.Report.Stopped() && !r.Report.Acted()
+}
 
 // Why is what the reconcile waits for, or failed at. When a cluster ends, that is first what must be removed by hand: AWS
 // says no more than that something is still there.
@@ -100,6 +102,8 @@ func (r Result) Why() condition.Condition {
 		why = r.whyBlocked()
 	case r.deletionPaused():
 		return r.Hold
+	case r.BlockedByImage():
+		return r.Planned.Plan.Blocked[0]
 	}
 	if len(blocks) == 0 || r.Report.State() != apply.Waiting {
 		return why

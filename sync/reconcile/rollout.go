@@ -34,7 +34,7 @@ func rollout(p Planned) render.Rollout {
 		for _, ref := range step.After {
 			began = max(began, ends[ref])
 		}
-		if group, ok := step.Change.Drains(); ok {
+		if group, ok := step.Change.Drains(); ok && !p.Cluster.Policy.Stopped {
 			s := p.stage(step, group)
 			if group.Role == topology.ControlPlane {
 				s.Margins = margins.takeOut(group.Ref())

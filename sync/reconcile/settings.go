@@ -61,6 +61,7 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 	case mode == Apply:
 		next = c.Settings()
 		next.Inventory = planned.nextInventory()
+		next.Images = planned.pins()
 	case next.Name == "":
 		next = c.Settings()
 		next.Digest, next.Rolling = "", nil

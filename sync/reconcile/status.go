@@ -42,7 +42,7 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 		return commitstatus.Failure, commitstatus.Describe(why)
 	case state == apply.Failed:
 		return commitstatus.Error, commitstatus.Describe(why)
-	case state == apply.Waiting && r.NeedsAction():
+	case state == apply.Waiting && r.NeedsAction(), r.BlockedByImage():
 		return commitstatus.Failure, commitstatus.Describe(why)
 	case state == apply.Waiting, r.deletionPaused():
 		return commitstatus.Pending, r.waiting(waited)
@@ -50,6 +50,9 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 	state, text := r.Planned.done()
 	if state == commitstatus.Success {
 		text += r.describeCaveats()
+		if gone := r.Planned.DeregisteredImages(); len(gone) > 0 { // the commit is applied, and the remedy needs all the room
+			text = commitstatus.Describe(gone[0])
+		}
 	}
 	return state, text
 }
@@ -73,6 +76,13 @@ func (r Result) describeCaveats() (text string) {
 	if warnings := r.Report.Health.Warnings; len(warnings) > 0 {
 		text += "; was already failing: " + printable.Some(warnings, 1, ", ")
 	}
+	switch newer := r.Planned.newerImages(); {
+	case len(newer) == 0:
+	case newer[0].Code == condition.ImageUpdateWaits:
+		text += "; a newer image waits: " + r.Planned.imageWait.String()
+	default: // the whole sentence would be cut before its remedy
+		text += "; a newer image exists: set quorate.dev/refresh-image"
+	}
 	return text
 }
 
@@ -91,6 +101,9 @@ func (p Planned) done() (commitstatus.State, string) {
 		return commitstatus.Success, p.Ended() + "; remove the folder"
 	}
 	text := fmt.Sprintf("%d resources as the manifest says", p.State.Topology.Len())
+	if p.Stopped() {
+		text = condition.Of(condition.ClusterStopped).String()
+	}
 	if n := p.blocked(); n > 0 {
 		text = fmt.Sprintf("%d drifted and left as found, see %s", n, DriftContext(p.Cluster.Name))
 	}

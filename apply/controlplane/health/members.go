@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 )
 
 // name gives members the names that the manifest has for them: those that were added and have not started, too.
@@ -26,7 +27,7 @@ func (c Cluster) nameOf(peerURL string) string {
 		return ""
 	}
 	for _, m := range c.Members {
-		if m.Peer == u.Host {
+		if strings.EqualFold(m.Peer, u.Host) {
 			return m.Name
 		}
 	}

@@ -12,12 +12,16 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
+
+	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
@@ -197,13 +201,14 @@ func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.
 	}
 	r.Request = rendering.Request{
 		Manifests: c.Documents(), StateStore: c.StateStore(), Environment: f.Environment,
-		Account:      rendering.Account{ID: account.ID, Partition: account.Partition, Region: c.Region, Zones: zonesOf(c.Topology)},
-		LoadBalancer: rendering.LoadBalancer(state.Facts.API),
-		Images:       imagesOf(c, state),
-		Network:      networkOf(c.Topology, state),
-		HostedZone:   zoneFound(c, state),
-		Profiles:     rolesOf(state.Topology),
-		Store:        map[string]string{},
+		Account:       rendering.Account{ID: account.ID, Partition: account.Partition, Region: c.Region, Zones: zonesOf(c.Topology)},
+		LoadBalancer:  rendering.LoadBalancer(state.Facts.API),
+		Images:        imagesOf(c, state),
+		InstanceTypes: state.Facts.InstanceTypes,
+		Network:       networkOf(c.Topology, state),
+		HostedZone:    zoneFound(c, state),
+		Profiles:      rolesOf(state.Topology),
+		Store:         map[string]string{},
 	}
 	if url := c.DiscoveryStore(); url != "" {
 		store, err := f.Stores.Open(ctx, url)
@@ -322,17 +327,48 @@ func zonesOf(t topology.Topology) []string {
 	return slices.Sorted(maps.Keys(zones))
 }
 
-// imagesOf are the images as AWS has them, by the manifest's names.
+// imagesOf describes the images by the manifest's names. A pinned name stands for its AMI, whatever it resolves to today.
 func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image {
 	images := map[string]rendering.Image{}
-	for _, name := range c.Images() {
+	describe := func(name string) (rendering.Image, bool) {
 		id, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindImage, Name: name})
 		root, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindRootDevice, Name: name})
-		if id != "" {
-			images[name] = rendering.Image{ID: id, Architecture: state.Facts.Architectures[name], RootDevice: root}
+		return rendering.Image{ID: id, Architecture: state.Facts.Architectures[name], RootDevice: root}, id != ""
+	}
+	for _, name := range c.Images() {
+		if image, exists := describe(name); exists {
+			images[name] = image
+		}
+	}
+	for _, pinned := range c.PinnedImages() {
+		if image, exists := describe(pinned.Image); exists {
+			images[pinned.Name] = image
+		} else if pinned.AMI != "" && images[pinned.Name].ID == "" { // it is deregistered, and the other groups must still be rendered
+			images[pinned.Name] = rendering.Image{ID: pinned.AMI, Architecture: c.Architecture(pinned.InstanceGroup), RootDevice: rendering.UsualDevice}
 		}
 	}
 	return images
+}
+
+// StoredImage reads spec.image of an instance group as the state store has it. found is false if the store has no such group.
+func StoredImage(ctx context.Context, stores kopsstore.Opener, c desired.Cluster, instanceGroup string) (image string, found bool, err error) {
+	store, err := stores.Open(ctx, c.ConfigBase)
+	if err != nil {
+		return "", false, err
+	}
+	text, err := store.Read(ctx, "instancegroup/"+instanceGroup)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", false, nil
+	}
+	var group struct {
+		Spec struct {
+			Image string `json:"image"`
+		} `json:"spec"`
+	}
+	if err == nil {
+		err = yaml.Unmarshal(text, &group)
+	}
+	return group.Spec.Image, err == nil, err
 }
 
 // rolesOf are the roles in given instance profiles.

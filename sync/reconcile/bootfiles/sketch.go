@@ -25,13 +25,22 @@ func Sketch(ctx context.Context, r Renderer, c desired.Cluster, account string) 
 		return c, fmt.Errorf("ask kops what it makes of %s: %w", c.Name, err)
 	}
 	if len(made.Problems) > 0 {
-		return c, refusalOf(c, made)
+		return c, sketchRefusal(c, made)
 	}
 	sketched, err := furnished(c, made, "")
 	if err != nil { // it depends on nothing but the manifests
 		return c, RefusalError{Problems: []desired.Problem{c.Problem("", "", err.Error())}}
 	}
 	return sketched, nil
+}
+
+// sketchRefusal names no value that the sketch made up.
+func sketchRefusal(c desired.Cluster, made rendering.Result) RefusalError {
+	refusal := refusalOf(c, made)
+	for i, p := range refusal.Problems {
+		refusal.Problems[i].Message = c.HidePlaceholders(p.Message)
+	}
+	return refusal
 }
 
 // Judge lets [desired.BuildIn] tell at once what it finds itself and what kops has against the same manifests. Clusters without
@@ -58,7 +67,7 @@ func Judge(ctx context.Context, r Renderer, all bool, failed func(error)) desire
 func Terraform(ctx context.Context, r *rendering.Renderer, c desired.Cluster, account string) (json.RawMessage, error) {
 	made, err := r.Terraform(ctx, c.Sketch(account))
 	if err == nil && len(made.Problems) > 0 {
-		err = refusalOf(c, made)
+		err = sketchRefusal(c, made)
 	}
 	return made.Terraform, err
 }

@@ -10,9 +10,9 @@ import (
 )
 
 // Key identifies what a cluster is asked to be, in 16 hexadecimal digits: its manifests, and the keys and secrets in its
-// state store, which quorate rotate and quorate secret change without a commit.
+// state store, which quorate rotate and quorate secret change without a commit. So do the images that it follows.
 func Key(c desired.Cluster) string {
-	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(c.Unanswered+" "+c.SecretsDigest)))
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(c.Unanswered+" "+c.SecretsDigest+c.FollowedImages)))
 }
 
 // Done is the value of [topology.TagApplied] when the manifests of the key are applied to their end, and Begun

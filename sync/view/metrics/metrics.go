@@ -34,6 +34,8 @@ type Metrics struct {
 	calls            *prometheus.CounterVec
 	throttles        *prometheus.CounterVec
 	drift            *prometheus.GaugeVec
+	images           *prometheus.GaugeVec
+	stopped          *prometheus.GaugeVec
 	notices          *prometheus.CounterVec
 	leading          prometheus.Gauge
 	// of are those with a label for the cluster.
@@ -69,6 +71,8 @@ func New(version string) *Metrics {
 		calls:            counter("aws_calls_total", "Requests to AWS that ended, retries included.", "service", "operation"),
 		throttles:        counter("aws_throttles_total", "Requests that AWS refused because there were too many.", "service", "operation"),
 		drift:            gauge("drift_changes", "Resources that drifted, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.", "cluster", "class"),
+		images:           gauge("image_groups", "Instance groups by the state of their pinned image: outdated if its name resolves to a newer one, deregistered if it can no longer be launched.", "cluster", "state"),
+		stopped:          gauge("stopped", "1 if the cluster is stopped, as its manifests ask.", "cluster"),
 		notices:          counter("notifications_total", "Notifications by their outcome: sent or given-up.", "service", "outcome"),
 		leading:          prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_leading", Help: "1 if this service is the leader, 0 if it stands by."}),
 	}
@@ -76,11 +80,11 @@ func New(version string) *Metrics {
 	build.WithLabelValues(version).Set(1)
 	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_statuses_spooled", Help: "Commit statuses that wait to be posted."}, m.spooled)
 	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.trouble, m.steps, m.waits, m.healthKnown, m.healthy, m.margin, m.unhealthy, m.backup, m.certificate,
-		m.calls, m.throttles, m.drift, m.notices, m.leading, build, spooled,
+		m.calls, m.throttles, m.drift, m.images, m.stopped, m.notices, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.of = []*prometheus.MetricVec{
 		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.trouble.MetricVec, m.healthKnown.MetricVec, m.healthy.MetricVec, m.margin.MetricVec,
-		m.unhealthy.MetricVec, m.backup.MetricVec, m.certificate.MetricVec, m.drift.MetricVec,
+		m.unhealthy.MetricVec, m.backup.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
 	}
 	return m
 }

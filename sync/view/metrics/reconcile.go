@@ -37,6 +37,9 @@ func (m *Metrics) Reconciler(cluster string, r reconcile.Result, took time.Durat
 		}
 	}
 	m.recordHealth(cluster, r)
+	if r.Planned.State.Topology.Len() > 0 || r.Err == nil {
+		m.stopped.WithLabelValues(cluster).Set(number(r.Planned.Stopped()))
+	}
 	if r.Err != nil {
 		return
 	}
@@ -52,6 +55,7 @@ func (m *Metrics) Reconciler(cluster string, r reconcile.Result, took time.Durat
 		m.converged.WithLabelValues(cluster).Set(float64(now.Unix()))
 	}
 	m.drifted(cluster, r.Planned)
+	m.recordImages(cluster, r.Planned.Images)
 	if r.Planned.Gone() {
 		m.Forget(cluster)
 	}
@@ -73,6 +77,15 @@ func (m *Metrics) recordHealth(cluster string, r reconcile.Result) {
 		m.margin.WithLabelValues(cluster, v.Cluster).Set(float64(v.Margin.HealthyNow - v.Margin.Majority))
 		m.unhealthy.WithLabelValues(cluster, v.Cluster).Set(float64(v.Margin.Voters - v.Margin.HealthyNow))
 	}
+}
+
+func (m *Metrics) recordImages(cluster string, images []reconcile.GroupImage) {
+	var outdated, deregistered float64
+	for _, g := range images {
+		outdated, deregistered = outdated+number(g.Outdated()), deregistered+number(g.Deregistered)
+	}
+	m.images.WithLabelValues(cluster, "outdated").Set(outdated)
+	m.images.WithLabelValues(cluster, "deregistered").Set(deregistered)
 }
 
 // drifted keeps how much is not as it was applied, whether it is corrected or left to an operator. On the way to another

@@ -26,6 +26,8 @@ type Cluster struct {
 	Text    string                `json:"text"`
 	Waiting []condition.Condition `json:"waiting,omitempty"`
 	Commit  Commit                `json:"commit"`
+	// Notices keep nothing from happening: the cluster is stopped, or a newer image exists.
+	Notices []string `json:"notices,omitempty"`
 	// Pause is set while an operator has paused the cluster. The annotation quorate.dev/paused shows in Waiting only.
 	Pause *state.Pause `json:"pause,omitempty"`
 	// Observed is when all that follows was seen; the state is from later if AWS could not be observed since.
@@ -132,6 +134,9 @@ func found(was Cluster, commit Commit, r reconcile.Result, at time.Time) Cluster
 	case c.State == condition.Ready && !r.Converged():
 		c.State = condition.InProgress
 	}
+	for _, notice := range r.Planned.Notices() {
+		c.Notices = append(c.Notices, notice.String())
+	}
 	want := r.Planned.Cluster
 	c.Region, c.Kubernetes, c.Observed = want.Region, strings.TrimPrefix(want.KubernetesVersion, "v"), at
 	c.Stages = r.Planned.Rollout.Stages
@@ -163,7 +168,7 @@ func reasons(r reconcile.Result) []condition.Condition {
 	for _, c := range r.Planned.Plan.Forbidden() {
 		all = append(all, c.Reason.On(c.Ref).Prefix(c.Ref.String()+": "))
 	}
-	all = slices.Concat(all, r.Report.Waits(), r.Blockers())
+	all = slices.Concat(all, r.Report.Waits(), r.Blockers(), r.Planned.DeregisteredImages())
 	if r.Converged() {
 		all = append(all, r.Report.Health.Problem)
 	}

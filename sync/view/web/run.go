@@ -53,6 +53,9 @@ func sentence(commit string, r reconcile.Result, why condition.Condition) string
 	switch {
 	case r.Err == nil && r.Planned.Gone():
 		return r.Planned.Ended()
+	case r.Converged() && len(r.Planned.DeregisteredImages()) > 0:
+	case r.Converged() && len(r.Planned.Notices()) > 0:
+		return "AWS is what the manifest of commit " + short(commit) + " says; " + condition.Join(r.Planned.Notices()).String() + "."
 	case r.Converged():
 		return "AWS is what the manifest of commit " + short(commit) + " says, and works."
 	}

@@ -1,0 +1,51 @@
+package actual
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"github.com/quorate/quorate/desired/instancetype"
+	"github.com/quorate/quorate/internal/awsapi"
+)
+
+// observeInstanceTypes uses a filter: with a list of names, one typo would fail the whole call.
+func observeInstanceTypes(ctx context.Context, o *observation) error {
+	if len(o.scope.InstanceTypes) == 0 {
+		return nil
+	}
+	pages := ec2.NewDescribeInstanceTypesPaginator(o.clients.EC2, &ec2.DescribeInstanceTypesInput{Filters: []types.Filter{awsapi.Filter("instance-type", o.scope.InstanceTypes...)}})
+	found, err := awsapi.All(ctx, pages, func(p *ec2.DescribeInstanceTypesOutput) []types.InstanceTypeInfo { return p.InstanceTypes })
+	o.instanceTypes = map[string]instancetype.Type{}
+	for _, info := range found {
+		o.instanceTypes[string(info.InstanceType)] = ConvertInstanceType(info)
+	}
+	return err
+}
+
+// ConvertInstanceType keeps what kops and the preflight need of AWS's description of a type.
+func ConvertInstanceType(info types.InstanceTypeInfo) instancetype.Type {
+	t := instancetype.Type{
+		Name: string(info.InstanceType), BareMetal: aws.ToBool(info.BareMetal), Burstable: aws.ToBool(info.BurstablePerformanceSupported),
+		VCPUs:         int(aws.ToInt32(cmp.Or(info.VCpuInfo, &types.VCpuInfo{}).DefaultVCpus)),
+		MemoryMiB:     int(aws.ToInt64(cmp.Or(info.MemoryInfo, &types.MemoryInfo{}).SizeInMiB)),
+		Interfaces:    int(aws.ToInt32(cmp.Or(info.NetworkInfo, &types.NetworkInfo{}).MaximumNetworkInterfaces)),
+		AddressesEach: int(aws.ToInt32(cmp.Or(info.NetworkInfo, &types.NetworkInfo{}).Ipv4AddressesPerInterface)),
+	}
+	t.Nitro = info.Hypervisor == types.InstanceTypeHypervisorNitro || t.BareMetal
+	for _, a := range cmp.Or(info.ProcessorInfo, &types.ProcessorInfo{}).SupportedArchitectures {
+		t.Architectures = append(t.Architectures, string(a))
+	}
+	slices.Sort(t.Architectures)
+	for _, g := range cmp.Or(info.GpuInfo, &types.GpuInfo{}).Gpus {
+		t.GPUs += int(aws.ToInt32(g.Count))
+	}
+	for _, d := range cmp.Or(info.InstanceStorageInfo, &types.InstanceStorageInfo{}).Disks {
+		t.Disks += int(aws.ToInt32(d.Count))
+	}
+	return t
+}

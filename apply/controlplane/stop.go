@@ -1,0 +1,60 @@
+package controlplane
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// SnapshotBeforeStop returns nil once every etcd cluster has a fresh, completed snapshot. Until then it starts the missing
+// ones, and returns a [*condition.WaitError].
+func (r *Run) SnapshotBeforeStop(ctx context.Context) error {
+	s, err := r.Check(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := r.Writer.Backups(ctx, s.etcds())
+	if err != nil {
+		return err
+	}
+	var waits []condition.Condition
+	for _, etcd := range s.Etcd {
+		b := all.Of(etcd.Name, r.Now(), cmp.Or(s.rolling[s.Nodes[0].Group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge))
+		switch {
+		case b.Fresh:
+		case b.Pending == "" && b.Lack != "":
+			waits = append(waits, condition.Of(condition.SnapshotImpossible, "etcd", b.Etcd, "why", b.Lack))
+		default:
+			if b.Pending == "" {
+				err = cmp.Or(err, r.startSnapshots(ctx, s, all, etcd.Name))
+			}
+			waits = append(waits, condition.Of(condition.WaitingForSnapshot, "what", "etcd "+b.Etcd+", before the control plane stops", "progress", cmp.Or(b.Pending, "just started")))
+		}
+	}
+	if err != nil || len(waits) == 0 {
+		return err
+	}
+	return condition.Wait(waits[0])
+}
+
+// startSnapshots takes a healthy voter. Without one it is unknown which member is ahead, so it takes all, and prunes none.
+func (r *Run) startSnapshots(ctx context.Context, s Status, all Backups, etcd string) error {
+	if from, found := s.source(etcd, Node{}); found {
+		if err := r.Writer.BackUp(ctx, from, s.facts.Volumes[from.Volume]); err != nil {
+			return err
+		}
+		return r.Writer.Prune(ctx, all, etcd)
+	}
+	for _, n := range s.Nodes {
+		for _, m := range n.Members {
+			if volume := s.facts.Volumes[m.Volume]; m.Etcd == etcd && volume.ID != "" {
+				if err := r.Writer.BackUp(ctx, m, volume); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}

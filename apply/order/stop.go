@@ -1,0 +1,39 @@
+package order
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// stopping orders a plan that stops the cluster: alarms and schedules are turned off, the workers go while the API is up,
+// and then all other groups at once. The remaining changes are made on the stopped cluster.
+func stopping(plan diff.Plan, changes []diff.Change) []Step {
+	var first, workers, others []diff.Change
+	plan.Changes = nil
+	for _, c := range changes {
+		group, _ := c.Have.(topology.AutoScalingGroup)
+		switch {
+		case c.Ref.Kind == topology.KindAlarm && c.Has("enabled"), c.Ref.Kind == topology.KindScheduledAction && c.Effect == diff.Delete:
+			first = append(first, c)
+		case !c.Stops():
+			plan.Changes = append(plan.Changes, c)
+		case slices.Contains([]topology.Role{topology.ControlPlane, topology.APIServer, topology.Bastion}, group.Role):
+			others = append(others, c)
+		default:
+			workers = append(workers, c)
+		}
+	}
+	steps := behind(first, nil, "")
+	steps = append(steps, behind(workers, steps, "alarms and schedules are turned off first")...)
+	steps = append(steps, behind(others, steps, "the workers stop first, while the API is up")...)
+	stopped := last(steps)
+	for _, s := range Steps(plan, nil) {
+		if s.Early = false; len(s.After) == 0 {
+			s.After, s.Why = stopped, "the cluster stops first"
+		}
+		steps = append(steps, s)
+	}
+	return steps
+}

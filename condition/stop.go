@@ -1,0 +1,11 @@
+package condition
+
+// Stopping a cluster: all its instance groups go to zero.
+var (
+	ClusterStopped      = code("ClusterStopped", Service, "stopped: no node runs, and the etcd volumes are kept", "The manifests have the control plane at zero, with quorate.dev/allow-downtime. A commit that restores the sizes starts the cluster.", "")
+	ClusterStops        = code("ClusterStops", Service, "the cluster is being stopped: workers are drained, etcd gets a snapshot, and then the API goes down", "The manifests have the control plane at zero, with quorate.dev/allow-downtime. The etcd volumes are kept.", "")
+	StopCannotDrain     = code("StopCannotDrain", Operator, "the workers cannot be drained for the stop: {why}", "Pods get their grace period before the cluster stops, which needs the Kubernetes API.", "restore access to the API, or terminate the workers undrained: aws autoscaling update-auto-scaling-group --min-size 0 --desired-capacity 0 --auto-scaling-group-name NAME")
+	StopKarpenterNodes  = code("StopKarpenterNodes", Operator, "Karpenter still has {count} instances, which would outlive the control plane; {do}", "Only Karpenter drains and terminates its nodes.", "set spec.limits.cpu of each NodePool to 0, then run kubectl delete nodeclaims --all")
+	StopOverridden      = code("StopOverridden", Author, "a lifecycle override keeps this group running, so the cluster cannot stop; {do}", "A cluster stops as a whole.", "take the group out of quorate.dev/lifecycle-overrides, or have its owner scale it to zero")
+	StoppedCannotChange = code("StoppedCannotChange", Author, "the versions of Kubernetes and etcd, and the members of etcd, change only while the cluster runs; {do}", "These changes go one control-plane node at a time, and each needs the others to be healthy.", "make this change before the stop or after the start")
+)

@@ -1,0 +1,111 @@
+package desired
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// Annotations that say when the name of an image is resolved again; see docs/images.md.
+const (
+	refreshImage = "refresh-image"
+	followImage  = "follow-image"
+)
+
+// An ImageRequest is what the manifests say about the image of one instance group.
+type ImageRequest struct {
+	// Group is the Auto Scaling group, Template its launch template, and InstanceGroup its name in the manifests.
+	Group, Template topology.Ref
+	InstanceGroup   string
+	// Name is spec.image. If the manifest has none, it is kops's default and Default is set.
+	Name    string
+	Default bool
+	// Follow is quorate.dev/follow-image: the group's, or else the cluster's.
+	Follow bool
+	// ClusterRefresh and GroupRefresh are quorate.dev/refresh-image on the two documents.
+	ClusterRefresh, GroupRefresh string
+}
+
+// An ImagePin is the AMI that a group keeps, with the request that it was resolved for. It is stored in [Settings].
+type ImagePin struct {
+	AMI            string `json:"ami"`
+	Name           string `json:"name"`
+	ClusterRefresh string `json:"clusterRefresh,omitempty"`
+	GroupRefresh   string `json:"groupRefresh,omitempty"`
+	// Followed says that quorate.dev/follow-image chose the AMI.
+	Followed bool `json:"followed,omitempty"`
+	// Previous is the pin that a revert returns to. It is kept while the group still uses its AMI.
+	Previous *ImagePin `json:"previous,omitempty"`
+}
+
+// ImageRequests has one entry for each group with a launch template, in the order of the manifests. It is empty before
+// kops has rendered the cluster.
+func (c Cluster) ImageRequests() (requests []ImageRequest) {
+	cluster := c.manifest.Metadata.Annotations
+	for _, g := range c.manifest.groups {
+		group, own := c.manifest.groupRef(g), g.Metadata.Annotations
+		if template, wanted := topology.Find[topology.LaunchTemplate](c.Topology, topology.LaunchTemplate{Name: group.Name}.Ref()); wanted {
+			requests = append(requests, ImageRequest{
+				Group: group, Template: template.Ref(), InstanceGroup: g.Name(), Name: cmp.Or(g.Spec.Image, template.Image), Default: g.Spec.Image == "",
+				Follow:         cmp.Or(own[annotationPrefix+followImage], cluster[annotationPrefix+followImage]) == "true",
+				ClusterRefresh: cluster[annotationPrefix+refreshImage], GroupRefresh: own[annotationPrefix+refreshImage],
+			})
+		}
+	}
+	return requests
+}
+
+// A PinnedImage is the answer to an [ImageRequest].
+type PinnedImage struct {
+	ImageRequest
+	AMI string
+	// Image is the value of [topology.LaunchTemplate.Image]: a name that resolves to the AMI today, or else the AMI's id.
+	Image string
+}
+
+// WithImages returns the cluster whose launch templates get these images when kops renders it next.
+func (c Cluster) WithImages(images []PinnedImage) Cluster {
+	c.manifest.images, c.FollowedImages = map[string]PinnedImage{}, ""
+	for _, image := range images {
+		if c.manifest.images[image.Template.Name] = image; image.Follow {
+			c.FollowedImages += " " + image.AMI
+		}
+	}
+	return c
+}
+
+// PinnedImages returns what [Cluster.WithImages] was given, sorted by launch template.
+func (c Cluster) PinnedImages() []PinnedImage {
+	return slices.SortedFunc(maps.Values(c.manifest.images), func(a, b PinnedImage) int { return cmp.Compare(a.Template.Name, b.Template.Name) })
+}
+
+// Architecture is that of the instance types of an instance group, for when AWS no longer describes its image.
+func (c Cluster) Architecture(instanceGroup string) string {
+	return architectureOf(c.manifest.group(instanceGroup))
+}
+
+// IsFloatingImage reports whether the name of an image is meant to move: an SSM parameter, or a name with a wildcard.
+func IsFloatingImage(name string) bool {
+	return strings.HasPrefix(name, "ssm:") || strings.ContainsAny(name, "*?")
+}
+
+// imageRule says what follows from an image that is left out, or that Karpenter resolves.
+func imageRule(m manifest, r *report) {
+	for _, g := range m.groups {
+		message := ""
+		switch {
+		case g.Spec.Image == "" && g.Karpenter():
+			r.errorf(g.Source, "spec.image", "group %s names no image, so Karpenter would replace its nodes without a commit whenever kops's default changes; write the image down", g.Name())
+		case g.Spec.Image == "":
+			message = "names no image, so its first instances get kops's default, which the plan names, and later ones the same; write it down to change it"
+		case g.Karpenter() && IsFloatingImage(g.Spec.Image):
+			message = "is Karpenter's, which resolves this name itself and replaces the nodes without a commit when a newer image appears; write an AMI id to pin it"
+		}
+		if message != "" {
+			r.warnf(g.Source, "spec.image", "group %s %s", g.Name(), message)
+		}
+	}
+}

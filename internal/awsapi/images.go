@@ -1,0 +1,24 @@
+package awsapi
+
+import (
+	"context"
+	"slices"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+)
+
+// Images returns the matching images from which instances can be launched, deprecated ones included. For a deregistered
+// image EC2 answers with its state at first, then with an empty list or an error; none of these is an error here.
+func Images(ctx context.Context, api *ec2.Client, in *ec2.DescribeImagesInput) ([]ec2types.Image, error) {
+	in.IncludeDeprecated = aws.Bool(true)
+	out, err := api.DescribeImages(ctx, in)
+	switch {
+	case err == nil:
+		return slices.DeleteFunc(slices.Clone(out.Images), func(i ec2types.Image) bool { return i.State != "" && i.State != ec2types.ImageStateAvailable }), nil
+	case NotFound(err), Code(err) == "InvalidAMIID.Unavailable":
+		return nil, nil
+	}
+	return nil, err
+}

@@ -1,0 +1,49 @@
+package reconcile
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// Stopped reports that the control plane is at zero because manifests asked for it: these, or the last accepted ones.
+func (p Planned) Stopped() bool {
+	return (p.Cluster.Policy.Stopped || p.accepted.Stopped) && apply.IsScaledToZero(p.State.Topology, p.State.Instances)
+}
+
+// checkStop warns of a stop, and refuses it if a group could not be started again.
+func (p *Planned) checkStop(blocked map[topology.Ref]condition.Condition) {
+	if !p.Plan.Stops() {
+		return
+	}
+	p.Cluster.Warnings = append(slices.Clip(p.Cluster.Warnings), condition.Of(condition.ClusterStops).String())
+	for _, c := range slices.Clone(p.Plan.Changes) {
+		if why := blocked[c.Ref]; why.Code != "" && c.Stops() && c.Has("max") {
+			p.Plan.Refuse(c.Ref, why)
+		}
+	}
+}
+
+// refuseUpgrade refuses new versions and new etcd members if a control-plane node could not take its turn: the cluster
+// stops, or the image of an API server is deregistered. Workers would otherwise get ahead of it.
+func (p *Planned) refuseUpgrade(blocked map[topology.Ref]condition.Condition) {
+	changesEtcd := slices.ContainsFunc(p.Plan.Changes, func(c diff.Change) bool { return disruption.ChangesEtcdVersion(c) || disruption.AddsEtcdMembers(c) })
+	for _, want := range topology.Of[topology.AutoScalingGroup](p.Cluster.Topology) {
+		have, exists := p.State.Topology.Get(want.Ref())
+		if !exists || want.Role != topology.ControlPlane && want.Role != topology.APIServer {
+			continue
+		}
+		if !changesEtcd && p.Plan.UpgradeStep.Last() && !disruption.ChangesKubernetesVersion(diff.Change{Want: want, Have: have}) {
+			continue
+		}
+		if why := blocked[want.Ref()]; why.Code != "" {
+			p.Plan.Refuse(want.Ref(), why)
+		} else if p.Cluster.Policy.Stopped {
+			p.Plan.Refuse(want.Ref(), condition.Of(condition.StoppedCannotChange))
+		}
+	}
+}
