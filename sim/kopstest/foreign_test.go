@@ -108,7 +108,7 @@ var foreignChanges = []foreignChange{
 	{"a launch template with the cluster's tags", "ec2 CreateLaunchTemplate LaunchTemplateName=ci." + name + " LaunchTemplateData.InstanceType=t3.small TagSpecification.1.ResourceType=launch-template" + clusterTags + "ci." + name, "ec2 DescribeLaunchTemplates", "ci." + name, kept},
 	{"a route", "ec2 CreateRoute RouteTableId=<route-table/" + name + "> DestinationCidrBlock=10.14.0.0/16 GatewayId=<internet-gateway/" + name + ">", "ec2 DescribeRouteTables", "10.14.0.0/16", kept},
 	{"another range of the VPC", "ec2 AssociateVpcCidrBlock VpcId=<vpc/" + name + "> CidrBlock=100.99.0.0/16", "ec2 DescribeVpcs Filter.1.Name=cidr-block-association.cidr-block Filter.1.Value.1=100.99.0.0/16", "100.99.0.0/16", removed},
-	{"an IPv6 range of a subnet", "ec2 AssociateSubnetCidrBlock SubnetId=<subnet/us-east-1a." + name + "> Ipv6CidrBlock=<ipv6/>", "ec2 DescribeSubnets", "<ipv6/>", kept},
+	{"an IPv6 range of a subnet", "ec2 AssociateSubnetCidrBlock SubnetId=<subnet/us-east-1a." + name + "> Ipv6CidrBlock=<ipv6/>", "ec2 DescribeSubnets", "<ipv6/>", removed},
 
 	ec2Tag("a tag on the VPC", "vpc/"+name, kept),
 	ec2Tag("a tag on a subnet", "subnet/us-east-1a."+name, kept),
@@ -264,7 +264,7 @@ func call(t *testing.T, w *kopstest.World, line string) string {
 	return text
 }
 
-var resourceName = regexp.MustCompile(`<([a-z-]+)/([^<>]*)>`)
+var resourceName = regexp.MustCompile(`<([a-z0-9-]+)/([^<>]*)>`)
 
 // withIDs replaces each <TYPE/NAME> by the id of the resource of that type whose name begins so, and <ipv6/> by the first
 // subnet of the VPC's IPv6 range.
