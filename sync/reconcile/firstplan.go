@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -143,15 +144,20 @@ func changesOnlyAnnotations(c diff.Change) bool {
 	return c.Effect == diff.InPlace && !slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool { return !strings.HasPrefix(f.Setting, "metadata.annotations") })
 }
 
-// followsEdit reports that the Cluster was edited in Git, or that the InstanceGroup of the change was edited or removed.
+// followsEdit reports that a manifest was edited or removed in Git that the change depends on: the Cluster, the InstanceGroup that it
+// belongs to, or any of them for a generated file.
 func followsEdit(plan diff.Plan, c diff.Change, edited map[string]bool) bool {
-	return edited["config"] || slices.ContainsFunc([]topology.Resource{c.Have, c.Want}, func(r topology.Resource) bool {
-		if r == nil {
-			return false
+	if edited["config"] || c.Ref.Kind == topology.KindStoreFile && len(edited) > 0 {
+		return true
+	}
+	resource := cmp.Or(c.Want, c.Have)
+	for _, ref := range topology.Needs(resource) {
+		if group := plan.Change(ref); ref.Kind == topology.KindAutoScalingGroup && group.Effect == c.Effect { // a hook comes and goes with its group
+			resource = cmp.Or(group.Want, group.Have)
 		}
-		file := topology.StoreFile{Path: "instancegroup/" + topology.Labels(r)[topology.TagGroup]}
-		return edited[file.Path] || plan.Change(file.Ref()).Effect == diff.Delete
-	})
+	}
+	file := topology.StoreFile{Path: "instancegroup/" + topology.Labels(resource)[topology.TagGroup]}
+	return edited[file.Path] || plan.Change(file.Ref()).Effect == diff.Delete
 }
 
 // changesBootFiles reports that a group, or the group of a launch template, is to boot from other files.
