@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -14,11 +15,12 @@ import (
 )
 
 // CheckRole asks IAM whether the caller may create and delete every resource that the cluster owns, and roll its groups,
-// whatever the plan is now. It ignores in.Changes. The error says that IAM could not be asked.
-func CheckRole(ctx context.Context, c awsapi.Clients, in Input) (Findings, error) {
+// whatever the plan is now. It ignores in.Changes, and resources with a lifecycle override. The error says that IAM could not be asked.
+func CheckRole(ctx context.Context, c awsapi.Clients, in Input, overrides topology.LifecycleOverrides) (Findings, error) {
 	in.Changes = nil
 	for ref, want := range in.Want.All() {
-		if topology.Owner(want) != topology.Owned {
+		overridden := slices.ContainsFunc(topology.TasksOf(ref.Kind), func(t topology.Task) bool { return overrides.Find(t.Name, ref.Name).Lifecycle != topology.Sync })
+		if overridden || topology.Owner(want) != topology.Owned {
 			continue
 		}
 		in.Changes = append(in.Changes, Change{Ref: ref, Want: want}, Change{Ref: ref, Have: want})

@@ -135,7 +135,7 @@ func (d *doctor) checkPermissions(ctx context.Context) findings {
 	case d.planOnly:
 		return found
 	}
-	writes, err := preflight.CheckRole(ctx, d.aws.reader, preflight.Input{Cluster: c.Name, Region: c.Region, Want: c.Topology, Have: state})
+	writes, err := preflight.CheckRole(ctx, d.aws.reader, preflight.Input{Cluster: c.Name, Region: c.Region, Want: c.Topology, Have: state}, c.Policy.Lifecycles)
 	return append(found, reportWrites(writes, err, "IAM denies none of the calls that create, roll and delete the cluster")...)
 }
 
