@@ -45,14 +45,7 @@ func (p Policy) compare(have topology.Topology, instances []topology.Instance) P
 		}
 	}
 	p.refuseMissingDependencies(&plan, have)
-	for ref, h := range have.All() {
-		if _, wanted := want.Get(ref); !wanted {
-			p.remove(&plan, h)
-		}
-	}
-	plan.keepDeletions(p.Lifecycles, p.unmanagedResources(have))
-	p.deleteWithParents(&plan, have)
-	p.listUnmanaged(&plan)
+	p.planDeletions(&plan, have)
 	p.warnOfUnusedOverrides(&plan, have)
 	plan.disband(instances)
 	if p.Stopped {
@@ -137,6 +130,17 @@ func (c *Change) settle() {
 			}
 		}
 	}
+}
+
+func (p Policy) planDeletions(plan *Plan, have topology.Topology) {
+	for ref, h := range have.All() {
+		if _, wanted := p.want.Get(ref); !wanted {
+			p.remove(plan, h)
+		}
+	}
+	plan.keepDeletions(p.Lifecycles, p.unmanagedResources(have))
+	p.deleteWithParents(plan, have)
+	p.listUnmanaged(plan)
 }
 
 // remove plans the deletion of an unwanted resource, unless it is not ours, or there is

@@ -115,43 +115,47 @@ func namesAny(o topology.LifecycleOverride, t topology.Topology) bool {
 func (p *Plan) KeepOverridden(overrides topology.LifecycleOverrides) { p.keepDeletions(overrides, nil) }
 
 // keepDeletions takes the deletions out of a plan that a lifecycle override forbids, and those of resources that an overridden
-// or unmanaged one uses. The rules of a security group that is deleted are deleted with it.
+// or unmanaged one uses.
 func (p *Plan) keepDeletions(overrides topology.LifecycleOverrides, unmanaged []topology.Resource) {
 	kept := map[topology.Ref]string{}
-	keepNeeds := func(r topology.Resource) {
-		for _, need := range topology.Needs(r) {
-			if !isChild(r) && p.Change(need).Effect == Delete {
-				kept[need] = r.Ref().String() + " uses it, and is not deleted"
-			}
-		}
-	}
 	for _, r := range unmanaged {
-		keepNeeds(r)
+		p.keepUsedBy(r, kept)
 	}
 	// Resources come after what they need, so one round from the end decides everything.
 	for _, c := range slices.Backward(p.Changes) {
-		if c.Effect != Delete || c.Ref.Kind == topology.KindSecurityGroupRule {
-			continue
-		}
-		if !overrides.Manages(c.Ref) {
+		if c.Effect == Delete && !overrides.Manages(c.Ref) {
 			kept[c.Ref] = "it has the lifecycle override " + overrides.Of(c.Ref, "").String()
 		}
 		if kept[c.Ref] != "" {
-			keepNeeds(c.Have)
+			p.keepUsedBy(c.Have, kept)
 		}
 	}
-	deleted := func(ref topology.Ref) bool { return p.Change(ref).Effect == Delete && kept[ref] == "" }
 	for _, c := range p.Changes {
-		if c.Effect == Delete && c.Ref.Kind == topology.KindSecurityGroupRule && !slices.ContainsFunc(topology.Needs(c.Have), deleted) {
-			if rule := c.Have.(topology.SecurityGroupRule); !overrides.Manages(c.Ref) {
-				kept[c.Ref] = "it has the lifecycle override " + overrides.Of(c.Ref, "").String()
-			} else if p.ends && kept[rule.Group] != "" && len(rule.Tags) == 0 { // a teardown does not know who added it
-				kept[c.Ref] = "its security group is not deleted"
-			}
+		if rule, is := c.Have.(topology.SecurityGroupRule); is && c.Effect == Delete {
+			kept[c.Ref] = p.keepRule(rule, kept)
 		}
 		if why := kept[c.Ref]; why != "" && overrides.Of(c.Ref, "").Lifecycle != topology.Ignore {
 			p.Kept = append(p.Kept, Kept{c.Ref, why})
 		}
 	}
 	p.Changes = slices.DeleteFunc(p.Changes, func(c Change) bool { return kept[c.Ref] != "" })
+}
+
+func (p *Plan) keepUsedBy(r topology.Resource, kept map[topology.Ref]string) {
+	for _, need := range topology.Needs(r) {
+		if !isChild(r) && p.Change(need).Effect == Delete {
+			kept[need] = r.Ref().String() + " uses it, and is not deleted"
+		}
+	}
+}
+
+// keepRule returns why a rule is kept, or "". AWS deletes no security group while a rule refers to it.
+func (p *Plan) keepRule(rule topology.SecurityGroupRule, kept map[topology.Ref]string) string {
+	switch {
+	case slices.ContainsFunc(topology.Needs(rule), func(group topology.Ref) bool { return p.Change(group).Effect == Delete && kept[group] == "" }):
+		return ""
+	case p.ends && kept[rule.Group] != "" && len(rule.Tags) == 0: // a teardown does not know who added it
+		return "its security group is not deleted"
+	}
+	return kept[rule.Ref()]
 }

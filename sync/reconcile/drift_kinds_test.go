@@ -264,10 +264,6 @@ func (n *scenario) id(ref string) string {
 	return id
 }
 
-func ours(name string) topology.Tags {
-	return topology.Tags{"Name": name, topology.TagCluster: its, topology.OwnershipTag(its): "owned"}
-}
-
 // text is an answer of AWS in words, without what differs from call to call.
 func text(answer any, err error) string {
 	if err != nil {
