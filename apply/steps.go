@@ -152,10 +152,7 @@ func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) (err err
 	if err := r.takeover(ctx, s); err != nil {
 		return err
 	}
-	if err := r.afterInstances(c); err != nil {
-		return err
-	}
-	if err := r.afterSuccessors(c); err != nil {
+	if err := cmp.Or(r.afterInstances(c), r.afterSuccessors(c)); err != nil {
 		return err
 	}
 	ctx = r.withStepPermits(ctx, c)

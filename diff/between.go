@@ -54,15 +54,19 @@ func (p Policy) compare(have topology.Topology, instances []topology.Instance) P
 	plan.explainTakenBack(have)
 	plan.tellUserData(want, have)
 	slices.SortFunc(plan.Changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
-	plan.noteFollowers(have)
-	p.noteBlocked(&plan, have, instances)
-	p.noteDeferred(&plan, want, have)
-	p.noteLeftToOwner(&plan, want, instances)
 	for _, settings := range p.Rolling {
 		plan.ParallelGroups = max(plan.ParallelGroups, settings.ParallelGroups)
 	}
-	p.noteRollsToCome(&plan, want, instances)
+	p.addNotes(&plan, have, instances)
 	return plan
+}
+
+func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topology.Instance) {
+	plan.noteFollowers(have)
+	p.noteBlocked(plan, have, instances)
+	p.noteDeferred(plan, p.want, have)
+	p.noteLeftToOwner(plan, p.want, instances)
+	p.noteRollsToCome(plan, p.want, instances)
 }
 
 func (p Policy) changeOf(want, have topology.Resource, found bool, instances []topology.Instance) (Change, bool) {

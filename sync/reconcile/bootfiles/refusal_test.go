@@ -46,7 +46,7 @@ func TestATypoThatKopsRefusesHasItsLineAndARemedy(t *testing.T) {
 	for line, remedy := range map[string]string{
 		"machineType: m5large":                         `did you mean "m5.large"?`,
 		"mixedInstancesPolicy: {instances: [m5large]}": `did you mean "m5.large"?`,
-		"subnets: [us-east-1z]":                         "name a subnet of the cluster: us-east-1a, us-east-1b, us-east-1c",
+		"subnets: [us-east-1z]":                        "name a subnet of the cluster: us-east-1a, us-east-1b, us-east-1c",
 	} {
 		group := "apiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\nmetadata: {name: batch, labels: {kops.k8s.io/cluster: ha.example.com}}\nspec:\n  " + line + "\n  role: Node\n  image: ubuntu\n"
 		for _, usual := range []string{"machineType: t3.large", "subnets: [us-east-1a]"} {
