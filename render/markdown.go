@@ -59,7 +59,7 @@ func markdownUnmanaged(b *strings.Builder, unmanaged []diff.Unmanaged) {
 	if len(unmanaged) == 0 {
 		return
 	}
-	fmt.Fprintf(b, "\n<details><summary>Unmanaged (added by others, and kept): %d</summary>\n\n", len(unmanaged))
+	fmt.Fprintf(b, "\n<details><summary>Unmanaged (not in the manifests, and kept): %d</summary>\n\n", len(unmanaged))
 	for _, u := range unmanaged {
 		fmt.Fprintf(b, "- `%s`\n", Code(u.String()))
 	}

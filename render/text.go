@@ -40,7 +40,7 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 		fmt.Fprintf(b, "  = %s stays: %s\n", k.Ref, printable.Line(k.Reason))
 	}
 	if len(p.Unmanaged) > 0 {
-		b.WriteString("  Unmanaged (added by others, and kept):\n")
+		b.WriteString("  Unmanaged (not in the manifests, and kept):\n")
 	}
 	for _, u := range p.Unmanaged {
 		fmt.Fprintf(b, "      %s\n", printable.Line(u.String()))

@@ -120,7 +120,7 @@ func (w work) recordDrift(ctx context.Context, r *Result) {
 	var err error
 	switch p, report := r.Planned, r.Planned.Drift; {
 	case report == nil:
-	case len(report.Findings) > 0:
+	case report.Known && len(report.Findings) > 0:
 		err = w.tracker.RecordCorrections(ctx, *report, r.Report.Done(), p.At)
 	case r.Converged():
 		err = w.setAppliedTag(ctx, p, drift.After(p.applied, report.Key))

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -145,12 +146,15 @@ func onlyIf(is bool, text string) string {
 	return ""
 }
 
-// Notices are good to know about a cluster, and keep nothing from happening: that it is stopped, and newer images.
-func (p Planned) Notices() []condition.Condition {
-	if p.Stopped() {
-		return append([]condition.Condition{condition.Of(condition.ClusterStopped)}, p.newerImages()...)
+// Notices are good to know about a cluster, and keep nothing from happening: unmanaged drift, that it is stopped, and newer images.
+func (p Planned) Notices() (notices []condition.Condition) {
+	if report := drift.ReportUnmanaged("", p.Plan, p.At); len(report.Findings) > 0 {
+		notices = append(notices, report.Why(p.Cluster.Name))
 	}
-	return p.newerImages()
+	if p.Stopped() {
+		notices = append(notices, condition.Of(condition.ClusterStopped))
+	}
+	return append(notices, p.newerImages()...)
 }
 
 // noteImages adds to the plan what the manifests do not tell about its images.

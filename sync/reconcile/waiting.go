@@ -184,7 +184,7 @@ var configurationWaits = []condition.Code{condition.ContentUnknown, condition.No
 // It is false for success and for drift, which are therefore never reported from cached responses.
 func (r Result) waitsForInstances() bool {
 	drift := r.Planned.Drift
-	noRollout := drift != nil && (len(drift.Findings) > 0 || drift.Known && r.Planned.Plan.Empty())
+	noRollout := drift != nil && drift.Known && (drift.Fixing()+r.Planned.blocked() > 0 || r.Planned.Plan.Empty())
 	if r.Report.State() != apply.Waiting || !r.InProgress() || r.Planned.incomplete || noRollout {
 		return false
 	}

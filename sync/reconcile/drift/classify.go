@@ -48,8 +48,7 @@ const missing = "missing"
 type Report struct {
 	// Key is the [Key] of the cluster that was planned.
 	Key string
-	// Known is set if the manifests had been applied to their end before. Otherwise there is no drift,
-	// and only Key is set.
+	// Known is set if the manifests had been applied to their end before. Otherwise see [ReportUnmanaged].
 	Known    bool
 	Findings []Finding
 	// Blocked are the changes that are not made.
@@ -107,6 +106,14 @@ func Classify(plan diff.Plan, policy desired.DriftPolicy, history History, now t
 	}
 	report.addUnmanaged(plan.Unmanaged, history, now)
 	return plan, report
+}
+
+// ReportUnmanaged is the report while the manifests of the key are not yet applied. Unmanaged items are its only findings:
+// no commit explains them.
+func ReportUnmanaged(key string, plan diff.Plan, now time.Time) Report {
+	report := Report{Key: key}
+	report.addUnmanaged(plan.Unmanaged, History{}, now)
+	return report
 }
 
 func (r *Report) addUnmanaged(unmanaged []diff.Unmanaged, history History, now time.Time) {

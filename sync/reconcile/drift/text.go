@@ -40,8 +40,9 @@ func (r Report) Why(cluster string) condition.Condition {
 		}
 	}
 	fields, since := strings.Join(names, ", "), r.Oldest().UTC().Format("01-02 15:04")
+	var by string
 	if actors := r.actors(); len(actors) > 0 {
-		since += " by " + strings.Join(actors, ", ")
+		since, by = since+" by "+strings.Join(actors, ", "), ", added by "+strings.Join(actors, ", ")
 	}
 	switch {
 	case r.Refused:
@@ -51,9 +52,9 @@ func (r Report) Why(cluster string) condition.Condition {
 	case slices.ContainsFunc(r.Findings, Finding.AwaitsAnswer):
 		return condition.Of(condition.DriftBlocked, "count", len(names), "since", since, "fields", fields, "answer", r.Answer())
 	case len(rules) > 0:
-		return condition.Of(condition.UnmanagedRuleExposes, "services", strings.Join(services, ", "), "rules", strings.Join(rules, ", "), "since", since)
+		return condition.Of(condition.UnmanagedRuleExposes, "services", strings.Join(services, ", "), "rules", strings.Join(rules, ", ")+by)
 	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Unmanaged }):
-		return condition.Of(condition.UnmanagedGroup, "fields", fields, "since", since)
+		return condition.Of(condition.UnmanagedGroup, "fields", fields+by)
 	}
 	return condition.Of(condition.DriftCorrecting, "count", len(names), "since", since, "fields", fields)
 }

@@ -41,7 +41,7 @@ func (t *Tracker) Evaluate(ctx context.Context, c desired.Cluster, marks map[top
 	key := Key(c)
 	applied := Applied(marks, key)
 	if all.EndsCluster() || !applied && !t.ReadOnly {
-		return all, Report{Key: key}, nil
+		return all, ReportUnmanaged(key, all, now), nil
 	}
 	before, err := t.Store.Load(ctx)
 	if err != nil {
@@ -52,7 +52,7 @@ func (t *Tracker) Evaluate(ctx context.Context, c desired.Cluster, marks map[top
 		history = History{Key: key}
 	}
 	if history.Matched = !applied && (history.Matched || all.Empty()); !applied && !history.Matched {
-		return all, Report{Key: key}, nil
+		return all, ReportUnmanaged(key, all, now), nil
 	}
 	plan, report := Classify(all, c.Policy.Drift, history, now)
 	if answer := report.Answer(); answer != "" && answer == c.Policy.Answer && !t.ReadOnly {
