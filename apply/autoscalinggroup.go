@@ -97,11 +97,17 @@ func lagging(err error) bool {
 	if awsapi.Code(err) != "ValidationError" {
 		return false
 	}
-	text := strings.ToLower(err.Error())
-	if strings.Contains(text, "image id") || strings.Contains(text, "ami id") {
+	if isImageMissing(err) {
 		return false // images are not the cluster's to make
 	}
+	text := strings.ToLower(err.Error())
 	return awsapi.Propagating(err) || strings.Contains(text, "does not exist")
+}
+
+// isImageMissing reports that Auto Scaling refuses a version of a template because of its AMI.
+func isImageMissing(err error) bool {
+	text := strings.ToLower(err.Error())
+	return awsapi.Code(err) == "ValidationError" && (strings.Contains(text, "image id") || strings.Contains(text, "ami id"))
 }
 
 // takeUp tells whose the group of that name is. Ours may be one that AWS is still

@@ -94,7 +94,8 @@ func (g autoScalingGroups) pinFollowers(ctx context.Context, template string, me
 		if err != nil {
 			return err
 		}
-		if _, err := g.api.UpdateAutoScalingGroup(ctx, pinnedTo(group, version)); err != nil {
+		// AWS refuses a version whose image is deregistered. Such a group can launch nothing, so it may as well follow the next version.
+		if _, err := g.api.UpdateAutoScalingGroup(ctx, pinnedTo(group, version)); err != nil && !isImageMissing(err) {
 			return settling(err, groupBusy)
 		}
 	}
