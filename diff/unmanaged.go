@@ -186,7 +186,22 @@ func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []s
 			found = append(found, u)
 		}
 	}
+	removeWithGroups(found, have)
 	return found
+}
+
+// removeWithGroups extends the removal of a group to its launch template and its manifest in the state store, from which
+// kops would create it again.
+func removeWithGroups(found []Unmanaged, have topology.Topology) {
+	var parts []Item
+	for _, u := range found {
+		if group, is := topology.Find[topology.AutoScalingGroup](have, u.Ref); is && u.Remove && u.Field == "" {
+			parts = append(parts, Item{Ref: group.LaunchTemplate}, Item{Ref: topology.StoreFile{Path: "instancegroup/" + group.Tags[topology.TagGroup]}.Ref()})
+		}
+	}
+	for i, u := range found {
+		found[i].Remove = u.Remove || slices.Contains(parts, u.Item)
+	}
 }
 
 // unmanaged reports whether an item is someone else's, and whether it is to be kept.

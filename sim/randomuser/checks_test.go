@@ -42,7 +42,9 @@ func (w *world) checkCall(call awssim.Call) awssim.Fate {
 		}
 	}
 	if group, _, _ := strings.Cut(form.Get("AutoScalingGroupName"), "."); call.Operation == "DeleteAutoScalingGroup" {
-		w.checkRemoval("deletes the group "+group, group, func(t tree) bool { return t.instanceType(group) == "" })
+		w.checkRemoval("deletes the group "+group, group, func(t tree) bool {
+			return t.instanceType(group) == "" && (group != "laptop" || t.removeUnmanaged != "")
+		})
 	}
 	return awssim.Proceed
 }

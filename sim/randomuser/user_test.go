@@ -162,6 +162,9 @@ var remedies = []struct {
 	{regexp.MustCompile(`(remove quorate.dev/paused|success: .*paused: lunch)`), func(w *world, _ string) {
 		w.edit("removes quorate.dev/paused", func(t *tree) { t.paused = "" })
 	}},
+	{regexp.MustCompile(`(autoscaling-group/\w+) is unmanaged.*remove-unmanaged`), func(w *world, group string) {
+		w.edit("sets quorate.dev/remove-unmanaged", func(t *tree) { t.removeUnmanaged = group + ".*" })
+	}},
 	{regexp.MustCompile(`set correct-drift: ([0-9a-f]{12})`), func(w *world, answer string) {
 		w.edit("sets quorate.dev/correct-drift", func(t *tree) { t.correctDrift = answer })
 	}},
@@ -171,7 +174,7 @@ var remedies = []struct {
 func (w *world) correctManifests(string) {
 	head := w.head()
 	output, valid := w.run("quorate", "validate", "clone/clusters")
-	if valid {
+	if valid && !strings.Contains(output, "warning: spec.machineType") { // only AWS knows that there is no such type
 		w.t.Fatalf("the service refuses the manifests, but quorate validate accepts them:\n%s", output)
 	}
 	if head.typo.file != "" && !head.clusterDeleted && !(head.spare && head.spareMoved) && !strings.Contains(output, head.typo.file) {
