@@ -41,7 +41,7 @@ type Drain struct {
 // Of lists what the cluster waits for: first what users have ordered or must decide, then what is down, then
 // what is in progress, then what is only to be done.
 func Of(f Facts) Report {
-	waiting := append([]condition.Condition{}, slices.Concat(f.paused(), f.unheld(), f.forbidden(), f.unconfirmed(), f.withoutQuorum(), f.broken(), f.Deregistered, f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest())...) // JSON has a list, also of none
+	waiting := append([]condition.Condition{}, slices.Concat(f.paused(), f.unheld(), f.forbidden(), f.unconfirmed(), f.inTheWay(), f.withoutQuorum(), f.broken(), f.Deregistered, f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest())...) // JSON has a list, also of none
 	return Report{Cluster: f.Cluster.Name, At: f.At, Waiting: waiting}
 }
 
@@ -76,6 +76,16 @@ func (f Facts) unconfirmed() []condition.Condition {
 		return nil
 	}
 	return []condition.Condition{f.Unconfirmed}
+}
+
+// inTheWay are the resources of others that block the deletion of the cluster.
+func (f Facts) inTheWay() (all []condition.Condition) {
+	for _, l := range f.State.Leftovers {
+		if l.InTheWay && !f.Plan.Empty() {
+			all = append(all, condition.Of(condition.LeftoversInTheWay, "leftovers", string(l.Kind)+" "+l.ID+": "+l.Reason, "then", "the deletion can finish"))
+		}
+	}
+	return all
 }
 
 // withoutQuorum are the etcd clusters that show no majority while a node is down. That is expected of a new cluster, and of one

@@ -73,6 +73,18 @@ func (w work) markApplying(ctx context.Context, planned Planned) error {
 	return w.setAppliedTag(ctx, planned, drift.Before(planned.applied, planned.Drift.Key))
 }
 
+// markDeleting records that no manifests count as applied any more. If the deletion is reverted, what it has removed is then
+// created again, whatever the drift policy says.
+func (w work) markDeleting(ctx context.Context, planned Planned) (err error) {
+	if len(planned.Steps) == 0 {
+		return nil
+	}
+	if planned.applied, err = w.planner.loadAppliedMarks(ctx, planned.Cluster, planned.State); err != nil {
+		return err
+	}
+	return w.setAppliedTag(ctx, planned, drift.Before(planned.applied, "deletion"))
+}
+
 // appliedDocument takes the place of [topology.TagApplied] in a cluster whose security groups all belong to others.
 const appliedDocument = "applied.json"
 
@@ -84,7 +96,7 @@ func (p Planner) loadAppliedMarks(ctx context.Context, c desired.Cluster, seen a
 			marks[group] = seen.Facts.Marks[group]
 		}
 	}
-	if len(marks) > 0 || p.drift.ReadOnly || len(topology.EtcdVolumes(seen.Topology)) == 0 {
+	if len(marks) > 0 || p.drift != nil && p.drift.ReadOnly || len(topology.EtcdVolumes(seen.Topology)) == 0 {
 		return marks, nil
 	}
 	store, err := p.Store(ctx, c)

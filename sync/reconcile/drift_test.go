@@ -8,6 +8,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
@@ -175,4 +176,37 @@ func TestAnAnswerPutsBackWhatItNamesAndNothingElse(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnAnswerCreatesAMissingResourceWithAllItsSettings(t *testing.T) {
+	t.Parallel()
+	n := newWatch(t, guarded("ask"))
+	before := queueField(n)
+	n.did(n.SQS.DeleteQueue(n.Context(), &sqs.DeleteQueueInput{QueueUrl: n.queueURL()}))
+	table, err := n.EC2.DescribeRouteTables(n.Context(), &ec2.DescribeRouteTablesInput{RouteTableIds: []string{n.id("route-table/ha.example.com")}})
+	n.must(err)
+	for _, a := range table.RouteTables[0].Associations {
+		n.did(n.EC2.DisassociateRouteTable(n.Context(), &ec2.DisassociateRouteTableInput{AssociationId: a.RouteTableAssociationId}))
+	}
+	n.did(n.EC2.DeleteRouteTable(n.Context(), &ec2.DeleteRouteTableInput{RouteTableId: table.RouteTables[0].RouteTableId}))
+	n.reconciles(2)
+	n.commits(strings.Replace(guarded("ask"), "  annotations:\n", "  annotations:\n    quorate.dev/correct-drift: \""+n.last.Planned.Drift.Answer()+"\"\n", 1), "answer")
+	n.sim.region.SetStaleReads(20 * time.Second) // so that creating takes several reconciles
+	n.until("the answer is carried out", time.Hour, n.well)
+	if after := queueField(n); after != before {
+		t.Errorf("the queue is %s, want %s", after, before)
+	}
+}
+
+func TestARevertedDeletionIsNoDrift(t *testing.T) {
+	t.Parallel()
+	n := newWatch(t, guarded("report"))
+	n.did(n.EC2.CreateSecurityGroup(n.Context(), &ec2.CreateSecurityGroupInput{GroupName: new("rds"), Description: new("rds"), VpcId: new(n.id("vpc/ha.example.com"))}))
+	n.commits(strings.Replace(guarded("report"), "  annotations:\n", "  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
+	n.reconcile()
+	if text := n.explained(); !strings.Contains(text, "code: LeftoversInTheWay") {
+		t.Errorf("it is explained:\n%s", text)
+	}
+	n.commits(guarded("report"), "revert")
+	n.until("the cluster is built again", 2*time.Hour, n.well)
 }

@@ -193,6 +193,11 @@ func (w work) prepare(ctx context.Context, r Result) error {
 			return fmt.Errorf("nothing was changed: cannot record that new manifests are being applied: %w", err)
 		}
 	}
+	if r.Mode == Teardown {
+		if err := w.markDeleting(ctx, r.Planned); err != nil {
+			return fmt.Errorf("nothing was changed: cannot record that the cluster is being deleted: %w", err)
+		}
+	}
 	return nil
 }
 

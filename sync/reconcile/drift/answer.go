@@ -45,10 +45,10 @@ func (m History) release(findings []Finding) History {
 	return m
 }
 
-// released reports that a user answered a finding. The instances of a group that are to be made anew come with
+// released reports that a user answered a finding. A resource that is created again needs its fields set. The instances of a group that are to be made anew come with
 // the template that was put back.
 func (m History) released(f Finding) bool {
-	if m.Seen[f.key()].Released {
+	if m.Seen[f.key()].Released || m.Seen[Finding{Ref: f.Ref}.key()].Released {
 		return true
 	}
 	return f.Path == diff.InstancesField && slices.ContainsFunc([]string{"template", "launchTemplate"}, func(path string) bool {
