@@ -3,6 +3,7 @@ package reconcile_test
 import (
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/topology"
 )
 
 var allLarge = strings.ReplaceAll(small, "t3.medium", "m5.large")
@@ -214,7 +216,9 @@ func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 				t.Fatalf("no teardown is planned: %s", n.last.Reason())
 			}
 			for _, call := range n.sim.region.Calls() {
-				if awsapi.Mutating(call.Operation) && call.Operation != "PutObject" { // the reconcile records the deletion
+				recordsDeletion := call.Operation == "PutObject" ||
+					call.Operation == "CreateTags" && strings.Contains(string(call.Body), url.QueryEscape(topology.TagApplied))
+				if awsapi.Mutating(call.Operation) && !recordsDeletion {
 					t.Errorf("the teardown called %s", call.Operation)
 				}
 			}
