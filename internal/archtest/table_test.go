@@ -21,6 +21,7 @@ var table = map[string]row{
 	"desired":              {[]string{"condition", "desired/instancetype", "desired/kopsspec", "desired/rendering", "topology"}, pureStage},
 	"desired/instancetype": {nil, "it is AWS's list of what it sells, and no opinion of ours"},
 	"desired/kopsspec":     {[]string{"internal/printable"}, "it is the manifest format and knows nothing of what we make of it"},
+	"desired/kopsbin":      {[]string{"internal/sandbox"}, "it finds and runs kops, and knows nothing of manifests"},
 	"desired/rendering":    {[]string{"desired/instancetype", "topology"}, "it is the question to kops and its answer, which a program of another module shares"},
 
 	"actual":         {[]string{"condition", "desired/instancetype", "internal/awsapi", "internal/kopsstore", "topology"}, noSibling},
@@ -59,7 +60,7 @@ var table = map[string]row{
 	},
 	"sync/access": {
 		[]string{
-			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/rendering", "explain",
+			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/kopsbin", "desired/rendering", "explain",
 			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
@@ -198,6 +199,7 @@ var table = map[string]row{
 	"internal/permissions":    {[]string{"topology"}, "it writes down what the code calls, and calls nothing"},
 	"internal/pricelist":      {[]string{"internal/prices"}, "it asks AWS and writes down the answer"},
 	"internal/pathpattern":    {nil, "it compares a pattern with a path and knows what neither is for"},
+	"internal/sandbox":        {nil, "it confines whatever program it is given"},
 	"internal/printable":      {nil, "everybody who shows what others wrote imports it, so it may import nobody"},
 	"internal/prices":         {[]string{"topology"}, "a bill is a function of a topology and a table; fetching prices is somebody else's"},
 	"sim/standalone": {

@@ -1,0 +1,5 @@
+// Package kopsbin finds the kops binary of a version and runs it in a sandbox.
+//
+// [Finder.Find] returns a [Binary]. A [Workspace] runs it with a scratch directory as its only files and an
+// [net/http.Handler] as its only network.
+package kopsbin

@@ -1,0 +1,101 @@
+package kopsbin
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// An authority signs certificates for whatever host kops connects to. Only kops trusts it, and its key never leaves this process.
+type authority struct {
+	certificate *x509.Certificate
+	key         ed25519.PrivateKey
+	pem         []byte
+}
+
+var loadAuthority = sync.OnceValues(func() (*authority, error) {
+	public, key, err := ed25519.GenerateKey(rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	// The validity does not depend on the clock: the process may run for years.
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "quorate proxy"}, NotBefore: time.Unix(0, 0), NotAfter: time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC),
+		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, key)
+	if err != nil {
+		return nil, fmt.Errorf("create the certificate of kops's proxy: %w", err)
+	}
+	certificate, err := x509.ParseCertificate(der)
+	return &authority{certificate, key, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})}, err
+})
+
+func (a *authority) issueCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	template := &x509.Certificate{DNSNames: []string{hello.ServerName}, NotBefore: a.certificate.NotBefore, NotAfter: a.certificate.NotAfter}
+	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, a.key.Public(), a.key)
+	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: a.key}, err
+}
+
+// maxRequestBytes is far above the largest file that kops writes to a state store.
+const maxRequestBytes = 16 << 20
+
+// proxy returns an HTTP proxy that connects to nothing: it terminates TLS, and passes every request to the handler.
+func (a *authority) proxy(handler http.Handler) func(net.Listener) {
+	config := &tls.Config{GetCertificate: a.issueCertificate, CurvePreferences: []tls.CurveID{tls.X25519}, MinVersion: tls.VersionTLS13}
+	return func(listener net.Listener) {
+		tunnels := &tunnelListener{Listener: listener, conns: make(chan net.Conn), closed: make(chan struct{})}
+		server := &http.Server{ReadHeaderTimeout: time.Minute, ErrorLog: log.New(io.Discard, "", 0)}
+		server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method != http.MethodConnect {
+				http.MaxBytesHandler(handler, maxRequestBytes).ServeHTTP(w, r)
+			} else if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+				_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n") // the handshake fails if this does
+				tunnels.add(tls.Server(conn, config))
+			}
+		})
+		go server.Serve(tunnels) //nolint:errcheck // it returns when the server is closed
+		_ = server.Serve(listener)
+		_ = server.Close()
+	}
+}
+
+// A tunnelListener hands the connections that were opened with CONNECT back to the server.
+type tunnelListener struct {
+	net.Listener
+	conns  chan net.Conn
+	closed chan struct{}
+}
+
+func (l *tunnelListener) add(conn net.Conn) {
+	select {
+	case l.conns <- conn:
+	case <-l.closed:
+		_ = conn.Close()
+	}
+}
+
+func (l *tunnelListener) Accept() (net.Conn, error) {
+	select {
+	case conn := <-l.conns:
+		return conn, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// Close is called once: the server guards it.
+func (l *tunnelListener) Close() error {
+	close(l.closed)
+	return nil
+}

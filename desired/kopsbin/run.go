@@ -1,0 +1,109 @@
+package kopsbin
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/quorate/quorate/internal/sandbox"
+)
+
+// A Workspace is a scratch directory in which one version of kops runs. Close removes it.
+type Workspace struct {
+	// Root is the directory. kops can write to it, so everything in it is untrusted after a run.
+	*os.Root
+	// Env is added to kops's environment, as KEY=VALUE.
+	Env []string
+	// Network answers every HTTP and HTTPS request of kops, whatever its host. Nil means that kops has no network.
+	Network http.Handler
+
+	binary Binary
+}
+
+// NewWorkspace creates an empty scratch directory.
+func (b Binary) NewWorkspace() (*Workspace, error) {
+	dir, err := os.MkdirTemp("", "quorate-kops-*")
+	if err != nil {
+		return nil, fmt.Errorf("create a scratch directory for kops: %w", err)
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		_ = os.Remove(dir)
+		return nil, err
+	}
+	return &Workspace{Root: root, binary: b}, nil
+}
+
+// Close removes the directory.
+func (w *Workspace) Close() error {
+	_ = w.Root.Close() // it holds no unwritten data
+	return os.RemoveAll(w.Name())
+}
+
+// Write creates a file and its parent directories. The name is relative to the workspace.
+func (w *Workspace) Write(name string, data []byte) error {
+	if err := w.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+		return err
+	}
+	return w.WriteFile(name, data, 0o600)
+}
+
+// An ExitError means that kops ran and failed. That is usually its verdict on the input.
+type ExitError struct {
+	// Message is kops's own error, without its log. It may have several lines.
+	Message string
+}
+
+func (e ExitError) Error() string { return e.Message }
+
+// Run runs kops in the workspace. If kops exits with an error, Run returns the output and an [ExitError].
+func (w *Workspace) Run(ctx context.Context, args ...string) (sandbox.Output, error) {
+	command := sandbox.Command{Path: w.binary.Path, Args: args, Dir: w.Name(), Env: append([]string{
+		"HOME=" + w.Name(), "TMPDIR=" + w.Name(),
+		"GOGC=400", // kops lives for seconds, and would spend a fifth of them collecting garbage
+	}, w.Env...)}
+	if w.Network != nil {
+		ca, err := loadAuthority()
+		if err != nil {
+			return sandbox.Output{}, err
+		}
+		if err := w.Write(caFile, ca.pem); err != nil {
+			return sandbox.Output{}, err
+		}
+		command.Env = append(command.Env, "SSL_CERT_FILE="+filepath.Join(w.Name(), caFile), "SSL_CERT_DIR="+filepath.Join(w.Name(), "none"))
+		command.Proxy = ca.proxy(w.Network)
+	}
+	out, err := sandbox.Run(ctx, command)
+	if err != nil {
+		return out, fmt.Errorf("run kops %s: %w", w.binary.Version, err)
+	}
+	if out.ExitCode != 0 {
+		return out, ExitError{errorMessage(string(out.Stderr))}
+	}
+	return out, nil
+}
+
+const caFile = "proxy-ca.pem"
+
+var (
+	// crashLine is how a Go program and klog begin to say why they exit, before they list the goroutines.
+	crashLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |F[0-9]{4} ).*`)
+	errorLine = regexp.MustCompile(`(?m)^Error: `)
+)
+
+// errorMessage finds the reason for a failure in kops's standard error.
+func errorMessage(stderr string) string {
+	if line := crashLine.FindString(stderr); line != "" {
+		return line
+	}
+	if at := errorLine.FindStringIndex(stderr); at != nil {
+		message, _, _ := strings.Cut(stderr[at[1]:], "\nUsage:")
+		return strings.TrimSpace(message)
+	}
+	lines := strings.Split(strings.TrimSpace(stderr), "\n")
+	return lines[len(lines)-1]
+}
