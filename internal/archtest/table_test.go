@@ -19,6 +19,7 @@ var table = map[string]row{
 	"condition": {[]string{"internal/printable"}, "every package that waits or refuses imports it, so it imports only what formats text"},
 
 	"desired":              {[]string{"condition", "desired/instancetype", "desired/kopsspec", "desired/rendering", "topology"}, pureStage},
+	"desired/channel":      {nil, "it reads kops's channel, and knows nothing of manifests"},
 	"desired/instancetype": {nil, "it is AWS's list of what it sells, and no opinion of ours"},
 	"desired/kopsspec":     {[]string{"internal/printable"}, "it is the manifest format and knows nothing of what we make of it"},
 	"desired/kopsbin":      {[]string{"internal/sandbox"}, "it finds and runs kops, and knows nothing of manifests"},
@@ -60,7 +61,7 @@ var table = map[string]row{
 	},
 	"sync/access": {
 		[]string{
-			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/kopsbin", "desired/rendering", "explain",
+			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "explain",
 			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",

@@ -13,8 +13,12 @@ func Checksum(context.Context, string) (string, error) {
 }
 
 // Downloads answers for the programs that kops publishes and has its nodes download: with a checksum, for that is all
-// that anybody here reads of them. KOPS_BASE_URL leads kops there, with the path /VERSION.
+// that anybody here reads of them. KOPS_BASE_URL leads kops there, with the path /VERSION. It also serves [StableChannel].
 func Downloads(w http.ResponseWriter, r *http.Request) {
+	if IsChannelPath(r.URL.Path) {
+		_, _ = io.WriteString(w, StableChannel)
+		return
+	}
 	if !strings.HasSuffix(r.URL.Path, ".sha256") {
 		http.NotFound(w, r)
 		return

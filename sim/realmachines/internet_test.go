@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sim/keyset"
+	"github.com/quorate/quorate/sim/kopsnode"
 )
 
 const registryHost = "registry.k8s.io"
@@ -67,6 +68,10 @@ func (n *internet) serveInstance(w http.ResponseWriter, r *http.Request) {
 // serveOperator answers Quorate and kops, and records the hashes of each nodeup configuration that they write.
 func (n *internet) serveOperator(w http.ResponseWriter, r *http.Request) {
 	if url, is := strings.CutPrefix(r.URL.Path, rendering.Published); is {
+		if kopsnode.IsChannelPath(url) {
+			kopsnode.Downloads(w, r)
+			return
+		}
 		_, r.URL.Path, _ = strings.Cut(url, "/")
 		n.serveDownload(w, r)
 		return

@@ -2,9 +2,12 @@ package standalone
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/sim/kopsnode"
 )
 
 // Paths beside [FaultsPath] that are no AWS calls.
@@ -12,6 +15,8 @@ const (
 	// agePath takes a POST with the parameters id, of an instance, and by, a duration. It moves the launch time
 	// that far into the past, so that a user need not wait for a time limit.
 	agePath = "/_age"
+	// ChannelPath has the kops channel that the region publishes. PUT replaces it.
+	ChannelPath = "/_channel"
 	// callsPath lists how often each AWS operation was called (GET), or starts counting anew (DELETE).
 	callsPath = "/_calls"
 	// kubernetesPath, followed by a cluster's name, leads to its Kubernetes API without a certificate.
@@ -47,4 +52,20 @@ func (r *Running) serveCalls(w http.ResponseWriter, req *http.Request) {
 func (r *Running) serveKubernetes(w http.ResponseWriter, req *http.Request) {
 	cluster, _, _ := strings.Cut(strings.TrimPrefix(req.URL.Path, kubernetesPath), "/")
 	http.StripPrefix(kubernetesPath+cluster, r.Nodes.API(cluster)).ServeHTTP(w, req)
+}
+
+// serveChannel accepts any text, so that a user can also try a broken channel.
+func (r *Running) serveChannel(w http.ResponseWriter, req *http.Request) {
+	if req.Method == http.MethodPut {
+		text, err := io.ReadAll(req.Body)
+		if err != nil {
+			http.Error(w, "channel: "+err.Error(), http.StatusBadRequest)
+			return
+		}
+		r.channel.Store(&text)
+	} else if text := r.channel.Load(); text != nil {
+		w.Write(*text)
+	} else {
+		fmt.Fprint(w, kopsnode.StableChannel)
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/desired/rendering"
@@ -57,6 +58,8 @@ type Running struct {
 	URL, Proxy string
 
 	cleanups []func()
+	// channel replaces [kopsnode.StableChannel] unless it is nil.
+	channel atomic.Pointer[[]byte]
 	// blockTransfers is the file that switches [Faults.BlockTransfers] on for the etcd members, which are other processes.
 	blockTransfers string
 }
@@ -195,6 +198,8 @@ func (s Simulation) serve(r *Running) error {
 			r.serveAge(w, req)
 		case strings.HasPrefix(path, kubernetesPath):
 			r.serveKubernetes(w, req)
+		case path == ChannelPath, strings.HasPrefix(path, rendering.Published) && kopsnode.IsChannelPath(path):
+			r.serveChannel(w, req)
 		case strings.HasPrefix(path, rendering.Published):
 			kopsnode.Downloads(w, req)
 		default:

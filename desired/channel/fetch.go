@@ -1,0 +1,130 @@
+package channel
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// Host is where kops publishes its channels.
+	Host = "raw.githubusercontent.com"
+	// Base is the URL that kops resolves the name of a channel against.
+	Base = "https://" + Host + "/kubernetes/kops/master/channels/"
+	// Default is the channel of a manifest that names none.
+	Default = "stable"
+	// None is the value of spec.channel that turns the channel off.
+	None = "none"
+
+	// published is the path below which a simulated region serves copies of the internet's files, by host and path.
+	published = "/_published/"
+	// maxSize is in bytes. kops's stable channel has about 12 KiB.
+	maxSize      = 256 << 10
+	timeout      = 20 * time.Second
+	maxRedirects = 5
+)
+
+// Resolve returns the URL that kops reads for a value of spec.channel, or "" for [None].
+func Resolve(location string) (string, error) {
+	if location == None {
+		return "", nil
+	}
+	base, _ := url.Parse(Base)
+	address, err := url.Parse(cmp.Or(location, Default))
+	if err != nil {
+		return "", fmt.Errorf("%q is not a channel; write a name such as stable, or an https URL", location)
+	}
+	if !address.IsAbs() {
+		address = base.ResolveReference(address)
+	}
+	return address.String(), nil
+}
+
+// Fetch returns the text of the channel at a URL. The text is one that [Parse] accepts.
+type Fetch func(ctx context.Context, url string) (string, error)
+
+// Load resolves, fetches and parses the channel that spec.channel names.
+func (fetch Fetch) Load(ctx context.Context, location string) (Channel, error) {
+	address, err := Resolve(location)
+	if err != nil || address == "" {
+		return Channel{}, err
+	}
+	text, err := fetch(ctx, address)
+	if err != nil {
+		return Channel{}, err
+	}
+	return Parse(text)
+}
+
+// NewFetcher fetches channels from [Host] over HTTPS and from the hosts that the operator allows (QUORATE_CHECKSUM_HOSTS), and follows
+// redirects to no others: the URL comes from a manifest. If region is not empty, it is the endpoint of a simulated region
+// (AWS_ENDPOINT_URL), which is asked first. Nothing is cached.
+func NewFetcher(region string, hosts ...string) Fetch {
+	check := func(u *url.URL) error {
+		allowed := slices.Contains(hosts, u.Host) && (u.Scheme == "https" || u.Scheme == "http") || u.Host == Host && u.Scheme == "https"
+		if !allowed || u.User != nil {
+			return fmt.Errorf("channels are fetched only from %s; QUORATE_CHECKSUM_HOSTS allows other hosts", strings.Join(append([]string{"https://" + Host}, hosts...), ", "))
+		}
+		return nil
+	}
+	client := &http.Client{Timeout: timeout, CheckRedirect: func(next *http.Request, via []*http.Request) error {
+		if len(via) > maxRedirects {
+			return errors.New("too many redirects")
+		}
+		return check(next.URL)
+	}}
+	return func(ctx context.Context, address string) (string, error) {
+		u, err := url.Parse(address)
+		if err != nil {
+			return "", errors.New("fetch the channel: its URL is invalid")
+		}
+		if err := check(u); err != nil {
+			return "", fmt.Errorf("fetch the channel %s: %w", u.Redacted(), err)
+		}
+		// A path with ".." could name something else in the region.
+		if region != "" && !strings.Contains(u.Path, "..") {
+			if text, err := download(ctx, client, strings.TrimRight(region, "/")+published+u.Host+u.EscapedPath()); err == nil {
+				return text, nil
+			}
+		}
+		text, err := download(ctx, client, address)
+		if err != nil {
+			return "", fmt.Errorf("fetch the channel %s: %w", address, err)
+		}
+		return text, nil
+	}
+}
+
+func download(ctx context.Context, client *http.Client, address string) (string, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return "", err
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return "", cmp.Or(errors.Unwrap(err), err) // without the URL, which the caller adds
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return "", fmt.Errorf("HTTP status %d", response.StatusCode)
+	}
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxSize+1))
+	if err != nil {
+		return "", err
+	}
+	if len(text) > maxSize {
+		return "", fmt.Errorf("it is larger than %d KiB", maxSize>>10)
+	}
+	// The parser's error could quote the response to the author of a pull request.
+	if _, err := Parse(string(text)); err != nil {
+		return "", errors.New("the response is not a kops channel")
+	}
+	return string(text), nil
+}
