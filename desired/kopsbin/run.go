@@ -3,6 +3,7 @@ package kopsbin
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,6 +21,8 @@ type Workspace struct {
 	Env []string
 	// Network answers every HTTP and HTTPS request of kops, whatever its host. Nil means that kops has no network.
 	Network http.Handler
+	// Log, if set, gets a copy of kops's standard error as it is written.
+	Log io.Writer
 
 	binary Binary
 }
@@ -62,7 +65,7 @@ func (e ExitError) Error() string { return e.Message }
 
 // Run runs kops in the workspace. If kops exits with an error, Run returns the output and an [ExitError].
 func (w *Workspace) Run(ctx context.Context, args ...string) (sandbox.Output, error) {
-	command := sandbox.Command{Path: w.binary.Path, Args: args, Dir: w.Name(), Env: append([]string{
+	command := sandbox.Command{Path: w.binary.Path, Args: args, Dir: w.Name(), Log: w.Log, Env: append([]string{
 		"HOME=" + w.Name(), "TMPDIR=" + w.Name(),
 		"GOGC=400", // kops lives for seconds, and would spend a fifth of them collecting garbage
 	}, w.Env...)}

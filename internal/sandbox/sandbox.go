@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net"
 	"os/exec"
 )
@@ -20,6 +21,8 @@ type Command struct {
 	Dir string
 	// Proxy serves the program's connections until the listener is closed. Nil means no network.
 	Proxy func(net.Listener)
+	// Log, if set, gets a copy of standard error as it is written.
+	Log io.Writer
 }
 
 // Output is what a program wrote, and how it exited.
@@ -45,6 +48,9 @@ func Run(ctx context.Context, c Command) (Output, error) {
 	}
 	var stdout, stderr bytes.Buffer
 	command.Stdout, command.Stderr = &stdout, &stderr
+	if c.Log != nil {
+		command.Stderr = io.MultiWriter(&stderr, c.Log)
+	}
 	err := command.Run()
 	if exit, exited := errors.AsType[*exec.ExitError](err); exited && exit.Exited() {
 		err = nil
