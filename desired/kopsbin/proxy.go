@@ -50,7 +50,7 @@ func (a *authority) issueCertificate(hello *tls.ClientHelloInfo) (*tls.Certifica
 // maxRequestBytes is far above the largest file that kops writes to a state store.
 const maxRequestBytes = 16 << 20
 
-// proxy returns an HTTP proxy that connects to nothing: it terminates TLS, and passes every request to the handler.
+// proxy returns an HTTP proxy that connects to nothing: it terminates TLS, and sends every request to the handler.
 func (a *authority) proxy(handler http.Handler) func(net.Listener) {
 	config := &tls.Config{GetCertificate: a.issueCertificate, CurvePreferences: []tls.CurveID{tls.X25519}, MinVersion: tls.VersionTLS13}
 	return func(listener net.Listener) {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 
 	"github.com/quorate/quorate/internal/sandbox"
@@ -68,6 +69,8 @@ func (w *Workspace) Run(ctx context.Context, args ...string) (sandbox.Output, er
 	command := sandbox.Command{Path: w.binary.Path, Args: args, Dir: w.Name(), Log: w.Log, Env: append([]string{
 		"HOME=" + w.Name(), "TMPDIR=" + w.Name(),
 		"GOGC=400", // kops lives for seconds, and would spend a fifth of them collecting garbage
+		fmt.Sprint("GOMEMLIMIT=", sandbox.DefaultLimits.Memory/2),
+		fmt.Sprint("GOMAXPROCS=", min(runtime.GOMAXPROCS(0), 4)), // kops cannot read its cgroup's quota
 	}, w.Env...)}
 	if w.Network != nil {
 		ca, err := loadAuthority()

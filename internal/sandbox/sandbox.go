@@ -1,18 +1,27 @@
-// Package sandbox runs a program on untrusted input.
+// Package sandbox answers: how does a program run on untrusted input, confined by the Linux kernel?
+//
+// The program can use its working directory and its proxy, and nothing else. That needs no privilege and no namespace:
+// Landlock restricts files, seccomp restricts system calls, and rlimits restrict memory and CPU time. ADR 0036 has the design.
+//
+// Where the kernel cannot do this, [Check] says why, and [Run] applies only the limits on wall time and output.
 package sandbox
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os/exec"
+	"slices"
+	"time"
 )
 
 // A Command is a program and all that it may use.
 type Command struct {
-	// Path is the absolute path of the program.
+	// Path is the absolute path of the program. It must be a binary: a script has no access to its interpreter.
 	Path string
 	Args []string
 	// Env is the whole environment, as KEY=VALUE. Run adds HTTP_PROXY and HTTPS_PROXY if there is a Proxy.
@@ -23,6 +32,49 @@ type Command struct {
 	Proxy func(net.Listener)
 	// Log, if set, gets a copy of standard error as it is written.
 	Log io.Writer
+	// Limits that are zero are taken from [DefaultLimits].
+	Limits Limits
+}
+
+// Limits bound one run. Sizes are in bytes.
+type Limits struct {
+	// Memory bounds writable memory. One allocation may take a quarter of it.
+	Memory int64
+	// CPUTime is rounded down to seconds.
+	CPUTime, WallTime time.Duration
+	// Output bounds standard output and standard error, each.
+	Output int64
+	// Writes bounds all that is written to files, the proxy and the output, counted in blocks of 4 KiB.
+	Writes int64
+	// Threads bounds the threads that are started. The program can never start a process.
+	Threads int64
+}
+
+// DefaultLimits leave room for kops to render a cluster of 200 instance groups. docs/sandbox.md has the measurements.
+var DefaultLimits = Limits{Memory: 512 << 20, CPUTime: 3 * time.Minute, WallTime: 10 * time.Minute, Output: 16 << 20, Writes: 256 << 20, Threads: 256}
+
+func (l Limits) withDefaults() Limits {
+	d := DefaultLimits
+	return Limits{
+		cmp.Or(l.Memory, d.Memory), cmp.Or(l.CPUTime, d.CPUTime), cmp.Or(l.WallTime, d.WallTime),
+		cmp.Or(l.Output, d.Output), cmp.Or(l.Writes, d.Writes), cmp.Or(l.Threads, d.Threads),
+	}
+}
+
+// A LimitError means that the program was stopped at a limit.
+type LimitError struct {
+	// Resource is memory, CPU time, wall time, output, writes, threads or processes.
+	Resource string
+	// Limit includes its unit, as in 512 MiB.
+	Limit string
+}
+
+func (e LimitError) Error() string {
+	return fmt.Sprintf("exceeded the sandbox's limit on %s (%s)", e.Resource, e.Limit)
+}
+
+func sizeLimitError(resource string, limit int64) LimitError {
+	return LimitError{resource, fmt.Sprintf("%g MiB", float64(limit)/(1<<20))}
 }
 
 // Output is what a program wrote, and how it exited.
@@ -32,28 +84,81 @@ type Output struct {
 }
 
 // Run runs the command to its end. An exit code other than 0 is not an error. It is one if the program cannot be started,
-// exceeds a limit or is killed.
+// exceeds a limit (a [LimitError]) or is killed.
 func Run(ctx context.Context, c Command) (Output, error) {
-	command := exec.CommandContext(ctx, c.Path, c.Args...)
-	command.Dir, command.Env = c.Dir, append([]string{}, c.Env...)
-	if c.Proxy != nil {
+	if Check() != nil {
+		return capture(ctx, c, runUnconfined)
+	}
+	return capture(ctx, c, runConfined)
+}
+
+// A run is one execution of a command.
+type run struct {
+	Command
+	stdout, stderr limitedBuffer
+	// stop kills the program. The first cause is the error of the run.
+	stop context.CancelCauseFunc
+}
+
+// capture calls execute, which returns the error of [exec.Cmd.Wait], and collects the output.
+func capture(ctx context.Context, c Command, execute func(context.Context, *run) error) (Output, error) {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	c.Limits = c.Limits.withDefaults()
+	r := &run{Command: c, stop: stop}
+	r.stdout.run, r.stderr.run, r.stderr.log = r, r, c.Log
+	err := execute(ctx, r)
+	out := Output{Stdout: r.stdout.data.Bytes(), Stderr: r.stderr.data.Bytes()}
+	if exit, exited := errors.AsType[*exec.ExitError](err); exited && exit.Exited() {
+		out.ExitCode, err = exit.ExitCode(), nil
+	}
+	if err = cmp.Or(context.Cause(ctx), err); err != nil {
+		out.ExitCode = -1
+	}
+	return out, err
+}
+
+// environment is never nil, which would mean the environment of this process.
+func (r *run) environment(proxy net.Addr) []string {
+	if r.Proxy == nil {
+		return append([]string{}, r.Env...)
+	}
+	return slices.Concat(r.Env, []string{"HTTP_PROXY=http://" + proxy.String(), "HTTPS_PROXY=http://" + proxy.String()})
+}
+
+// A limitedBuffer stops the run when it is full.
+type limitedBuffer struct {
+	data bytes.Buffer
+	run  *run
+	log  io.Writer
+}
+
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	if limit := b.run.Limits.Output; int64(b.data.Len()+len(p)) > limit {
+		err := sizeLimitError("output", limit)
+		b.run.stop(err)
+		return 0, err
+	}
+	if b.log != nil {
+		_, _ = b.log.Write(p) // the copy must not stop the program
+	}
+	return b.data.Write(p)
+}
+
+func runUnconfined(ctx context.Context, r *run) error {
+	var proxy net.Addr
+	if r.Proxy != nil {
 		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 		if err != nil {
-			return Output{}, err
+			return err
 		}
 		defer listener.Close()
-		go c.Proxy(listener)
-		url := "http://" + listener.Addr().String()
-		command.Env = append(command.Env, "HTTP_PROXY="+url, "HTTPS_PROXY="+url)
+		go r.Proxy(listener)
+		proxy = listener.Addr()
 	}
-	var stdout, stderr bytes.Buffer
-	command.Stdout, command.Stderr = &stdout, &stderr
-	if c.Log != nil {
-		command.Stderr = io.MultiWriter(&stderr, c.Log)
-	}
-	err := command.Run()
-	if exit, exited := errors.AsType[*exec.ExitError](err); exited && exit.Exited() {
-		err = nil
-	}
-	return Output{stdout.Bytes(), stderr.Bytes(), command.ProcessState.ExitCode()}, err
+	defer time.AfterFunc(r.Limits.WallTime, func() { r.stop(LimitError{"wall time", r.Limits.WallTime.String()}) }).Stop()
+	command := exec.CommandContext(ctx, r.Path, r.Args...)
+	command.Dir, command.Env, command.Stdout, command.Stderr = r.Dir, r.environment(proxy), &r.stdout, &r.stderr
+	command.WaitDelay = time.Second // a child of the program may hold the output open
+	return command.Run()
 }

@@ -1,0 +1,154 @@
+//go:build amd64 || arm64
+
+package sandbox
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"runtime"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// launcherName is argv[0] of the launcher, and launchVariable holds its launch as JSON.
+	launcherName   = "quorate-sandbox"
+	launchVariable = "QUORATE_SANDBOX_LAUNCH"
+	// controlFD is the launcher's socket to the supervisor. It carries listenerMessage with the seccomp listener, and errors.
+	controlFD       = 3
+	listenerMessage = "listener"
+)
+
+// A launch tells the launcher what to become. With an empty Path, it confines itself and exits.
+type launch struct {
+	Path      string
+	Args, Env []string
+	// Dynamic means that the program needs the system's shared libraries.
+	Dynamic bool
+	// MaxMapping is the size of the largest writable mapping, in bytes.
+	MaxMapping uint32
+}
+
+// Go cannot run code between fork and exec, so the launcher is this executable again. As an init function, it works in every
+// program that links this package, test binaries included, and it runs before the large packages are initialized.
+func init() { //nolint:gochecknoinits // see above
+	if len(os.Args) != 1 || os.Args[0] != launcherName {
+		return
+	}
+	runtime.LockOSThread() // the restrictions apply to this thread, and exec ends the others
+	if err := launchProgram(); err != nil {
+		_, _ = unix.Write(controlFD, []byte(err.Error()))
+		unix.Exit(1)
+	}
+	unix.Exit(0)
+}
+
+func launchProgram() error {
+	var l launch
+	if err := json.Unmarshal([]byte(os.Getenv(launchVariable)), &l); err != nil {
+		return err
+	}
+	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // a preference: the program goes before the service
+	if err := dropPrivileges(); err != nil {
+		return err
+	}
+	if err := restrictFiles(l); err != nil {
+		return err
+	}
+	if err := unix.CloseRange(controlFD, math.MaxUint32, unix.CLOSE_RANGE_CLOEXEC); err != nil {
+		return fmt.Errorf("close inherited file descriptors: %w", err)
+	}
+	if err := restrictSyscalls(l); err != nil || l.Path == "" {
+		return err
+	}
+	return fmt.Errorf("execute %s: %w", l.Path, unix.Exec(l.Path, append([]string{l.Path}, l.Args...), l.Env))
+}
+
+// dropPrivileges gives up all capabilities. With no_new_privs, root does not get them back from exec.
+func dropPrivileges() error {
+	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
+		return fmt.Errorf("set no_new_privs: %w", err)
+	}
+	var none [2]unix.CapUserData
+	if err := unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0]); err != nil {
+		return fmt.Errorf("drop capabilities: %w", err)
+	}
+	return nil
+}
+
+const (
+	// landlockV1 is every right of Linux 5.13. The seccomp filter covers what later versions added.
+	landlockV1 = unix.LANDLOCK_ACCESS_FS_MAKE_SYM<<1 - 1
+	readFile   = unix.LANDLOCK_ACCESS_FS_READ_FILE
+	execute    = readFile | unix.LANDLOCK_ACCESS_FS_EXECUTE
+	readWrite  = readFile | unix.LANDLOCK_ACCESS_FS_WRITE_FILE
+	// scratch has no right to execute, or to make links, pipes, sockets or devices.
+	scratch = readWrite | unix.LANDLOCK_ACCESS_FS_READ_DIR | unix.LANDLOCK_ACCESS_FS_REFER |
+		unix.LANDLOCK_ACCESS_FS_MAKE_REG | unix.LANDLOCK_ACCESS_FS_MAKE_DIR | unix.LANDLOCK_ACCESS_FS_REMOVE_FILE | unix.LANDLOCK_ACCESS_FS_REMOVE_DIR
+)
+
+func restrictFiles(l launch) error {
+	version, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
+	if errno != 0 {
+		return fmt.Errorf("it needs Linux 5.13 or later with Landlock enabled, and a seccomp profile that allows Landlock: %w", errno)
+	}
+	handled := uint64(landlockV1)
+	if version >= 2 {
+		handled |= unix.LANDLOCK_ACCESS_FS_REFER
+	}
+	ruleset, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&handled)), unsafe.Sizeof(handled), 0)
+	if errno != 0 {
+		return fmt.Errorf("create a Landlock ruleset: %w", errno)
+	}
+	rules := map[string]uint64{".": scratch, os.DevNull: readWrite, l.Path: execute}
+	if l.Dynamic {
+		rules["/etc/ld.so.cache"] = readFile
+		for _, dir := range []string{"/lib", "/lib64", "/usr/lib", "/usr/lib64", "/nix/store"} {
+			rules[dir] = execute
+		}
+	}
+	for path, access := range rules {
+		if err := allowPath(ruleset, path, access&handled); err != nil && !errors.Is(err, unix.ENOENT) {
+			return fmt.Errorf("allow access to %s: %w", path, err)
+		}
+	}
+	if _, _, errno := unix.Syscall(unix.SYS_LANDLOCK_RESTRICT_SELF, ruleset, 0, 0); errno != 0 {
+		return fmt.Errorf("enforce the Landlock ruleset: %w", errno)
+	}
+	return nil
+}
+
+func allowPath(ruleset uintptr, path string, access uint64) error {
+	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd)
+	rule := unix.LandlockPathBeneathAttr{Allowed_access: access, Parent_fd: int32(fd)}
+	if _, _, errno := unix.Syscall6(unix.SYS_LANDLOCK_ADD_RULE, ruleset, unix.LANDLOCK_RULE_PATH_BENEATH, uintptr(unsafe.Pointer(&rule)), 0, 0, 0); errno != 0 {
+		return errno
+	}
+	return nil
+}
+
+// restrictSyscalls installs two filters, because the second one forbids sending the listener of the first.
+func restrictSyscalls(l launch) error {
+	listener, err := installFilter(supervisedCalls(), allow, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER)
+	if err != nil {
+		return fmt.Errorf("install a seccomp filter with user notification: %w", err)
+	}
+	err = unix.Sendmsg(controlFD, []byte(listenerMessage), unix.UnixRights(listener), nil, 0)
+	_ = unix.Close(listener) // once the supervisor is gone, supervised calls fail instead of waiting
+	if err != nil {
+		return fmt.Errorf("send the seccomp listener: %w", err)
+	}
+	// Go and the C library fall back to older calls on ENOSYS.
+	if _, err := installFilter(allowedCalls(uint32(os.Getpid()), l.MaxMapping), fail(unix.ENOSYS), 0); err != nil {
+		return fmt.Errorf("install a seccomp filter: %w", err)
+	}
+	return nil
+}

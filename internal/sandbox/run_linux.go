@@ -1,0 +1,137 @@
+//go:build amd64 || arm64
+
+package sandbox
+
+import (
+	"context"
+	"debug/elf"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// A setupError is the launcher's report that it could not confine itself or start the program.
+type setupError string
+
+func (e setupError) Error() string { return string(e) }
+
+var probe struct {
+	sync.Mutex
+	done bool
+	err  error
+}
+
+// Check returns nil if the sandbox is enforced on this host, and otherwise the reason. The first call sets up an empty sandbox.
+func Check() error {
+	probe.Lock()
+	defer probe.Unlock()
+	if !probe.done {
+		_, err := capture(context.Background(), Command{Dir: "/"}, runConfined)
+		// Any other failure, such as a lack of memory, must not turn the sandbox off.
+		if _, refused := errors.AsType[setupError](err); refused || err == nil {
+			probe.done, probe.err = true, err
+		}
+	}
+	return probe.err
+}
+
+// runConfined starts this executable as the launcher, which confines itself and then becomes the program.
+func runConfined(ctx context.Context, r *run) error {
+	spec, err := encodeLaunch(r)
+	if err != nil {
+		return err
+	}
+	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return fmt.Errorf("create the sandbox's control socket: %w", err)
+	}
+	control, launcherEnd := pair[0], os.NewFile(uintptr(pair[1]), "control")
+	defer unix.Close(control)
+
+	command := exec.CommandContext(ctx, "/proc/self/exe")
+	command.Args = []string{launcherName}
+	command.Env = []string{launchVariable + "=" + spec, "GOGC=off", "GOMAXPROCS=1", "GODEBUG=asyncpreemptoff=1"}
+	command.Dir, command.Stdout, command.Stderr, command.ExtraFiles = r.Dir, &r.stdout, &r.stderr, []*os.File{launcherEnd}
+	command.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+	runtime.LockOSThread() // Pdeathsig is sent when the thread that started the process ends
+	defer runtime.UnlockOSThread()
+	err = command.Start()
+	_ = launcherEnd.Close()
+	if err != nil {
+		return fmt.Errorf("start the sandbox: %w", err)
+	}
+	var supervising sync.WaitGroup
+	supervising.Go(func() {
+		if err := supervise(r, command.Process.Pid, control); err != nil {
+			r.stop(err)
+		}
+	})
+	err = command.Wait()
+	supervising.Wait()
+	if _, failure := receiveFromLauncher(control); failure != nil {
+		return failure
+	}
+	return r.explainExit(err)
+}
+
+func encodeLaunch(r *run) (string, error) {
+	l := launch{Path: r.Path, Args: r.Args, Env: r.environment(proxyAddress), MaxMapping: uint32(min(r.Limits.Memory/4, 1<<31))}
+	if r.Path != "" {
+		program, err := elf.Open(r.Path)
+		if err != nil {
+			return "", fmt.Errorf("%s is not a Linux binary (a wrapper script cannot run in the sandbox): %w", r.Path, err)
+		}
+		defer program.Close()
+		l.Dynamic = slices.ContainsFunc(program.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP })
+	}
+	spec, err := json.Marshal(l)
+	return string(spec), err
+}
+
+// receiveFromLauncher returns the seccomp listener or the launcher's error. If the launcher is gone, it returns -1 and nil.
+func receiveFromLauncher(control int) (int, error) {
+	text, rights := make([]byte, 4096), make([]byte, unix.CmsgSpace(4))
+	n, rightsLen, _, _, err := unix.Recvmsg(control, text, rights, unix.MSG_CMSG_CLOEXEC|unix.MSG_DONTWAIT)
+	if err != nil || n == 0 {
+		return -1, nil //nolint:nilerr // there is no message
+	}
+	if messages, _ := unix.ParseSocketControlMessage(rights[:rightsLen]); len(messages) == 1 {
+		if fds, _ := unix.ParseUnixRights(&messages[0]); len(fds) == 1 {
+			return fds[0], nil
+		}
+	}
+	if string(text[:n]) == listenerMessage {
+		return -1, errors.New("receive the seccomp listener: too many open files")
+	}
+	return -1, setupError(text[:n])
+}
+
+// outOfMemory is how the Go runtime reports that the kernel refused it memory. The kernel tells only the program.
+var outOfMemory = regexp.MustCompile(`(?m)^(fatal error|runtime): .*(out of memory|cannot allocate memory)`)
+
+// explainExit names the rlimit that ended the program, if one did.
+func (r *run) explainExit(err error) error {
+	exit, failed := errors.AsType[*exec.ExitError](err)
+	if !failed {
+		return err
+	}
+	// The kernel enforces the limit by clock ticks, and reports the exact time, which can be less.
+	if limit := r.Limits.CPUTime.Truncate(time.Second); !exit.Exited() && exit.UserTime()+exit.SystemTime() > limit/2 &&
+		exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
+		return LimitError{"CPU time", limit.String()}
+	}
+	if exit.ExitCode() != 1 && outOfMemory.Match(r.stderr.data.Bytes()) {
+		return sizeLimitError("memory", r.Limits.Memory)
+	}
+	return err
+}

@@ -1,0 +1,335 @@
+//go:build amd64 || arm64
+
+package sandbox
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"sync"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// notification, response and addFD are struct seccomp_notif, seccomp_notif_resp and seccomp_notif_addfd of linux/seccomp.h.
+type (
+	notification struct {
+		id        uint64
+		thread, _ uint32
+		call, _   uint32
+		_         uint64
+		args      [6]uint64
+	}
+	response struct {
+		id    uint64
+		value int64
+		errno int32
+		flags uint32
+	}
+	addFD struct {
+		id                      uint64
+		_, source, _, openFlags uint32
+	}
+)
+
+const (
+	// blockSize is what the smallest write takes on a disk. A file, a directory or a connection is charged as entrySize.
+	blockSize = 4 << 10
+	entrySize = 32 << 10
+)
+
+// proxyAddress exists only inside the sandbox. Nothing listens there, so no other process can use the proxy.
+var proxyAddress = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1).To4(), Port: 3128}
+
+// A supervisor answers the system calls that the filter sends to it. What it permits depends only on the values of
+// arguments, which the program cannot change after the check, and never on memory that they point to.
+type supervisor struct {
+	*run
+	pid, listener   int
+	proxy           *proxyListener
+	memory          *os.File
+	threads, writes int64
+}
+
+// supervise returns when the program has exited, or with the reason to kill it.
+func supervise(r *run, pid, control int) error {
+	deadline := monotonicTime() + r.Limits.WallTime
+	if _, err := r.waitForInput(control, deadline); err != nil {
+		return err
+	}
+	listener, err := receiveFromLauncher(control)
+	if listener < 0 {
+		return err
+	}
+	s := &supervisor{run: r, pid: pid, listener: listener, proxy: &proxyListener{conns: make(chan net.Conn, 256), closed: make(chan struct{})}}
+	defer s.close()
+	_ = unix.IoctlSetInt(listener, unix.SECCOMP_IOCTL_NOTIF_SET_FLAGS, unix.SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP) // faster since Linux 6.6
+	if r.Proxy != nil {
+		go r.Proxy(s.proxy)
+	}
+	for {
+		ready, err := r.waitForInput(listener, deadline)
+		if ready {
+			err = s.answer()
+		}
+		if err != nil {
+			r.stop(err) // before the listener is closed, which would let the program fail in its own way
+		}
+		if err != nil || !ready {
+			return err
+		}
+	}
+}
+
+func (s *supervisor) close() {
+	_ = unix.Close(s.listener)
+	_ = s.memory.Close()
+	_ = s.proxy.Close()
+	s.proxy.drain()
+}
+
+// monotonicTime is the kernel's clock, which also runs inside a testing/synctest bubble.
+func monotonicTime() time.Duration {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // the clock exists
+	return time.Duration(now.Nano())
+}
+
+// waitForInput returns false if the other side is gone.
+func (r *run) waitForInput(fd int, deadline time.Duration) (bool, error) {
+	for left := deadline - monotonicTime(); left > 0; left = deadline - monotonicTime() {
+		fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
+		n, err := unix.Poll(fds, int(left.Milliseconds())+1)
+		if err != nil && !errors.Is(err, unix.EINTR) {
+			return false, fmt.Errorf("wait for the sandbox: %w", err)
+		}
+		// The listener reports POLLERR if a signal interrupts its lock.
+		if n > 0 && fds[0].Revents != unix.POLLERR {
+			return fds[0].Revents&unix.POLLIN != 0, nil
+		}
+	}
+	return false, LimitError{"wall time", r.Limits.WallTime.String()}
+}
+
+func (s *supervisor) ioctl(request uintptr, argument unsafe.Pointer) (int64, unix.Errno) {
+	for {
+		if result, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(s.listener), request, uintptr(argument)); errno != unix.EINTR {
+			return int64(result), errno
+		}
+	}
+}
+
+// answer handles one notification. ENOENT means that a signal interrupted the call, which the program will repeat.
+func (s *supervisor) answer() error {
+	var n notification
+	if _, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&n)); errno == unix.ENOENT {
+		return nil
+	} else if errno != 0 {
+		return fmt.Errorf("receive a system call from the sandbox: %w", errno)
+	}
+	reply, err := s.decide(&n)
+	if err != nil {
+		return err
+	}
+	reply.id = n.id
+	_, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&reply))
+	if errno != 0 && errno != unix.ENOENT {
+		return fmt.Errorf("answer a system call from the sandbox: %w", errno)
+	}
+	return nil
+}
+
+func refuse(errno unix.Errno) response { return response{errno: -int32(errno)} }
+
+func (s *supervisor) decide(n *notification) (response, error) {
+	proceed := response{flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
+	switch n.call {
+	case unix.SYS_WRITE, unix.SYS_PWRITE64:
+		return proceed, s.chargeWrite((int64(min(n.args[2], 1<<40)) + blockSize - 1) / blockSize * blockSize)
+	case unix.SYS_OPENAT, unix.SYS_MKDIRAT:
+		return proceed, s.chargeWrite(entrySize)
+	case unix.SYS_CLONE:
+		return proceed, s.chargeThread(n.args[0])
+	case unix.SYS_EXECVE:
+		// An exec from any but the first thread would lose the signal that kills the program with its parent.
+		if int(n.thread) != s.pid {
+			return refuse(unix.EPERM), nil
+		}
+		return proceed, s.setRlimits()
+	case unix.SYS_SOCKET:
+		return s.openSocket(n), s.chargeWrite(entrySize)
+	case unix.SYS_CONNECT:
+		return s.connect(n), nil
+	case unix.SYS_GETSOCKNAME:
+		return s.getSocketName(n), nil
+	}
+	return refuse(unix.ENOSYS), nil
+}
+
+func (s *supervisor) chargeWrite(size int64) error {
+	if s.writes += size; s.writes > s.Limits.Writes {
+		return sizeLimitError("writes", s.Limits.Writes)
+	}
+	return nil
+}
+
+// chargeThread does the work of RLIMIT_NPROC, which counts all processes of a user, and none of root.
+func (s *supervisor) chargeThread(flags uint64) error {
+	if flags&unix.CLONE_THREAD == 0 {
+		return LimitError{"processes", "1"}
+	}
+	if s.threads++; s.threads > s.Limits.Threads {
+		return LimitError{"threads", strconv.FormatInt(s.Limits.Threads, 10)}
+	}
+	return nil
+}
+
+// setRlimits runs while the launcher waits in exec. The launcher itself may need more than the program gets.
+func (s *supervisor) setRlimits() error {
+	for resource, value := range map[int]int64{
+		unix.RLIMIT_DATA:       s.Limits.Memory,
+		unix.RLIMIT_AS:         s.Limits.Memory + 4<<30, // Go reserves over 1 GiB that it never uses; this bounds page tables
+		unix.RLIMIT_STACK:      2 << 20,                 // the C library gives every thread as much
+		unix.RLIMIT_CPU:        int64(s.Limits.CPUTime / time.Second),
+		unix.RLIMIT_FSIZE:      s.Limits.Writes / 4, // for sparse files, which the caller may read
+		unix.RLIMIT_NOFILE:     512,
+		unix.RLIMIT_SIGPENDING: 4096,
+		unix.RLIMIT_CORE:       0,
+	} {
+		var limit unix.Rlimit
+		err := unix.Prlimit(s.pid, resource, nil, &limit)
+		if lower := min(limit.Max, uint64(value)); err == nil {
+			err = unix.Prlimit(s.pid, resource, &unix.Rlimit{Cur: lower, Max: lower}, nil)
+		}
+		if err != nil {
+			return fmt.Errorf("set rlimit %d of the sandbox: %w", resource, err)
+		}
+	}
+	return nil
+}
+
+// openSocket gives the program one end of a socket pair in place of a TCP socket, and the proxy the other.
+// So the program never holds a socket that could reach a network.
+func (s *supervisor) openSocket(n *notification) response {
+	kind := int(uint32(n.args[1]))
+	if s.Proxy == nil || kind&^(unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC) != unix.SOCK_STREAM {
+		return refuse(unix.EACCES)
+	}
+	pair, err := unix.Socketpair(unix.AF_UNIX, kind|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return refuse(unix.EMFILE)
+	}
+	defer unix.Close(pair[0])
+	file := os.NewFile(uintptr(pair[1]), "proxy")
+	defer file.Close()
+	conn, err := net.FileConn(file)
+	if err != nil || !s.proxy.add(conn) {
+		return refuse(unix.EMFILE)
+	}
+	fd, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_ADDFD, unsafe.Pointer(&addFD{id: n.id, source: uint32(pair[0]), openFlags: unix.O_CLOEXEC}))
+	if errno != 0 {
+		return refuse(errno)
+	}
+	return response{value: fd}
+}
+
+// proxySockaddr is the proxy's address as a struct sockaddr_in.
+func proxySockaddr() []byte {
+	address := make([]byte, unix.SizeofSockaddrInet4)
+	binary.NativeEndian.PutUint16(address, unix.AF_INET)
+	binary.BigEndian.PutUint16(address[2:], uint16(proxyAddress.Port))
+	copy(address[4:], proxyAddress.IP)
+	return address
+}
+
+// connect never reaches the kernel: every socket leads to the proxy already. The address only decides whether the program is told so.
+func (s *supervisor) connect(n *notification) response {
+	address := make([]byte, 8) // family, port and IP
+	if _, err := s.openMemory(n).ReadAt(address, int64(n.args[1])); err == nil && !bytes.HasPrefix(proxySockaddr(), address) {
+		return refuse(unix.EACCES)
+	}
+	return response{}
+}
+
+// getSocketName reports a TCP address. Without one, Go dials three times before it accepts the connection.
+func (s *supervisor) getSocketName(n *notification) response {
+	address, size := proxySockaddr(), make([]byte, 4)
+	address[2]++ // another port than the proxy's
+	memory := s.openMemory(n)
+	if _, err := memory.ReadAt(size, int64(n.args[2])); err != nil || int(binary.NativeEndian.Uint32(size)) < len(address) {
+		return refuse(unix.EINVAL)
+	}
+	// This could write to read-only mappings, whose copies RLIMIT_DATA does not count.
+	if s.chargeWrite(2*blockSize) != nil {
+		return refuse(unix.ENOBUFS)
+	}
+	if _, err := memory.WriteAt(address, int64(n.args[1])); err != nil {
+		return refuse(unix.EFAULT)
+	}
+	return response{}
+}
+
+// openMemory returns nil, on which reads fail, if the system does not let a process see its child's memory.
+func (s *supervisor) openMemory(n *notification) *os.File {
+	if s.memory == nil {
+		s.memory, _ = os.OpenFile(fmt.Sprintf("/proc/%d/mem", s.pid), os.O_RDWR, 0)
+		// If the call is still waiting, the process ID has not been reused.
+		if _, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_ID_VALID, unsafe.Pointer(&n.id)); errno != 0 {
+			_ = s.memory.Close()
+			s.memory = nil
+		}
+	}
+	return s.memory
+}
+
+// A proxyListener accepts the connections that the supervisor creates.
+type proxyListener struct {
+	conns  chan net.Conn
+	closed chan struct{}
+	once   sync.Once
+}
+
+// add closes the connection and returns false if the backlog is full.
+func (l *proxyListener) add(conn net.Conn) bool {
+	select {
+	case l.conns <- conn:
+		return true
+	default:
+		_ = conn.Close()
+		return false
+	}
+}
+
+// drain closes the connections that were never accepted.
+func (l *proxyListener) drain() {
+	for {
+		select {
+		case conn := <-l.conns:
+			_ = conn.Close()
+		default:
+			return
+		}
+	}
+}
+
+func (l *proxyListener) Accept() (net.Conn, error) {
+	select {
+	case conn := <-l.conns:
+		return conn, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (l *proxyListener) Close() error {
+	l.once.Do(func() { close(l.closed) })
+	return nil
+}
+
+func (l *proxyListener) Addr() net.Addr { return proxyAddress }
