@@ -3,6 +3,7 @@ package desired
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"strings"
 
@@ -28,6 +29,17 @@ func (c Cluster) Documents() []string {
 		texts = append(texts, plainJSON(o.Raw))
 	}
 	return texts
+}
+
+// Addons names the Kubernetes objects among the manifests, which kops installs in the cluster, as in
+// "ServiceAccount kube-system/ca (addons.yaml:1)".
+func (c Cluster) Addons() (names []string) {
+	for _, o := range c.manifest.brought {
+		at := o.Source.At("")
+		name := strings.TrimPrefix(o.Namespace+"/"+o.Name, "/")
+		names = append(names, fmt.Sprintf("%.60s %.320s (%s:%d)", o.Kind, name, at.File, at.Line))
+	}
+	return names
 }
 
 // Problem finds the place in the manifests for what another program, such as kops, has against a field of an instance

@@ -54,12 +54,16 @@ func (s *controller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook)
 	var clusters []promotion.Cluster
 	for name, m := range s.clusters {
 		if m.skip == nil {
-			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Digest: m.want.Digest})
+			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Inputs: s.units[m.unit].Inputs, Digest: m.want.Digest})
 		}
 	}
 	for path, u := range s.units {
 		if problems := u.Errors(); len(problems) > 0 {
-			clusters = append(clusters, promotion.Cluster{Name: path, Unit: path, Path: problems[0].File, Trouble: "its manifests have problems"})
+			file := problems[0].File
+			if u.Template != nil {
+				file = u.Template.Config // the problem may be in a shared file, which is in no environment
+			}
+			clusters = append(clusters, promotion.Cluster{Name: path, Unit: path, Path: file, Trouble: "its manifests have problems"})
 		}
 	}
 	return s.cfg.Promotion.SetHead(commit, book, clusters)

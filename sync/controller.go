@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -55,6 +56,8 @@ type controllerConfig struct {
 	Run func(context.Context, task) reconcile.Result
 	// Judge, if set, says what else is wrong with manifests that have an error.
 	Judge desired.Judge
+	// Expand expands the templates of clusters.
+	Expand templates.ExpandFunc
 	// Plan plans for a cluster without changing anything; [reconcile.Planner.Plan] does.
 	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
 	// Slots bound the clusters at work at once, and may be shared.
@@ -138,7 +141,7 @@ type member struct {
 }
 
 func newController(cfg controllerConfig) *controller {
-	s := &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge}, clusters: map[string]*member{}, inventory: map[string]inventoryEntry{}}
+	s := &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge, Expand: cfg.Expand}, clusters: map[string]*member{}, inventory: map[string]inventoryEntry{}}
 	s.loadInventory()
 	return s
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -125,7 +126,7 @@ func (r *repository) trustedClusters(ctx context.Context) ([]desired.Cluster, er
 	if anchor := r.signatures.Anchor; anchor.InForce {
 		commit = anchor.Commit
 	}
-	all, _, err := r.clustersAt(commit)
+	all, _, err := r.clustersAt(ctx, commit)
 	return all, err
 }
 
@@ -140,7 +141,7 @@ func (r *repository) lastReadableClusters(ctx context.Context) []desired.Cluster
 		if err != nil || commit == "" || r.signatures.Anchor.InForce {
 			break
 		}
-		if clusters, invalid, _ := r.clustersAt(commit); len(clusters) > 0 || !invalid {
+		if clusters, invalid, _ := r.clustersAt(ctx, commit); len(clusters) > 0 || !invalid {
 			return clusters
 		}
 		commit, err = r.git.Parent(commit)
@@ -149,10 +150,10 @@ func (r *repository) lastReadableClusters(ctx context.Context) []desired.Cluster
 }
 
 // clustersAt also reports whether any manifests of the commit are invalid.
-func (r *repository) clustersAt(commit string) (all []desired.Cluster, invalid bool, err error) {
+func (r *repository) clustersAt(ctx context.Context, commit string) (all []desired.Cluster, invalid bool, err error) {
 	data, _ := r.git.File(commit, rules.File) // without one, each manifest names its store
 	book, _ := rules.Read(data)               // the commit's status reports its problems
-	units, err := (&manifests.Reader{Repository: r.git, Path: r.Path}).At(commit, book.StateStore)
+	units, err := (&manifests.Reader{Repository: r.git, Path: r.Path, Expand: access.ExpandTemplates(ctx)}).At(commit, book.StateStore)
 	for _, name := range slices.Sorted(maps.Keys(units)) {
 		all, invalid = append(all, units[name].Clusters...), invalid || len(units[name].Errors()) > 0
 	}

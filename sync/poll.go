@@ -35,7 +35,7 @@ func (s *controller) advance(ctx context.Context, commit gitrepo.Commit) []strin
 	unmoved := commit.Hash == s.head.Hash || commit.Hash == s.refused
 	s.mu.Unlock()
 	if unmoved {
-		return s.rereadIfDisputed(ctx)
+		return s.rereadIfNeeded(ctx)
 	}
 	if was := s.rewrittenHead(commit); was != "" {
 		s.reportForcePush(ctx, commit, was)
@@ -55,13 +55,14 @@ func (s *controller) advance(ctx context.Context, commit gitrepo.Commit) []strin
 	return changed
 }
 
-// rereadIfDisputed reads the commit that counts once more, if another repository claimed one of its clusters or gave
-// one up.
-func (s *controller) rereadIfDisputed(ctx context.Context) []string {
+// rereadIfNeeded reads the commit that counts once more, if another repository claimed one of its clusters or gave
+// one up, or if kops could not be run on its templates.
+func (s *controller) rereadIfNeeded(ctx context.Context) []string {
 	s.mu.Lock()
 	head := s.head
+	retry := slices.ContainsFunc(slices.Collect(maps.Values(s.units)), func(u manifests.Unit) bool { return u.Retry })
 	s.mu.Unlock()
-	if !s.cfg.Claimant.disputed() || head.Hash == "" {
+	if !s.cfg.Claimant.disputed() && !retry || head.Hash == "" {
 		return nil
 	}
 	return s.acceptCommit(ctx, head, s.cfg.Promotion.Current())
@@ -70,6 +71,9 @@ func (s *controller) rereadIfDisputed(ctx context.Context) []string {
 // acceptCommit makes the manifests of a commit those that count.
 func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook) []string {
 	units, err := s.manifests.At(commit.Hash, book.Rules.StateStore)
+	if ctx.Err() != nil {
+		return nil // templates whose expansion was interrupted are not invalid
+	}
 	if err != nil {
 		s.cfg.Log.Error("cannot read the manifests", "commit", commit.Hash, "error", err)
 		s.postFailure(ctx, commit.Hash, "quorate/manifests", commitstatus.Error, condition.Of(condition.CommitUnreadable, "why", err))

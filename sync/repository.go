@@ -205,7 +205,7 @@ func (r *repository) openSignatures() (*signature.Verifier, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &signature.Verifier{Histories: r.git, Anchor: anchor, Now: time.Now}, anchor.Pin(trusted)
+	return &signature.Verifier{Histories: r.git, Units: r.listUnits, Anchor: anchor, Now: time.Now}, anchor.Pin(trusted)
 }
 
 // openPromotion opens what evaluates quorate.yaml, with the approvals on the Git host and in comments.
@@ -254,7 +254,8 @@ func (r *repository) runController(ctx context.Context) {
 	c := newController(controllerConfig{
 		Repository: r.git, Path: r.Path, Own: r.owns, Claimant: r.claimant, Pending: r.spool.Pending, Auditor: r.auditor(), Signatures: r.signatures, Promotion: r.promotion,
 		Poster:   notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
-		Schedule: r.schedule, Judge: r.validateWithKops, Run: r.reconcile, Inventory: r.inventory, Plan: r.plan, Slots: r.slots, Log: r.log,
+		Schedule: r.schedule, Judge: r.validateWithKops, Expand: access.ExpandTemplates(ctx),
+		Run: r.reconcile, Inventory: r.inventory, Plan: r.plan, Slots: r.slots, Log: r.log,
 		OnResult: r.resultHandler(), //nolint:contextcheck // it has its own timeout
 		OnTurn:   func() { s.health.Turn(r.title()) },
 		OnPoll: func(commit string, err error) {
@@ -282,6 +283,10 @@ func (r *repository) handleWebhook(e host.Heard) {
 			ref.schedule.Wake("")
 		}
 	}
+}
+
+func (r *repository) listUnits(commit string) (gitrepo.Listing, error) {
+	return r.git.Units(commit, r.Path)
 }
 
 // validateWithKops adds kops's objections to manifests that have an error already.

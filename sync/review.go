@@ -60,7 +60,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 	}
 	provider, cfg := s.pullRequestAccess(), s.cfg.PullRequests
 	return review.New(review.Config{
-		Host: leaderHost{r.host, s.elector}, Repository: mirror, Path: r.Path, Branch: cmp.Or(r.Git.Branch, "main"), Poster: r.spool,
+		Host: leaderHost{r.host, s.elector}, Repository: mirror, Path: r.Path, Branch: cmp.Or(r.Git.Branch, "main"), Poster: r.spool, Expand: access.ExpandTemplates,
 		Plan: func(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
 			return s.planPullRequest(ctx, provider, r.approvals.WithRollouts(c), trustedStore)
 		},

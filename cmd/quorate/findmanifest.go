@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io/fs"
 	"os"
@@ -10,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
@@ -20,7 +22,7 @@ type manifestSummary struct{ file, name, configBase, region, paused string }
 const maxSearched = 20_000
 
 // findManifest returns a zero summary if no readable file describes the cluster.
-func findManifest(cluster string, paths []string) (found manifestSummary, err error) {
+func findManifest(ctx context.Context, cluster string, paths []string) (found manifestSummary, err error) {
 	for _, root := range paths {
 		files, err := yamlFilesBelow(root)
 		if err != nil {
@@ -30,6 +32,9 @@ func findManifest(cluster string, paths []string) (found manifestSummary, err er
 			data, _ := os.ReadFile(file) // one that cannot be read describes nothing
 			if !strings.Contains(string(data), cluster) {
 				continue
+			}
+			if filepath.Base(file) == templates.ConfigFile {
+				data = expandConfig(ctx, file)
 			}
 			for _, document := range documentSeparator.Split(string(data), -1) {
 				m := summarize(document)
@@ -44,6 +49,17 @@ func findManifest(cluster string, paths []string) (found manifestSummary, err er
 		}
 	}
 	return found, nil
+}
+
+// expandConfig returns what the templates of a template config expand to; nothing if they fail.
+func expandConfig(ctx context.Context, file string) []byte {
+	m, _ := readManifests(ctx, "", nil, file)
+	for _, u := range m.units {
+		if len(u.Files) > 0 {
+			return u.Files[0].Data
+		}
+	}
+	return nil
 }
 
 // yamlFilesBelow skips hidden and unreadable folders.

@@ -43,10 +43,10 @@ func historyCommand() *cobra.Command {
 reconcile that changed or refused something. It needs only a clone. To find out
 whether the trail can be trusted, run quorate audit verify.`,
 		Args: cobra.MaximumNArgs(1),
-		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
+		ValidArgsFunction: func(c *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
 			if len(args) == 0 {
 				trail, _, _ := readTrail(repo) // a clone without notes has its manifests
-				clusters = names([]string{repo})
+				clusters = names(c.Context(), []string{repo})
 				for _, r := range trail.Records() {
 					clusters = append(clusters, r.Cluster)
 				}

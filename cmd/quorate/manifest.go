@@ -23,12 +23,12 @@ type localManifests struct {
 }
 
 // readManifests reads files and folders. store is for clusters without a configBase; judge may be nil.
-func readManifests(store string, judge desired.Judge, paths ...string) (localManifests, error) {
+func readManifests(ctx context.Context, store string, judge desired.Judge, paths ...string) (localManifests, error) {
 	listing, rules, err := gitrepo.ListLocal(paths...)
 	if err != nil {
 		return localManifests{}, fmt.Errorf("read manifests: %w", err)
 	}
-	m := localManifests{units: (&manifests.Reader{Judge: judge}).Read(listing, store), rules: rules}
+	m := localManifests{units: (&manifests.Reader{Judge: judge, Expand: access.ExpandTemplates(ctx)}).Read(listing, store), rules: rules}
 	m.clusters, m.problems = manifests.Valid(m.units)
 	for _, r := range listing.Refused {
 		if gitrepo.IsYAML(r.Path) {

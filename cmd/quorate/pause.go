@@ -124,8 +124,8 @@ func (t *pauseTarget) register(c *cobra.Command, run func(context.Context, io.Wr
 		}
 		return nil
 	}
-	c.ValidArgsFunction = func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		return names([]string{"."}), cobra.ShellCompDirectiveNoFileComp
+	c.ValidArgsFunction = func(c *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+		return names(c.Context(), []string{"."}), cobra.ShellCompDirectiveNoFileComp
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
 		found, err := t.locate(c.Context(), args[0])
@@ -149,7 +149,7 @@ func (t *pauseTarget) locate(ctx context.Context, name string) (locatedCluster, 
 	}
 	var err error
 	if len(*t.files) > 0 || t.stateStore == "" {
-		if found.manifest, err = findManifest(name, paths); err != nil {
+		if found.manifest, err = findManifest(ctx, name, paths); err != nil {
 			return found, err
 		}
 	}

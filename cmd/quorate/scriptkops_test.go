@@ -29,6 +29,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/sim/kopstest"
@@ -113,6 +114,9 @@ func installed(t testing.TB, others map[string]string, made string) string {
 		if err := os.Symlink(program, filepath.Join(bin, name)); err != nil {
 			t.Fatal(err)
 		}
+	}
+	if err := os.Symlink(testprocess.Built(t, "kops/kops", "build"), filepath.Join(bin, "kops-"+kopsbin.DefaultVersion)); err != nil {
+		t.Fatal(err)
 	}
 	program := testprocess.Built(t, "quorate-kops", "build")
 	build, err := os.Stat(program)

@@ -43,11 +43,11 @@ func (s *selection) pathFlags(c *cobra.Command) {
 func (s *selection) flags(c *cobra.Command) {
 	s.pathFlags(c)
 	c.Flags().StringVar(&s.name, "cluster", "", "select this cluster, and ignore problems in the others")
-	cobra.CheckErr(c.RegisterFlagCompletionFunc("cluster", func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	cobra.CheckErr(c.RegisterFlagCompletionFunc("cluster", func(c *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		if len(args) == 0 {
 			args = []string{"."}
 		}
-		return names(args), cobra.ShellCompDirectiveNoFileComp
+		return names(c.Context(), args), cobra.ShellCompDirectiveNoFileComp
 	}))
 }
 
@@ -57,8 +57,8 @@ func fileFlag(c *cobra.Command) *[]string {
 }
 
 // names are those of the clusters that can be read.
-func names(paths []string) (all []string) {
-	m, _ := readManifests("", nil, paths...)
+func names(ctx context.Context, paths []string) (all []string) {
+	m, _ := readManifests(ctx, "", nil, paths...)
 	for _, c := range m.clusters {
 		all = append(all, c.Name)
 	}
@@ -68,7 +68,7 @@ func names(paths []string) (all []string) {
 // read reads the manifests of the paths, and asks kops about them.
 func (s *selection) read(ctx context.Context) (m localManifests, err error) {
 	err = withKops(ctx, s.sketched, func(judge desired.Judge) (err error) {
-		m, err = readManifests(stateStore(s.store, s.paths[0]), judge, s.paths...)
+		m, err = readManifests(ctx, stateStore(s.store, s.paths[0]), judge, s.paths...)
 		return err
 	})
 	return m, err
@@ -123,7 +123,7 @@ func (s *selection) acceptedClusters(ctx context.Context, w io.Writer, m localMa
 		slices.Sort(wanted)
 	}
 	for _, name := range slices.Compact(wanted) {
-		manifest, _ := findManifest(name, s.paths) // two that disagree are among the problems
+		manifest, _ := findManifest(ctx, name, s.paths) // two that disagree are among the problems
 		base := manifest.configBase
 		if store := stateStore(s.store, s.paths[0]); store != "" && (base == "" || s.store != "") {
 			base = strings.TrimRight(store, "/") + "/" + name

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 func validateCommand() *cobra.Command {
@@ -39,11 +40,18 @@ line, column and YAML path. Exits 1 on an error; warnings alone exit 0.`,
 func printProblems(c *cobra.Command, output string, clusters []desired.Cluster, problems []desired.Problem) error {
 	w := c.OutOrStdout()
 	if output == "json" {
-		names := []string{}
+		names, addons := []string{}, map[string][]string{}
 		for _, cluster := range clusters {
 			names = append(names, cluster.Name)
+			if own := cluster.Addons(); len(own) > 0 {
+				addons[cluster.Name] = own
+			}
 		}
-		if err := writeJSON(w, map[string]any{"clusters": names, "problems": append([]desired.Problem{}, problems...)}); err != nil {
+		out := map[string]any{"clusters": names, "problems": append([]desired.Problem{}, problems...)}
+		if len(addons) > 0 {
+			out["addons"] = addons
+		}
+		if err := writeJSON(w, out); err != nil {
 			return err
 		}
 	} else {
@@ -52,6 +60,9 @@ func printProblems(c *cobra.Command, output string, clusters []desired.Cluster, 
 		}
 		for _, cluster := range clusters {
 			fmt.Fprintf(w, "%s: ok, %d resources in %s besides the files of its state store\n", cluster.Name, cluster.Topology.Len(), cluster.Region)
+			for _, addon := range cluster.Addons() {
+				fmt.Fprintf(w, "%s: installs as an addon: %s\n", cluster.Name, printable.Line(addon))
+			}
 		}
 	}
 	if slices.ContainsFunc(problems, isError) {

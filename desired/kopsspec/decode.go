@@ -21,7 +21,7 @@ type Documents struct {
 
 // Object is an object of Kubernetes that the manifests bring along.
 type Object struct {
-	Kind string
+	Kind, Namespace, Name string
 	// Raw is the whole document.
 	Raw    any
 	Source Source
@@ -41,6 +41,9 @@ func Decode(file string, data []byte) (Documents, []Problem) {
 		}
 	}
 	SortProblems(d.found)
+	if p, is := explainTemplate(data, d.found); is {
+		return Documents{}, []Problem{p}
+	}
 	return d.docs, d.found
 }
 
@@ -87,7 +90,12 @@ func (d *decoder) document(v *value) {
 	}
 	start := Position{d.file, v.line, v.column}
 	if !isKops(v.get("apiVersion").text) {
-		d.docs.Objects = append(d.docs.Objects, Object{kind, plainValue(v), Source{file: d.file, start: start}})
+		d.docs.Objects = append(d.docs.Objects, Object{
+			kind, v.lookup("metadata", "namespace").text, v.lookup("metadata", "name").text, plainValue(v), Source{file: d.file, start: start},
+		})
+		return
+	}
+	if d.findPlaceholder(v) {
 		return
 	}
 	c := newChecker(d.file)
@@ -105,7 +113,8 @@ func (d *decoder) kind(v *value) (string, bool) {
 	}
 	version, kind := v.get("apiVersion"), v.get("kind")
 	if version == nil || kind == nil {
-		d.problem(v, "", "the document has no apiVersion or no kind; a cluster starts with apiVersion: kops.k8s.io/v1alpha2 and kind: Cluster")
+		d.problem(v, "", "the document has no apiVersion or no kind; a cluster starts with apiVersion: kops.k8s.io/v1alpha2 and kind: Cluster; "+
+			"if the file is no manifest, list it in .quorateignore")
 		return "", false
 	}
 	if !isKops(version.text) {

@@ -23,6 +23,7 @@ var table = map[string]row{
 	"desired/instancetype": {nil, "it is AWS's list of what it sells, and no opinion of ours"},
 	"desired/kopsspec":     {[]string{"internal/printable"}, "it is the manifest format and knows nothing of what we make of it"},
 	"desired/kopsbin":      {[]string{"internal/sandbox"}, "it finds and runs kops, and knows nothing of manifests"},
+	"desired/templates":    {[]string{"desired/kopsbin", "desired/kopsspec", "internal/durable"}, "it has kops expand files, and does not know where they come from"},
 	"desired/rendering":    {[]string{"desired/instancetype", "topology"}, "it is the question to kops and its answer, which a program of another module shares"},
 
 	"actual":         {[]string{"condition", "desired/instancetype", "internal/awsapi", "internal/kopsstore", "topology"}, noSibling},
@@ -56,12 +57,12 @@ var table = map[string]row{
 	"apply/controlplane/quorum":  {[]string{"condition"}, "the one door that matters is small enough to be checked exhaustively, and stays so"},
 
 	"sync": {
-		[]string{"apply", "checkup", "condition", "desired", "explain", "internal/awsapi", "internal/durable", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
+		[]string{"apply", "checkup", "condition", "desired", "desired/templates", "explain", "internal/awsapi", "internal/durable", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
 		"it builds the service from its parts; AWS, etcd and Kubernetes are reached through sync/access",
 	},
 	"sync/access": {
 		[]string{
-			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "explain",
+			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsspec", "desired/rendering", "desired/templates", "explain", "internal/durable",
 			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
@@ -90,8 +91,8 @@ var table = map[string]row{
 	"sync/reconcile/identity": {[]string{"actual", "apply/creation", "condition", "desired", "internal/kopsstore", "sync/state", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
 	"sync/reconcile/lease":    {nil, "who may work on a cluster is decided without knowing what the work is, or where the lease is kept"},
 
-	"sync/git/gitrepo":      {[]string{"internal/printable"}, "it knows Git and files, not what the files mean"},
-	"sync/git/manifests":    {[]string{"condition", "desired", "desired/kopsspec", "sync/git/gitrepo"}, "it reads what a commit says, and does not know who asks"},
+	"sync/git/gitrepo":      {[]string{"desired/kopsspec", "desired/templates", "internal/printable"}, "it knows Git and which files belong together, not what they ask for"},
+	"sync/git/manifests":    {[]string{"condition", "desired", "desired/kopsspec", "desired/templates", "sync/git/gitrepo"}, "it reads what a commit says, and does not know who asks"},
 	"sync/git/repositories": {[]string{"desired", "desired/kopsspec", "sync/git/gitrepo", "sync/hosts/host"}, "it reads what an operator wrote, and opens nothing"},
 	"sync/git/signature": {
 		[]string{"condition", "desired", "desired/kopsspec", "internal/pathpattern", "sync/git/gitrepo", "sync/state"},
@@ -120,7 +121,7 @@ var table = map[string]row{
 	},
 	"sync/view/review": {
 		[]string{
-			"apply", "condition", "desired", "diff", "internal/printable", "render", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
+			"apply", "condition", "desired", "desired/templates", "diff", "internal/printable", "render", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
 			"sync/hosts/...", "sync/reconcile", "sync/schedule", "sync/state", "topology",
 		},
 		"it joins what a plan is with what a Git host is; observing AWS is handed in, and cannot change anything",

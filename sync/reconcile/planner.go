@@ -350,6 +350,9 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 	}
 	out := render.Plan{Cluster: p.Plan.Cluster, Region: p.Plan.Region, Kept: p.Plan.Kept, Notes: p.Plan.Notes, Warnings: slices.Concat(warnings, p.Cluster.Warnings, p.Plan.Warnings, p.Warnings), Cost: p.Cost, Rollout: p.Rollout, Instances: p.Plan.Instances, At: p.At}
 	out.FirstPlan, out.Unmanaged = p.FirstPlan, p.Plan.Unmanaged
+	for _, addon := range p.Cluster.Addons() {
+		out.Notes = append(slices.Clip(out.Notes), diff.Note{Ref: topology.StoreFile{Path: "clusteraddons/default"}.Ref(), Text: "installs as an addon: " + addon})
+	}
 	for _, l := range p.State.Leftovers {
 		out.Leftovers = append(out.Leftovers, render.Leftover{Kind: l.Kind, ID: l.ID, Name: l.Name, Created: l.Created, Reason: l.Reason, InTheWay: l.InTheWay})
 	}

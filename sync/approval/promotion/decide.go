@@ -50,7 +50,7 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	}
 	override := head.Trailers.Get(rules.OverrideTrailer)
 	before := Cluster{Unit: cmp.Or(applied.Unit, c.Unit)} // the approval of a move must not carry what was pushed to the old place
-	change := change{base: applied.Commit, head: r.Commit, touches: func(path string) bool { return c.Has(path) || before.Has(path) }, cluster: c}
+	change := change{base: applied.Commit, head: r.Commit, touches: func(path string) bool { return c.Has(path) || before.Has(path) }, cluster: c, formerPath: applied.Path}
 	origin := p.origins.of(ctx, change)
 	p.origins.addTeams(ctx, &origin, book.Rules.Named(c.Path, origin.owners, r.Risks...))
 	if origin.err != nil && (book.Rules.NeedsApproval(c.Path, r.Risks...) || override != "") {

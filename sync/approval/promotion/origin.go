@@ -1,6 +1,7 @@
 package promotion
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,12 +54,18 @@ type change struct {
 	touches    func(path string) bool
 	// cluster is zero for a change of the rules.
 	cluster Cluster
+	// formerPath is the cluster's Path at base; empty if it is unknown.
+	formerPath string
 	// codeowners, if set, is the text to go by instead of the repository's.
 	codeowners *string
 }
 
-// Has reports whether a file is among the cluster's manifests.
+// Has reports whether a file is among the cluster's manifests, or among the files that they are made from.
 func (c Cluster) Has(path string) bool {
+	return c.contains(path) || gitrepo.DependsOn(c.Inputs, path)
+}
+
+func (c Cluster) contains(path string) bool {
 	return c.Unit == "" || c.Unit == "." || path == c.Path || path == c.Unit || strings.HasPrefix(path, c.Unit+"/")
 }
 
@@ -266,7 +273,18 @@ func (o *origins) mayWrite(ctx context.Context, user string) (bool, error) {
 // owners own all manifests that the landing touches, as the repository said before it: no author appoints the owners of
 // their own change.
 func (o *origins) owners(l gitrepo.Landing, c change) ([]string, error) {
-	touched := slices.DeleteFunc(slices.Clone(l.Paths), func(path string) bool { return !c.touches(path) || !gitrepo.IsYAML(path) })
+	var touched []string
+	for _, file := range l.Paths {
+		isInput := gitrepo.DependsOn(c.cluster.Inputs, file)
+		switch {
+		case !c.touches(file):
+		case isInput && (!c.cluster.contains(file) || !gitrepo.IsYAML(file)):
+			// The owners of a shared file do not speak for the clusters that use it.
+			touched = append(touched, c.cluster.Path, cmp.Or(c.formerPath, c.cluster.Path))
+		case gitrepo.IsYAML(file):
+			touched = append(touched, file)
+		}
+	}
 	if len(touched) == 0 {
 		touched = []string{c.cluster.Path}
 	}

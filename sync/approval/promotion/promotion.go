@@ -50,6 +50,8 @@ type Cluster struct {
 	Name string
 	// Unit is the folder of its manifests, or their file; Path is the file with its Cluster document.
 	Unit, Path string
+	// Inputs are [gitrepo.Unit.Inputs]. A change of one is a change of the cluster.
+	Inputs []string
 	// Digest is of its manifests. It is empty if they cannot be read, and Trouble says why.
 	Digest, Trouble string
 }

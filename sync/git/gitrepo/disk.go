@@ -49,7 +49,9 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 	w.skipped = slices.DeleteFunc(w.skipped, func(f SkippedFile) bool {
 		return slices.ContainsFunc(w.manifests, func(m manifest) bool { return m.path == f.Path && m.refused == "" })
 	})
-	listing = w.listing()
+	if listing, err = w.listing(); err != nil {
+		return Listing{}, nil, err
+	}
 	listing.LocalName = func(at string) string { return localName(filepath.Join(base, filepath.FromSlash(at)), args) }
 	for _, e := range rulesFiles {
 		data, err := os.ReadFile(e.file)
@@ -161,6 +163,28 @@ func (d disk) readArgument(w *walk, a argument) error {
 // find is only asked for folders.
 func (d disk) find(at string) (entry, error) {
 	return entry{name: path.Base(at), path: at, mode: filemode.Dir, file: filepath.Join(d.base, filepath.FromSlash(at))}, nil
+}
+
+// lookup may leave the base only outside a working copy, where there is no root to stay below.
+func (d disk) lookup(at string) (entry, error) {
+	e := entry{path: ".", mode: filemode.Dir, file: d.base}
+	for name := range strings.SplitSeq(at, "/") {
+		if e.mode != filemode.Dir || name == ".." && d.inRepository {
+			return entry{}, ErrPathMissing
+		}
+		if name == "." || name == ".." {
+			e.path, e.file = path.Join(e.path, name), filepath.Join(e.file, name)
+			e.name = filepath.Base(e.file)
+			continue
+		}
+		children, _ := d.list(e) // what cannot be listed is missing
+		i := slices.IndexFunc(children, func(child entry) bool { return child.name == name })
+		if i < 0 {
+			return entry{}, ErrPathMissing
+		}
+		e = children[i]
+	}
+	return e, nil
 }
 
 func (d disk) list(dir entry) ([]entry, error) {

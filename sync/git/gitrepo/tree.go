@@ -73,6 +73,13 @@ func (t commitTree) find(at string) (entry, error) {
 	return entry{name: e.Name, path: at, mode: e.Mode, hash: e.Hash}, nil
 }
 
+func (t commitTree) lookup(at string) (entry, error) {
+	if at == ".." || strings.HasPrefix(at, "../") { // a hostile tree may have an entry of that name
+		return entry{}, ErrPathMissing
+	}
+	return t.find(at)
+}
+
 func (t commitTree) list(dir entry) ([]entry, error) {
 	entries, err := entriesOf(t.store, dir.hash)
 	children := make([]entry, len(entries))

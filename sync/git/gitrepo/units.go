@@ -12,6 +12,9 @@ import (
 
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/object"
+
+	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/desired/templates"
 )
 
 // Unit is what is read together to get a cluster.
@@ -25,15 +28,23 @@ import (
 //   - If several files belong together and each one holds a Cluster, they are one unit each: that
 //     is a folder of one-file clusters, and a mistake in one must not stop the others.
 //   - kops documents without any Cluster above them are a unit too, so that the author is told.
-//   - Hidden files and folders, and files that do not end in .yaml or .yml, belong to no unit.
+//   - Hidden files and folders, and files that do not end in .yaml or .yml, belong to no unit. Nor do those
+//     that an [IgnoreFile] lists, or that have the [IgnoreMarker].
+//   - A folder with a [templates.ConfigFile] is a cluster's folder. The files that it names are no manifests.
 type Unit struct {
 	Path string // of the folder, or of the file for a one-file cluster, from the repository root
-	// TreeHash changes if and only if a file of the unit was added, removed, renamed or edited.
+	// TreeHash changes if and only if a file of the unit or of its Template was added, removed, renamed or edited.
 	TreeHash string
 	Files    []File // sorted by path
 	// Refused lists YAML files that belong to the unit and could not be read. A cluster must not
 	// be planned from what is left: a missing file looks like deleted instance groups.
 	Refused []Refused
+	// Template is what further manifests are generated from; nil if the unit has no [templates.ConfigFile].
+	Template *templates.Input
+	// Problems say why the files are not the whole cluster: a template cannot be read, or another tool generates the manifests.
+	Problems []kopsspec.Problem
+	// Inputs are the files and folders, other than manifests, whose change may change the unit. See [DependsOn].
+	Inputs []string
 }
 
 // File is one manifest file.
@@ -89,7 +100,10 @@ func listTree(tree commitTree, dir string, limits Limits, unrelated map[plumbing
 	if err == nil {
 		err = w.searchAround(top.path, ".", limits.Depth)
 	}
-	return w.listing(), err
+	if err != nil {
+		return Listing{}, err
+	}
+	return w.listing()
 }
 
 // group applies the rule written at Unit.
@@ -142,7 +156,7 @@ func home(m manifest, clusterDirs map[string]bool) (string, bool) {
 
 // split makes one unit of the files, or one of each if every file is a cluster of its own.
 func split(dir string, files []manifest) []Unit {
-	alone := func(m manifest) bool { return m.content.cluster }
+	alone := func(m manifest) bool { return m.content.cluster && !m.isTemplateConfig() }
 	if len(files) == 1 || slices.ContainsFunc(files, func(m manifest) bool { return !alone(m) }) {
 		return []Unit{newUnit(dir, files)}
 	}
@@ -163,7 +177,16 @@ func newUnit(at string, files []manifest) Unit {
 			u.Refused = append(u.Refused, Refused{m.path, m.refused})
 			continue
 		}
+		if t := m.templated; t != nil {
+			u.Template, u.Problems, u.Inputs = t.input, slices.Clone(t.problems), slices.Clone(t.paths)
+			sum.Write(t.digest)
+			continue
+		}
 		u.Files = append(u.Files, File{m.path, m.data})
+	}
+	for dir := path.Join(at, IgnoreFile); dir != "."; {
+		dir = path.Dir(dir)
+		u.Inputs = append(u.Inputs, path.Join(dir, IgnoreFile))
 	}
 	u.TreeHash = hex.EncodeToString(sum.Sum(nil))
 	return u

@@ -10,12 +10,15 @@ import (
 
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/filemode"
+	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
 )
 
 // A source is a tree of files: a commit, or folders on disk. Both are read by the same [walk], so that the service
 // and the CLI see the same manifests.
 type source interface {
 	find(path string) (entry, error)
+	// lookup finds a file or folder without following a link. It fails with ErrPathMissing.
+	lookup(path string) (entry, error)
 	list(dir entry) ([]entry, error)
 	// read fails with ErrTooLarge for a file of more than limit bytes.
 	read(file entry, limit int64) ([]byte, error)
@@ -39,6 +42,8 @@ func (e entry) child(name string, mode filemode.FileMode) entry {
 	return entry{name: name, path: path.Join(e.path, shown), mode: mode}
 }
 
+func (e entry) isRegular() bool { return e.mode.IsFile() && e.mode != filemode.Symlink }
+
 // manifest is a YAML file of the tree; data is nil if it was refused.
 type manifest struct {
 	path    string
@@ -50,6 +55,8 @@ type manifest struct {
 	leadsOut bool
 	// named marks a file that the user gave by its name, so that it is in a unit whatever it holds.
 	named bool
+	// templated is set for a template config that was read.
+	templated *templated
 }
 
 // rulesFile holds the rules of the repository, from its root. It is read on its own, and belongs to no cluster.
@@ -66,6 +73,10 @@ type walk struct {
 	visited map[string]bool // by path
 	// Reading fails at the limits. Searching only stops there, so that a large repository can have a small --path.
 	reading, searching usage
+	// inputs is what was read for templates.
+	inputs usage
+	// patterns are those of the ignore files, by the folder in which they apply.
+	patterns map[string][]gitignore.Pattern
 
 	manifests []manifest
 	refused   []Refused
@@ -81,10 +92,21 @@ type usage struct {
 const searchFactor = 4
 
 func newWalk(s source, limits Limits) *walk {
-	return &walk{source: s, limits: limits, visited: map[string]bool{}, unrelated: map[plumbing.Hash]bool{}}
+	return &walk{source: s, limits: limits, visited: map[string]bool{}, unrelated: map[plumbing.Hash]bool{}, patterns: map[string][]gitignore.Pattern{}}
 }
 
-func (w *walk) listing() Listing { return group(w.manifests, w.refused, w.skipped) }
+func (w *walk) listing() (Listing, error) {
+	if err := w.readTemplates(); err != nil {
+		return Listing{}, err
+	}
+	generators := findGenerators(w.manifests)
+	listing := group(w.manifests, w.refused, w.skipped)
+	refuseGenerated(listing.Units, generators)
+	if len(listing.Units) == 0 && len(generators) > 0 {
+		listing.Refused = append(listing.Refused, Refused{generators[0].file, generators[0].explain()})
+	}
+	return listing, nil
+}
 
 // read never follows a link and never enters a submodule: both lead out of the commit.
 func (w *walk) read(e entry, depth int) error {
@@ -101,7 +123,7 @@ func (w *walk) read(e entry, depth int) error {
 		w.addManifest(manifest{path: e.path, hash: e.hash, refused: link, leadsOut: true})
 	case e.mode == filemode.Symlink:
 		return w.refuse(e, link)
-	case IsYAML(e.name):
+	case IsYAML(e.name) || isKustomization(e.name):
 		return w.readFile(e)
 	default:
 		return w.search(e, "its name does not end in .yaml or .yml", 0)
@@ -118,11 +140,18 @@ func (w *walk) readFolder(dir entry, depth int) error {
 	if err != nil {
 		return err
 	}
+	patterns, err := w.ignorePatterns(dir.path, entries)
+	if err != nil {
+		return err
+	}
+	ignored := gitignore.NewMatcher(patterns)
 	for _, e := range entries {
 		if w.reading.entries++; w.reading.entries > w.limits.Entries {
 			return fmt.Errorf("%w: more than %d files and folders", ErrTooLarge, w.limits.Entries)
 		}
 		switch {
+		case len(patterns) > 0 && ignored.Match(strings.Split(e.path, "/"), e.mode == filemode.Dir) && !w.isRules(e):
+			err = w.search(e, "a "+IgnoreFile+" lists it", w.limits.Depth)
 		case !plainName(e.name):
 			err = w.refuse(e, "its name is not one a file can have here")
 		case strings.HasPrefix(e.name, "."):
@@ -146,6 +175,9 @@ func (w *walk) readFile(e entry) error {
 	}
 	if w.reading.bytes += int64(len(data)); w.reading.bytes > w.limits.TotalBytes {
 		return fmt.Errorf("%w: manifests of more than %d bytes", ErrTooLarge, w.limits.TotalBytes)
+	}
+	if IgnoreMarker.Match(data) {
+		return nil
 	}
 	if e.hash.IsZero() {
 		e.hash = plumbing.ComputeHash(plumbing.BlobObject, data)
@@ -199,7 +231,7 @@ func (w *walk) search(e entry, reason string, depth int) (err error) {
 	switch {
 	case e.mode == filemode.Dir && depth > 0:
 		err = w.searchFolder(e, reason, depth-1)
-	case e.mode.IsFile() && e.mode != filemode.Symlink:
+	case e.isRegular():
 		err = w.searchFile(e, reason)
 	default:
 		return nil

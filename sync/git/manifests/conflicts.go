@@ -36,13 +36,11 @@ type index struct {
 	orphans []document
 }
 
-// ignoreMarker is the comment by which authors say that a skipped file is not meant, such as one in an archive.
-var ignoreMarker = regexp.MustCompile(`(?m)^#\s*quorate:\s*ignore\s*$`)
-
-func (m *Reader) newIndex(listing gitrepo.Listing, name func(string) string) index {
+func (m *Reader) newIndex(listing gitrepo.Listing, expanded map[string]expansion, name func(string) string) index {
 	x := index{name: name, byUnit: map[string][]document{}, byCluster: map[string][]document{}}
 	var all []document
 	for _, u := range listing.Units {
+		x.byUnit[u.Path] = m.templateDocuments(u, expanded[u.Path])
 		for _, f := range u.Files {
 			for _, id := range m.identify(f.Data) {
 				x.byUnit[u.Path] = append(x.byUnit[u.Path], document{Identity: id, file: f.Path, unit: u.Path})
@@ -51,7 +49,7 @@ func (m *Reader) newIndex(listing gitrepo.Listing, name func(string) string) ind
 		all = append(all, x.byUnit[u.Path]...)
 	}
 	for _, f := range listing.Skipped {
-		if ignoreMarker.Match(f.Data) {
+		if gitrepo.IgnoreMarker.Match(f.Data) {
 			continue
 		}
 		for _, id := range m.identify(f.Data) {

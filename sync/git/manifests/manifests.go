@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
@@ -27,6 +28,15 @@ type Unit struct {
 	// Names are the clusters that the files describe or name in a label, sorted, as far as that can be read. They are
 	// also known for a unit with errors. Every unit that describes one of the Names of such a unit has an error too.
 	Names []string
+	// Files are the manifests: first the expanded templates, if kops has made anything of them.
+	Files []desired.File
+	// Template and Inputs are those of [gitrepo.Unit].
+	Template *templates.Input
+	Inputs   []string
+	// Retry says that kops could not be run on the templates, so reading the same commit again may succeed.
+	Retry bool
+	// NotExpanded says that the templates were not given to kops. The only cluster then has nothing but its name and file.
+	NotExpanded bool
 }
 
 // Errors are the problems that keep all manifests of the unit from being applied.
@@ -49,7 +59,10 @@ type Reader struct {
 	Path string
 	// Judge, if set, says what else is wrong with manifests. It runs kops, so it must be nil for pull requests.
 	Judge desired.Judge
+	// Expand expands templates. If it is nil, units with templates are [Unit.NotExpanded].
+	Expand templates.ExpandFunc
 
+	expansions cache[string, expansion]
 	units      cache[string, Unit]
 	identities cache[[sha256.Size]byte, []kopsspec.Identity]
 }
@@ -57,27 +70,45 @@ type Reader struct {
 // At gives the units of a commit by their paths. Clusters whose manifests do not name their state store are in this
 // one.
 func (m *Reader) At(commit, store string) (map[string]Unit, error) {
+	return m.AtWith(commit, store, m.Expand)
+}
+
+// AtWith is [Reader.At] with another [Reader.Expand].
+func (m *Reader) AtWith(commit, store string, expand templates.ExpandFunc) (map[string]Unit, error) {
 	listing, err := m.Repository.Units(commit, m.Path)
 	if err != nil {
 		return nil, err
 	}
-	return m.Read(listing, store), nil
+	return m.read(listing, store, expand), nil
 }
 
 // Read builds the units of a listing, by their paths. A unit also gets an error for each file elsewhere that is meant
 // for one of its clusters: such a file is never merged into the cluster, because approval rules, code owners and
 // signers go by the cluster's folder, and it is not ignored, because what it describes would be deleted.
 func (m *Reader) Read(listing gitrepo.Listing, store string) map[string]Unit {
+	return m.read(listing, store, m.Expand)
+}
+
+func (m *Reader) read(listing gitrepo.Listing, store string, expand templates.ExpandFunc) map[string]Unit {
 	name := listing.LocalName
 	if name == nil {
 		name = func(path string) string { return path }
 	}
-	index := m.newIndex(listing, name)
+	expanded := map[string]expansion{}
+	for _, u := range listing.Units {
+		expanded[u.Path] = m.expand(u, expand)
+	}
+	index := m.newIndex(listing, expanded, name)
 	units := map[string]Unit{}
 	for _, u := range listing.Units {
-		unit := m.units.get(u.Path+" "+u.TreeHash+" "+store, func() Unit { return m.build(u, store, name) })
-		unit.Names = index.namesOf(u.Path)
-		if conflicts := index.conflictsOf(u.Path); len(conflicts) > 0 {
+		var unit Unit
+		if e := expanded[u.Path]; e.err != nil {
+			unit = unexpanded(u, e.err, name)
+		} else {
+			unit = m.units.get(u.Path+" "+u.TreeHash+" "+store, func() Unit { return m.build(u, e, store, name) })
+		}
+		unit.Names, unit.Template, unit.Inputs = index.namesOf(u.Path), u.Template, u.Inputs
+		if conflicts := index.conflictsOf(u.Path); len(conflicts) > 0 && !unit.NotExpanded {
 			unit.Problems = slices.Concat(conflicts, unit.Problems)
 			unit.Hash = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, unit.Hash, conflicts)))
 		}
@@ -86,8 +117,14 @@ func (m *Reader) Read(listing gitrepo.Listing, store string) map[string]Unit {
 	return units
 }
 
-func (m *Reader) build(u gitrepo.Unit, store string, name func(string) string) Unit {
+func (m *Reader) build(u gitrepo.Unit, e expansion, store string, name func(string) string) Unit {
+	if problems := slices.Concat(u.Problems, e.problems); len(problems) > 0 {
+		return Unit{Hash: u.TreeHash, Problems: withLocalNames(problems, name)}
+	}
 	var files []desired.File
+	if u.Template != nil {
+		files = append(files, desired.File{Name: templates.OutputName(name(u.Template.Config)), Data: e.text})
+	}
 	for _, f := range u.Files {
 		files = append(files, desired.File{Name: name(f.Path), Data: f.Data})
 	}
@@ -103,7 +140,14 @@ func (m *Reader) build(u gitrepo.Unit, store string, name func(string) string) U
 	for _, r := range u.Refused {
 		problems = append(problems, desired.Problem{File: name(r.Path), Severity: desired.Error, Message: r.Reason})
 	}
-	return Unit{Hash: u.TreeHash, Clusters: clusters, Problems: problems}
+	if u.Template != nil {
+		problems = append(problems, withLocalNames(checkCluster(u.Template, files, m.identify), name)...)
+		clusters = slices.DeleteFunc(clusters, func(c desired.Cluster) bool { return c.Name != u.Template.Cluster })
+		for i := range clusters {
+			clusters[i].File = name(u.Template.Config) // environments and code owners go by it
+		}
+	}
+	return Unit{Hash: u.TreeHash, Clusters: clusters, Problems: problems, Files: files}
 }
 
 // cache remembers results. It forgets all of them when it has more than maxCached.
@@ -114,11 +158,16 @@ type cache[K comparable, V any] struct {
 
 const maxCached = 2000
 
+func (c *cache[K, V]) lookup(key K) (V, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	value, ok := c.values[key]
+	return value, ok
+}
+
 // get holds no lock while it computes, which takes a while if kops is asked.
 func (c *cache[K, V]) get(key K, compute func() V) V {
-	c.mu.Lock()
-	value, ok := c.values[key]
-	c.mu.Unlock()
+	value, ok := c.lookup(key)
 	if ok {
 		return value
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -22,8 +23,10 @@ type Histories interface {
 // was applied last.
 type Verifier struct {
 	Histories Histories
-	Anchor    *Anchor
-	Now       func() time.Time
+	// Units lists the clusters of a commit, so that a change of a shared file counts as a change of each that uses it. It may be nil.
+	Units  func(commit string) (gitrepo.Listing, error)
+	Anchor *Anchor
+	Now    func() time.Time
 }
 
 // Admission is what a Verifier says of a head.
@@ -79,8 +82,42 @@ func (v Verifier) judge(last, head string, next Policy) (Admission, error) {
 		}
 		a.InForce = policy.InForce() // a commit that an operator named may have none
 	}
+	if history.Descends && policy.InForce() {
+		if err := v.addDependents(history.Additions, last, head); errors.Is(err, gitrepo.ErrTooLarge) {
+			a.Verdict = Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.SignaturesUnchecked, "commit", short(head), "why", err)}
+			return a, nil
+		} else if err != nil {
+			return Admission{}, err
+		}
+	}
 	a.Verdict = policy.Judge(last, head, history, next, v.Now())
 	return a, nil
+}
+
+// addDependents adds to the paths of each commit a file of every cluster whose templates, values or ignore files it changes.
+func (v Verifier) addDependents(additions []gitrepo.Addition, last, head string) error {
+	if v.Units == nil {
+		return nil
+	}
+	before, _ := v.Units(last) // no later commit could repair an error here
+	after, err := v.Units(head)
+	if err != nil && !errors.Is(err, gitrepo.ErrPathMissing) {
+		return err
+	}
+	for i, a := range additions {
+		for _, u := range slices.Concat(before.Units, after.Units) {
+			if !slices.ContainsFunc(a.Paths, func(path string) bool { return gitrepo.DependsOn(u.Inputs, path) }) {
+				continue
+			}
+			if u.Template != nil {
+				additions[i].Paths = append(additions[i].Paths, u.Template.Config)
+			}
+			for _, f := range u.Files {
+				additions[i].Paths = append(additions[i].Paths, f.Path)
+			}
+		}
+	}
+	return nil
 }
 
 // trusted is the policy of a commit that was applied, which was checked when it was.

@@ -60,11 +60,11 @@ func (s *Service) goodbye(ctx context.Context, pr host.PullRequest) error {
 		p = &pull{goodbyes: p.goodbyes}
 		s.pulls[pr.Number] = p
 		var err error
-		if p.touched, err = s.between(pr); err != nil { // the mirror may be new
+		if p.touched, err = s.between(ctx, pr, s.mayPlan(pr, p)); err != nil { // the mirror may be new
 			for _, ref := range []string{pr.HeadRef, "refs/heads/" + pr.Base} {
 				_, _ = s.cfg.Repository.Fetch(ctx, ref) // the head may be on the branch by now, and its ref gone
 			}
-			p.touched, err = s.between(pr)
+			p.touched, err = s.between(ctx, pr, s.mayPlan(pr, p))
 		}
 		if err != nil {
 			return err

@@ -2,15 +2,19 @@ package review
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/hosts/host"
 )
 
 // change is what a pull request does to one cluster.
@@ -41,6 +45,9 @@ type touched struct {
 	ruled []rules.Change
 	// branch has the clusters as the branch has them, by name.
 	branch map[string]desired.Cluster
+	// notExpanded counts the changed clusters whose templates kops has not seen. retry says that it could not be run on some.
+	notExpanded int
+	retry       bool
 }
 
 func (t touched) nothing() bool {
@@ -62,7 +69,10 @@ func compare(fork, head, branch map[string]manifests.Unit) touched {
 		if u.Hash == fork[path].Hash || u.Hash == branch[path].Hash {
 			continue
 		}
-		t.problems = append(t.problems, u.Problems...)
+		t.problems, t.retry = append(t.problems, u.Problems...), t.retry || u.Retry
+		if u.NotExpanded {
+			t.notExpanded++
+		}
 		if len(u.Errors()) > 0 {
 			for _, c := range fork[path].Clusters {
 				t.broken = append(t.broken, c.Name)
@@ -129,10 +139,43 @@ func filesOf(units map[string]manifests.Unit) map[string]string {
 }
 
 // units reads what a commit has. Without the folder of clusters it has none.
-func (s *Service) units(commit string) (map[string]manifests.Unit, error) {
-	units, err := s.manifests.At(commit, s.stateStore(commit))
+func (s *Service) units(commit string, expand templates.ExpandFunc) (map[string]manifests.Unit, error) {
+	units, err := s.manifests.AtWith(commit, s.stateStore(commit), expand)
 	if errors.Is(err, gitrepo.ErrPathMissing) {
 		return nil, nil
 	}
 	return units, err
+}
+
+// expandTimeout bounds the expansion of all templates of one pull request.
+const expandTimeout = time.Minute
+
+// readUnits reads the fork point, the head and the branch of a pull request. kops sees the templates of the head only if the pull
+// request may be planned, and does not change too many clusters.
+func (s *Service) readUnits(ctx context.Context, fork string, pr host.PullRequest, mayPlan bool) (units [3]map[string]manifests.Unit, err error) {
+	expand := func(ctx context.Context) templates.ExpandFunc {
+		if s.cfg.Expand == nil {
+			return nil
+		}
+		return s.cfg.Expand(ctx)
+	}
+	if units[0], err = s.units(fork, expand(ctx)); err != nil {
+		return units, err
+	}
+	if units[2], err = s.units(pr.BaseCommit, expand(ctx)); err != nil {
+		return units, err
+	}
+	if units[1], err = s.units(pr.Head, nil); err != nil {
+		return units, err
+	}
+	if n := compare(units[0], units[1], units[2]).notExpanded; mayPlan && n <= s.cfg.MaxClusters && hasTemplates(units[1]) {
+		limited, cancel := context.WithTimeout(ctx, expandTimeout)
+		defer cancel()
+		units[1], err = s.units(pr.Head, expand(limited))
+	}
+	return units, cmp.Or(err, ctx.Err())
+}
+
+func hasTemplates(units map[string]manifests.Unit) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(units)), func(u manifests.Unit) bool { return u.NotExpanded })
 }

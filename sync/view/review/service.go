@@ -182,7 +182,7 @@ func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (
 	p := s.pulls[pr.Number]
 	moved := p == nil || p.seen.Head != pr.Head || p.seen.BaseCommit != pr.BaseCommit
 	if moved {
-		fresh, err := s.open(ctx, pr)
+		fresh, err := s.open(ctx, pr, s.mayPlan(pr, p))
 		if err != nil {
 			return false, err
 		}
@@ -201,6 +201,9 @@ func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (
 	if err := s.track(pr); err != nil {
 		return false, err
 	}
+	if err := s.expandAgain(ctx, pr, p, moved); err != nil {
+		return false, err
+	}
 	f := s.find(ctx, pr, p)
 	if ctx.Err() != nil {
 		return false, ctx.Err() // what was broken off says nothing
@@ -212,13 +215,31 @@ func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (
 	for _, r := range f.rows {
 		again = again || r.again
 	}
-	return again, unheard
+	return again || p.touched.retry, unheard
+}
+
+// mayPlan reports whether kops may see the head of a pull request. p is nil for a new one.
+func (s *Service) mayPlan(pr host.PullRequest, p *pull) bool {
+	return !pr.Fork || s.cfg.Forks || p != nil && p.permitted == pr.Head
+}
+
+// expandAgain reads a pull request once more if its templates may be expanded by now, or if kops could not be run last time.
+func (s *Service) expandAgain(ctx context.Context, pr host.PullRequest, p *pull, moved bool) error {
+	pending := p.touched.notExpanded > 0 && p.refused.Code == "" || p.touched.retry && !moved
+	if !pending || !s.mayPlan(pr, p) {
+		return nil
+	}
+	fresh, err := s.open(ctx, pr, true)
+	if err == nil {
+		p.touched, p.refused = fresh.touched, fresh.refused
+	}
+	return err
 }
 
 // open reads what the pull request touches. What its author must repair is no error.
-func (s *Service) open(ctx context.Context, pr host.PullRequest) (*pull, error) {
+func (s *Service) open(ctx context.Context, pr host.PullRequest, mayPlan bool) (*pull, error) {
 	p := &pull{at: time.Now()}
-	t, err := s.touch(ctx, pr)
+	t, err := s.touch(ctx, pr, mayPlan)
 	switch {
 	case errors.Is(err, gitrepo.ErrTooLarge):
 		p.refused = condition.Of(condition.PullRequestTooLarge, "why", err)
@@ -227,7 +248,7 @@ func (s *Service) open(ctx context.Context, pr host.PullRequest) (*pull, error) 
 	case err != nil:
 		return nil, err
 	}
-	if n := len(t.changes); n > s.cfg.MaxClusters {
+	if n := max(len(t.changes), t.notExpanded); n > s.cfg.MaxClusters {
 		p.refused = condition.Of(condition.TooManyClusters, "count", n, "most", s.cfg.MaxClusters)
 		t.changes = nil
 	}
@@ -235,7 +256,7 @@ func (s *Service) open(ctx context.Context, pr host.PullRequest) (*pull, error) 
 	return p, nil
 }
 
-func (s *Service) touch(ctx context.Context, pr host.PullRequest) (touched, error) {
+func (s *Service) touch(ctx context.Context, pr host.PullRequest, mayPlan bool) (touched, error) {
 	for ref, want := range map[string]string{pr.HeadRef: pr.Head, "refs/heads/" + pr.Base: pr.BaseCommit} {
 		got, err := s.cfg.Repository.Fetch(ctx, ref)
 		if err != nil {
@@ -245,20 +266,18 @@ func (s *Service) touch(ctx context.Context, pr host.PullRequest) (touched, erro
 			return touched{}, fmt.Errorf("%s is %.12s and not %.12s: it moved while it was planned", ref, got, want)
 		}
 	}
-	return s.between(pr)
+	return s.between(ctx, pr, mayPlan)
 }
 
 // between reads what a pull request touches, of commits that are here.
-func (s *Service) between(pr host.PullRequest) (touched, error) {
+func (s *Service) between(ctx context.Context, pr host.PullRequest, mayPlan bool) (touched, error) {
 	fork, err := s.cfg.Repository.MergeBase(pr.BaseCommit, pr.Head)
 	if err != nil {
 		return touched{}, err
 	}
-	var units [3]map[string]manifests.Unit
-	for i, commit := range []string{fork, pr.Head, pr.BaseCommit} {
-		if units[i], err = s.units(commit); err != nil {
-			return touched{}, err
-		}
+	units, err := s.readUnits(ctx, fork, pr, mayPlan)
+	if err != nil {
+		return touched{}, err
 	}
 	t := compare(units[0], units[1], units[2])
 	t.trust(s.stateStore(pr.BaseCommit))
@@ -280,7 +299,7 @@ func (s *Service) between(pr host.PullRequest) (touched, error) {
 // find plans what may be planned.
 func (s *Service) find(ctx context.Context, pr host.PullRequest, p *pull) finding {
 	f := finding{pull: p, pr: pr}
-	if pr.Fork && !s.cfg.Forks && p.permitted != pr.Head && len(p.touched.changes) > 0 && p.refused.Code == "" {
+	if !s.mayPlan(pr, p) && len(p.touched.changes) > 0 && p.refused.Code == "" {
 		f.blocked = condition.Of(condition.ForkNotPlanned)
 	}
 	if len(p.touched.changes) == 0 || p.refused.Code != "" || f.blocked.Code != "" {

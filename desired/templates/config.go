@@ -1,0 +1,118 @@
+// Package templates answers: which manifests does kops toolbox template make of a cluster's templates and values?
+//
+// A folder with a [ConfigFile] is a cluster whose manifests are generated. [ParseConfig] says which files it needs, the
+// reader of the repository collects them into an [Input], and [Expander.Expand] runs kops on that.
+package templates
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"strings"
+
+	"github.com/quorate/quorate/desired/kopsspec"
+)
+
+// ConfigFile is the name of the file that holds the arguments of kops toolbox template.
+const ConfigFile = "quorate-template.yaml"
+
+// OutputName stands for the expanded text in a problem. Its lines are those that quorate render prints.
+func OutputName(config string) string { return config + " (quorate render)" }
+
+// A File is a file of the repository.
+type File struct {
+	Path string // from the root of the repository
+	Data []byte
+}
+
+// An Input is all that the manifests of one cluster are generated from.
+type Input struct {
+	// Config is the path of the [ConfigFile].
+	Config string
+	// Cluster is the name of the one cluster that the templates must describe. It is empty if it cannot be read.
+	Cluster string
+	// KopsVersion is the kops that expands the templates; empty for the default one.
+	KopsVersion string
+	// AllowMissing expands a value that is not set to nothing, as --fail-on-missing=false does.
+	AllowMissing bool
+	// Templates, Values and Snippets are in the order in which kops reads them. Later values override earlier ones.
+	Templates, Values, Snippets []File
+}
+
+// A Reference is a file or folder that a [ConfigFile] names.
+type Reference struct {
+	// Path is from the root of the repository. It starts with ".." if it leads out of it.
+	Path string
+	// Into is the list of the [Input] that its files belong in.
+	Into *[]File
+	// At is where it is written, as an error without a message.
+	At kopsspec.Problem
+}
+
+type configDocument struct {
+	APIVersion    string   `yaml:"apiVersion"`
+	Kind          string   `yaml:"kind"`
+	Cluster       string   `yaml:"cluster"`
+	Templates     []string `yaml:"templates"`
+	Values        []string `yaml:"values"`
+	Snippets      []string `yaml:"snippets"`
+	KopsVersion   string   `yaml:"kopsVersion"`
+	FailOnMissing *bool    `yaml:"failOnMissing"`
+}
+
+var (
+	clusterName = regexp.MustCompile(`^[a-z0-9][-a-z0-9.]{0,252}$`)
+	clusterLine = regexp.MustCompile(`(?m)^cluster: *["']?([^\s"']+)`)
+	version     = regexp.MustCompile(`^\d+\.\d+\.\d+(-[0-9a-z.]+)?$`)
+)
+
+// maxReferences bounds each list of a [ConfigFile].
+const maxReferences = 100
+
+// ParseConfig reads a [ConfigFile]. The input has no files yet: the caller reads those of the references. It has the
+// cluster's name even if there are problems, so that a broken file is not taken for a deleted cluster.
+func ParseConfig(config File) (*Input, []Reference, []kopsspec.Problem) {
+	in := &Input{Config: config.Path}
+	var doc configDocument
+	source, problems := kopsspec.Strict(config.Path, config.Data, "", &doc)
+	if match := clusterLine.FindSubmatch(config.Data); match != nil && problems != nil {
+		doc.Cluster = string(match[1])
+	}
+	if clusterName.MatchString(doc.Cluster) {
+		in.Cluster = doc.Cluster
+	}
+	if problems != nil {
+		return in, nil, problems
+	}
+	in.KopsVersion, in.AllowMissing = doc.KopsVersion, doc.FailOnMissing != nil && !*doc.FailOnMissing
+	r := kopsspec.Report{Source: source}
+	r.Expect("Template", doc.APIVersion, doc.Kind)
+	if in.Cluster == "" {
+		r.Errorf("cluster", "write the DNS name of the cluster, as in cluster: dev.example.com")
+	}
+	if len(doc.Templates) == 0 {
+		r.Errorf("templates", "list at least one template, as in templates: [../../templates/cluster.yaml]")
+	}
+	if doc.KopsVersion != "" && !version.MatchString(doc.KopsVersion) {
+		r.Errorf("kopsVersion", "write a whole version of kops, such as 1.36.2")
+	}
+	var references []Reference
+	add := func(key string, paths []string, into *[]File) {
+		if len(paths) > maxReferences {
+			r.Errorf(key, "there are more than %d paths; name their folder", maxReferences)
+			return
+		}
+		for i, written := range paths {
+			at := fmt.Sprintf("%s[%d]", key, i)
+			if written == "" || strings.HasPrefix(written, "/") {
+				r.Errorf(at, "write the path relative to this file, as in ../../templates/cluster.yaml")
+				continue
+			}
+			references = append(references, Reference{path.Join(path.Dir(config.Path), written), into, source.Problem(kopsspec.Error, at, "")})
+		}
+	}
+	add("templates", doc.Templates, &in.Templates)
+	add("values", doc.Values, &in.Values)
+	add("snippets", doc.Snippets, &in.Snippets)
+	return in, references, r.Problems
+}

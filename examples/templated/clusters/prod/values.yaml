@@ -1,0 +1,4 @@
+kubernetesVersion: 1.34.2
+image: 099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001
+zones: [us-east-1a, us-east-1b, us-east-1c]
+maxNodes: 9

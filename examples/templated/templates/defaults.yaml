@@ -1,0 +1,2 @@
+instanceType: t3.medium
+maxNodes: 2

@@ -1,0 +1,35 @@
+package promotion
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/quorate/quorate/sync/git/gitrepo"
+)
+
+func TestTheOwnersOfAClusterApproveItsSharedFiles(t *testing.T) {
+	codeowners := "* @everyone\n/templates/ @platform\n/clusters/dev/ @dev\n/clusters/prod/ @ops\n/clusters/prod/team/ @team\n"
+	prod := Cluster{
+		Unit: "clusters/prod", Path: "clusters/prod/quorate-template.yaml",
+		Inputs: []string{"templates", "clusters/dev/values.yaml", "clusters/prod/team/group.tmpl", ".quorateignore"},
+	}
+	if prod.Has("templates-old/a.yaml") || prod.Has("clusters/dev/other.yaml") {
+		t.Error("a file that the cluster does not use counts as its change")
+	}
+	for _, c := range []struct{ paths, want []string }{
+		{[]string{"templates/snippets/new.yaml"}, []string{"@ops"}},
+		{[]string{"clusters/dev/values.yaml"}, []string{"@ops"}},
+		{[]string{".quorateignore"}, []string{"@ops"}},
+		{[]string{"clusters/prod/team/batch.yaml"}, []string{"@team"}},
+		// The team's file must not carry a shared one.
+		{[]string{"clusters/prod/team/batch.yaml", "templates/cluster.tmpl"}, nil},
+	} {
+		if !prod.Has(c.paths[len(c.paths)-1]) {
+			t.Errorf("%s is no change of the cluster", c.paths)
+		}
+		got, err := new(origins).owners(gitrepo.Landing{Paths: c.paths}, change{touches: prod.Has, cluster: prod, codeowners: &codeowners})
+		if err != nil || !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %s, %v; want %s", c.paths, got, err, c.want)
+		}
+	}
+}

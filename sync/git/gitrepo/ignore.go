@@ -1,0 +1,71 @@
+package gitrepo
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"strings"
+
+	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
+)
+
+// IgnoreFile lists what is not read in its folder and below, in the syntax of .gitignore.
+const IgnoreFile = ".quorateignore"
+
+// IgnoreMarker matches the comment by which a file says that it is no manifest.
+var IgnoreMarker = regexp.MustCompile(`(?m)^#\s*quorate:\s*ignore\s*$`)
+
+// Every pattern is tried on every path below its file, so both their number and their length are bounded.
+const (
+	maxIgnoreBytes    = 16 << 10
+	maxIgnorePatterns = 500
+)
+
+// ignorePatterns are those that apply in a folder, the outermost first. entries is the folder's listing; nil if it is not at hand.
+func (w *walk) ignorePatterns(dir string, entries []entry) (patterns []gitignore.Pattern, err error) {
+	if known, ok := w.patterns[dir]; ok {
+		return known, nil
+	}
+	var domain []string
+	if dir != "." {
+		domain = strings.Split(dir, "/")
+		if patterns, err = w.ignorePatterns(path.Dir(dir), nil); err != nil {
+			return nil, err
+		}
+		patterns = patterns[:len(patterns):len(patterns)]
+	}
+	text, err := w.readIgnoreFile(dir, entries)
+	if err != nil {
+		return nil, err
+	}
+	for line := range strings.Lines(string(text)) {
+		if line = strings.TrimRight(line, "\r\n"); strings.TrimSpace(line) != "" && line[0] != '#' {
+			patterns = append(patterns, gitignore.ParsePattern(line, domain))
+		}
+	}
+	if len(patterns) > maxIgnorePatterns {
+		return nil, fmt.Errorf("%w: more than %d patterns of %s files apply in %s", ErrTooLarge, maxIgnorePatterns, IgnoreFile, dir)
+	}
+	w.patterns[dir] = patterns
+	return patterns, nil
+}
+
+func (w *walk) readIgnoreFile(dir string, entries []entry) ([]byte, error) {
+	if entries == nil {
+		e, err := w.source.lookup(path.Join(dir, IgnoreFile))
+		if err != nil {
+			return nil, onlyCorruption(err)
+		}
+		entries = []entry{e}
+	}
+	for _, e := range entries {
+		if e.name == IgnoreFile && e.isRegular() {
+			text, err := w.source.read(e, maxIgnoreBytes)
+			if err != nil {
+				return nil, fmt.Errorf("read %s: %w", e.path, err)
+			}
+			return text, nil
+		}
+	}
+	return nil, nil
+}

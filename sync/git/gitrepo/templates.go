@@ -1,0 +1,172 @@
+package gitrepo
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/go-git/go-git/v5/plumbing/filemode"
+
+	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/desired/templates"
+)
+
+// A templated cluster is what a [templates.ConfigFile] describes.
+type templated struct {
+	input *templates.Input
+	// paths are the files and folders that it names, whether they exist or not.
+	paths    []string
+	problems []kopsspec.Problem
+	// digest changes with the name and the content of each file of the input.
+	digest []byte
+}
+
+func (m manifest) isTemplateConfig() bool { return path.Base(m.path) == templates.ConfigFile }
+
+// Bounds of the input of one cluster. They are per cluster, so that one cluster's references cannot fail the others.
+const (
+	maxInputEntries = 1000
+	maxInputBytes   = 4 << 20
+)
+
+// readTemplates reads the files that each template config names. They may be anywhere in the repository, also hidden, ignored
+// or outside the path that is read.
+func (w *walk) readTemplates() error {
+	for i, m := range w.manifests {
+		if !m.isTemplateConfig() {
+			continue
+		}
+		w.manifests[i].content = content{kops: true, cluster: true}
+		if m.refused != "" {
+			continue
+		}
+		input, references, problems := templates.ParseConfig(templates.File{Path: m.path, Data: m.data})
+		t, used, sum := &templated{input: input, problems: problems}, usage{}, sha256.New()
+		for _, r := range references {
+			t.paths = append(t.paths, r.Path)
+			files, err := w.readReference(r.Path, &used)
+			if errors.Is(err, ErrCorrupt) {
+				return err
+			} else if err != nil {
+				r.At.Message = err.Error()
+				t.problems = append(t.problems, r.At)
+				_, _ = fmt.Fprintln(sum, err)
+			}
+			for _, f := range files {
+				_, _ = fmt.Fprintf(sum, "%x %s\n", sha256.Sum256(f.Data), f.Path)
+			}
+			*r.Into = append(*r.Into, files...)
+		}
+		w.inputs.entries, w.inputs.bytes = w.inputs.entries+used.entries, w.inputs.bytes+used.bytes
+		if w.inputs.entries > searchFactor*w.limits.Entries || w.inputs.bytes > searchFactor*w.limits.TotalBytes {
+			return fmt.Errorf("%w: the templates of all clusters together have too many files or bytes", ErrTooLarge)
+		}
+		t.digest = sum.Sum(nil)
+		w.manifests[i].templated = t
+	}
+	w.manifests = withoutTemplateInputs(w.manifests)
+	return nil
+}
+
+func (w *walk) readReference(at string, used *usage) ([]templates.File, error) {
+	used.entries++
+	e, err := w.source.lookup(at)
+	if errors.Is(err, ErrPathMissing) {
+		return nil, fmt.Errorf("%s is not in the repository, or is behind a symbolic link; correct the path, which is relative to this file", at)
+	} else if err != nil {
+		return nil, err
+	}
+	return w.readInput(e, used)
+}
+
+// readInput reads a file, or all files below a folder in the order of their names, as kops does. Hidden ones are skipped.
+func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
+	switch {
+	case used.entries > maxInputEntries || used.bytes > maxInputBytes:
+		return nil, fmt.Errorf("the templates, values and snippets are more than %d files or %d bytes; name fewer", maxInputEntries, maxInputBytes)
+	case e.path != "." && !plainName(e.name):
+		return nil, fmt.Errorf("%s has a name that a file cannot have here; rename it", e.path)
+	case e.isRegular():
+		data, err := w.source.read(e, w.limits.FileBytes)
+		if err != nil {
+			return nil, fmt.Errorf("read %s: %w", e.path, err)
+		}
+		used.bytes += int64(len(data))
+		return []templates.File{{Path: e.path, Data: data}}, nil
+	case e.mode != filemode.Dir:
+		return nil, fmt.Errorf("%s is a symbolic link or a submodule, which is not followed; name the file itself", e.path)
+	}
+	entries, err := w.source.list(e)
+	if err != nil {
+		return nil, err
+	}
+	used.entries += len(entries)
+	slices.SortFunc(entries, func(a, b entry) int { return strings.Compare(a.name, b.name) })
+	var files []templates.File
+	for _, child := range entries {
+		if strings.HasPrefix(child.name, ".") {
+			continue
+		}
+		more, err := w.readInput(child, used)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, more...)
+	}
+	return files, nil
+}
+
+// withoutTemplateInputs drops the files that are templates, values or snippets, and so are no manifests. Naming a file must not
+// take it away from another cluster, whose instance groups would be deleted. So a file in a cluster's folder is dropped only if
+// that cluster names it, and a file that spells out its cluster's name only if that cluster expands it.
+func withoutTemplateInputs(all []manifest) []manifest {
+	shared, own, expanded := map[string]bool{}, map[[2]string]bool{}, map[[2]string]bool{}
+	clusterDirs := map[string]bool{}
+	for _, m := range all {
+		if m.templated == nil {
+			continue
+		}
+		in, dir := m.templated.input, path.Dir(m.path)
+		for i, f := range slices.Concat(in.Templates, in.Values, in.Snippets) {
+			key := [2]string{dir, f.Path}
+			shared[f.Path], own[key], expanded[key] = true, true, expanded[key] || i < len(in.Templates)
+		}
+	}
+	for _, m := range all {
+		if m.content.cluster && (m.isTemplateConfig() || !shared[m.path] || namesCluster(m.data)) {
+			clusterDirs[path.Dir(m.path)] = true
+		}
+	}
+	return slices.DeleteFunc(all, func(m manifest) bool {
+		if !shared[m.path] || m.isTemplateConfig() {
+			return false
+		}
+		for dir := m.path; dir != "."; {
+			if dir = path.Dir(dir); own[[2]string{dir, m.path}] {
+				return expanded[[2]string{dir, m.path}] || !namesCluster(m.data)
+			} else if clusterDirs[dir] && (dir == path.Dir(m.path) || !m.content.cluster || namesCluster(m.data)) {
+				return false
+			}
+		}
+		return !namesCluster(m.data)
+	})
+}
+
+// namesCluster reports whether a kops document of the file has the name of its cluster as plain text.
+func namesCluster(data []byte) bool {
+	isTemplate := bytes.Contains(data, []byte("{{"))
+	return slices.ContainsFunc(kopsspec.Identify(data), func(id kopsspec.Identity) bool {
+		return !isTemplate || id.Cluster != "" && !strings.Contains(id.Cluster, "{")
+	})
+}
+
+// DependsOn reports whether a change of the file may change a cluster that has these [Unit.Inputs].
+func DependsOn(inputs []string, file string) bool {
+	return slices.ContainsFunc(inputs, func(input string) bool { return file == input || isInFolder(file, input) })
+}
+
+func isInFolder(file, dir string) bool { return dir == "." || strings.HasPrefix(file, dir+"/") }

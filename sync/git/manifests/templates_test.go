@@ -1,0 +1,93 @@
+package manifests_test
+
+import (
+	"errors"
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/sync/git/manifests"
+)
+
+// substituteName stands in for kops, which the scripts run.
+func substituteName(in templates.Input) ([]byte, []kopsspec.Problem, error) {
+	return []byte(strings.ReplaceAll(string(in.Templates[0].Data), "{{ .clusterName }}", in.Cluster)), nil, nil
+}
+
+const devConfig = "clusters/dev/" + templates.ConfigFile
+
+func templateConfig(more string) string {
+	return "apiVersion: quorate.dev/v1\nkind: Template\ncluster: dev.example.com\ntemplates: [../templates/cluster.yaml]\n" + more
+}
+
+// readTemplated reads a commit with the plain cluster ha and the templated cluster dev, after changes to it.
+func readTemplated(t *testing.T, expand templates.ExpandFunc, changes files) map[string]manifests.Unit {
+	t.Helper()
+	all := files{
+		"clusters/ha/cluster.yaml": string(examples.HA), "clusters/ha/batch.yaml": batch, devConfig: templateConfig(""),
+		"clusters/templates/cluster.yaml": strings.ReplaceAll(string(examples.HA), "ha.example.com", "{{ .clusterName }}"),
+	}
+	maps.Copy(all, changes)
+	_, repo, commit := commitFiles(t, all)
+	units, err := (&manifests.Reader{Repository: repo, Path: "clusters", Expand: expand}).At(commit, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return units
+}
+
+func TestOneClustersTemplatesCannotChangeAnother(t *testing.T) {
+	for name, c := range map[string]struct {
+		files   files
+		ha      string
+		problem string // of dev
+	}{
+		"nothing":                     {nil, kept, ""},
+		"its group as values":         {files{devConfig: templateConfig("values: [../ha/batch.yaml]")}, kept, ""},
+		"its folder as snippets":      {files{devConfig: templateConfig("snippets: [../ha]")}, kept, ""},
+		"its manifest as a template":  {files{devConfig: strings.Replace(templateConfig(""), "../templates", "../ha", 1)}, kept, "exactly the cluster dev.example.com"},
+		"its name in a shared file":   {files{"clusters/templates/cluster.yaml": string(examples.HA) + "# {{ .a }}\n"}, held, "exactly the cluster"},
+		"its name in the config":      {files{devConfig: strings.Replace(templateConfig(""), "dev.", "ha.", 1)}, held, "keep one"},
+		"its group in an ignore file": {files{".quorateignore": "batch.yaml"}, held, ""},
+		"an ignore file beside it":    {files{"clusters/dev/.quorateignore": "../ha\n**/batch.yaml"}, kept, ""},
+		"a link":                      {files{devConfig: templateConfig("values: [v]"), "clusters/dev/v": "-> ../ha/batch.yaml"}, kept, "symbolic link"},
+		"a link on the way":           {files{devConfig: templateConfig("values: [../../v/batch.yaml]"), "v": "-> clusters/ha"}, kept, "behind a symbolic link"},
+		"a path out of the commit":    {files{devConfig: templateConfig("values: [../../../etc/passwd]")}, kept, "is not in the repository"},
+		"a broken config":             {files{devConfig: templateConfig("values: [")}, kept, "not valid YAML"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			units := readTemplated(t, substituteName, c.files)
+			if got := outcome(units); got != c.ha {
+				t.Errorf("the other cluster %s, want: %s\n%s", got, c.ha, problemsOf(units))
+			}
+			dev := units["clusters/dev"]
+			problems := problemsOf(map[string]manifests.Unit{"": {Problems: dev.Errors()}})
+			if !strings.Contains(problems, c.problem) || c.problem == "" && (problems != "" || len(units) != 2 || dev.Clusters[0].File != devConfig) {
+				t.Errorf("want the problem %q, got:\n%s", c.problem, problemsOf(units))
+			}
+			if len(dev.Names) == 0 {
+				t.Error("the templated cluster seems deleted")
+			}
+		})
+	}
+}
+
+func TestTheHashOfAClusterFollowsItsSharedFiles(t *testing.T) {
+	hash := func(more files) string {
+		more[devConfig], more["snippets/a"] = templateConfig("snippets: [../../snippets]"), "a"
+		return readTemplated(t, substituteName, more)["clusters/dev"].Hash
+	}
+	if before := hash(files{}); before != hash(files{"other": "b"}) || before == hash(files{"snippets/b": "b"}) {
+		t.Error("the hash must change with a new snippet, and with no other file")
+	}
+}
+
+func TestAKopsThatCannotRunIsTriedAgain(t *testing.T) {
+	units := readTemplated(t, func(templates.Input) ([]byte, []kopsspec.Problem, error) { return nil, nil, errors.New("no kops") }, nil)
+	if dev := units["clusters/dev"]; !dev.Retry || len(dev.Errors()) != 1 || len(dev.Names) != 1 || outcome(units) != kept {
+		t.Errorf("got %+v", dev)
+	}
+}

@@ -1,0 +1,59 @@
+package review
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/hosts/host"
+)
+
+// templatedRepository makes the manifest of each unit its template.
+type templatedRepository struct{ *desk }
+
+func (r templatedRepository) Units(commit, dir string) (gitrepo.Listing, error) {
+	listing, err := r.desk.Units(commit, dir)
+	for i, u := range listing.Units {
+		in := &templates.Input{Config: u.Path + "/" + templates.ConfigFile, Cluster: u.Path + ".example.com", Templates: []templates.File{templates.File(u.Files[0])}}
+		listing.Units[i].Files, listing.Units[i].Template = nil, in
+	}
+	return listing, err
+}
+
+func TestTheTemplatesOfAForkAreExpandedOnceItMayBePlanned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDesk(t)
+		var expanded, installed atomic.Bool
+		d.push("a", nil)
+		d.propose(7, "b", map[string]string{"one": cluster("NAME")}, func(pr *host.PullRequest) { pr.Fork, pr.Author = true, "mallory" })
+		d.serve(t, func(cfg *Config) {
+			cfg.Repository = templatedRepository{d}
+			cfg.Expand = func(context.Context) templates.ExpandFunc {
+				return func(in templates.Input) ([]byte, []kopsspec.Problem, error) {
+					if expanded.Store(true); !installed.Load() {
+						return nil, nil, errors.New("kops is not installed")
+					}
+					return []byte(strings.ReplaceAll(string(in.Templates[0].Data), "NAME", in.Cluster)), nil, nil
+				}
+			}
+		})
+		after(time.Minute)
+		contains(t, "not asked", d.status("b", "quorate/plan"), "pending: it comes from a fork")
+		if expanded.Load() {
+			t.Fatal("kops was run on a stranger's template")
+		}
+		d.say(7, "bob", "/quorate plan")
+		after(time.Minute)
+		contains(t, "without kops", d.status("b", "quorate/plan"), "kops is not installed")
+		installed.Store(true)
+		after(time.Hour)
+		contains(t, "with kops", d.status("b", "quorate/plan/one.example.com"), "success: ")
+	})
+}
