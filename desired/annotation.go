@@ -68,7 +68,7 @@ var (
 		refreshImage: {isSentence, "any new text: `\"CVE-2026-1234\"`", "the image names of all groups are resolved again, once ([images](images.md))"},
 		followImage:  {isBool, "`true`, `false` (default)", "whether a newer image is rolled out without a commit, within the windows and approvals of `quorate.yaml` ([images](images.md))"},
 		kopsVersion: {isKopsVersion, "a version: `1.36.2`",
-			"the cluster changes to that version of kops, for which there must be a `quorate-kops` ([adopting](adopting.md)); without it the cluster stays with the version that last wrote its state store"},
+			"the cluster changes to that version of kops, which must be [installed](kops-versions.md); without it the cluster stays with the version that it has"},
 		snapshotMaxAge: {isSnapshotAge, "a time from five minutes to 24 hours: `\"1h\"`",
 			"how old the snapshot of etcd may be when a control-plane node is replaced; without it 30 minutes ([restoring](restoring.md))"},
 		switchNetwork: {isOwnNetwork, "the name of the network plugin in `networking`: `calico`",

@@ -17,6 +17,8 @@ type Settings struct {
 	KeyStore          string `json:"keyStore,omitempty"`
 	SecretStore       string `json:"secretStore,omitempty"`
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
+	// KopsVersion is the kops that the manifests were applied with. It comes from a plan, so [Cluster.Settings] has none.
+	KopsVersion string `json:"kopsVersion,omitempty"`
 	// API is the public name of the API servers. LoadBalancerClass is empty if they have no load balancer, and
 	// SSLCertificate is the ARN of its certificate, if any.
 	API               string `json:"api,omitempty"`

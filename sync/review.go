@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/explain"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/approval"
@@ -67,7 +68,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 		State: doc, Approvals: r.approvals, ClusterStore: s.clusterStore, OnCommand: s.onCommand, Explain: r.explain,
 		Audit: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending,
 		Rules:    func(commit string) []desired.Problem { return validateRules(mirror, commit) },
-		PlanOnly: s.cfg.PlanOnly, Forks: cfg.PlanForks, MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
+		PlanOnly: s.cfg.PlanOnly, Forks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
 	})
 }
 

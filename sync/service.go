@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/kopsstore"
@@ -176,6 +177,9 @@ func (s *Service) Run(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
+	if err := kopsbin.CheckSandbox(); err != nil {
+		s.log.Warn("the sandbox for kops is not enforced, so pull requests from forks are not planned", "reason", err)
+	}
 	stopWebhookServer, err := s.startWebhookServer(ctx, &s.elector.Webhooks)
 	if err != nil {
 		return err

@@ -134,9 +134,19 @@ arguments: []
 # More environment, such as HTTPS_PROXY; see the Container of Kubernetes.
 env: []
 
+# Where kops comes from; see docs/kops-versions.md. The image has the default version.
+kops:
+  # Add download to get other versions on demand. They are kept on the volume: at most 8, of about 250 MiB each.
+  sources: [bundled]
+  # A URL to download from, in place of kops's GitHub releases.
+  mirror: ""
+  # The digests of the only binaries that may run, the bundled one included. If empty, every binary from the sources may.
+  sha256: []
+
+# The limit is 1 GiB for the service, and 512 MiB for each of the 4 kops processes that may run at once.
 resources:
-  requests: {cpu: 100m, memory: 256Mi}
-  limits: {memory: 1Gi}
+  requests: {cpu: 100m, memory: 512Mi}
+  limits: {memory: 3Gi}
 
 # Steps in progress are finished when the pod is told to end; one takes two minutes at most.
 terminationGracePeriodSeconds: 180

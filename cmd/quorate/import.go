@@ -126,6 +126,13 @@ func (i importing) write(c *cobra.Command, cluster kopsstore.Cluster) error {
 	if len(cluster.Untaken) > 0 {
 		fmt.Fprintf(w, "not taken, and not opened: %s\n", strings.Join(cluster.Untaken, ", "))
 	}
+	if cluster.KopsVersion != "" {
+		if binary, err := access.FindKops(c.Context(), cluster.KopsVersion); err != nil {
+			fmt.Fprintln(w, "the cluster needs the kops that last updated it:", err)
+		} else {
+			fmt.Fprintf(w, "the cluster needs kops %s, found at %s\n", binary.Version, binary.Path)
+		}
+	}
 	var clusters []desired.Cluster
 	var problems []desired.Problem
 	err := withKops(c.Context(), true, func(judge desired.Judge) error {

@@ -43,6 +43,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 	}
 	root.AddCommand(versionCommand(), manCommand())
 	root.InitDefaultCompletionCmd()
+	addKopsFlags(root)
 	cli.Setup(root)
 	return root
 }

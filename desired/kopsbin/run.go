@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -45,6 +46,16 @@ func (b Binary) NewWorkspace() (*Workspace, error) {
 // Close removes the directory.
 func (w *Workspace) Close() error {
 	_ = w.Root.Close() // it holds no unwritten data
+	if os.RemoveAll(w.Name()) == nil {
+		return nil
+	}
+	// kops may have created directories that cannot be listed.
+	_ = filepath.WalkDir(w.Name(), func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() {
+			_ = os.Chmod(path, 0o700)
+		}
+		return nil
+	})
 	return os.RemoveAll(w.Name())
 }
 
@@ -65,8 +76,23 @@ type ExitError struct {
 func (e ExitError) Error() string { return e.Message }
 
 // Run runs kops in the workspace. If kops exits with an error, Run returns the output and an [ExitError].
+// It waits while too many others run; see [ForPullRequest].
 func (w *Workspace) Run(ctx context.Context, args ...string) (sandbox.Output, error) {
-	command := sandbox.Command{Path: w.binary.Path, Args: args, Dir: w.Name(), Log: w.Log, Env: append([]string{
+	release, err := acquireSlot(ctx)
+	if err != nil {
+		return sandbox.Output{}, err
+	}
+	defer release()
+	return w.run(ctx, sandbox.DefaultLimits, args...)
+}
+
+func (w *Workspace) run(ctx context.Context, limits sandbox.Limits, args ...string) (sandbox.Output, error) {
+	if w.binary.pinned != "" {
+		if now, _ := fingerprint(w.binary.Path); now != w.binary.pinned {
+			return sandbox.Output{}, fmt.Errorf("%s has changed since its digest was checked", w.binary.Path)
+		}
+	}
+	command := sandbox.Command{Limits: limits, Path: w.binary.Path, Args: args, Dir: w.Name(), Log: w.Log, Env: append([]string{
 		"HOME=" + w.Name(), "TMPDIR=" + w.Name(),
 		"GOGC=400", // kops lives for seconds, and would spend a fifth of them collecting garbage
 		fmt.Sprint("GOMEMLIMIT=", sandbox.DefaultLimits.Memory/2),
@@ -85,7 +111,7 @@ func (w *Workspace) Run(ctx context.Context, args ...string) (sandbox.Output, er
 	}
 	out, err := sandbox.Run(ctx, command)
 	if err != nil {
-		return out, fmt.Errorf("run kops %s: %w", w.binary.Version, err)
+		return out, fmt.Errorf("run %s: %w", strings.TrimSpace("kops "+w.binary.Version), err)
 	}
 	if out.ExitCode != 0 {
 		return out, ExitError{errorMessage(string(out.Stderr))}

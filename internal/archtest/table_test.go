@@ -57,7 +57,7 @@ var table = map[string]row{
 	"apply/controlplane/quorum":  {[]string{"condition"}, "the one door that matters is small enough to be checked exhaustively, and stays so"},
 
 	"sync": {
-		[]string{"apply", "checkup", "condition", "desired", "desired/templates", "explain", "internal/awsapi", "internal/durable", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
+		[]string{"apply", "checkup", "condition", "desired", "desired/kopsbin", "desired/templates", "explain", "internal/awsapi", "internal/durable", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
 		"it builds the service from its parts; AWS, etcd and Kubernetes are reached through sync/access",
 	},
 	"sync/access": {
@@ -78,7 +78,7 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/validation", "condition", "desired", "desired/rendering", "diff", "internal/prices", "internal/printable",
+			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/validation", "condition", "desired", "desired/kopsbin", "desired/rendering", "diff", "internal/prices", "internal/printable",
 			"internal/awsapi", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
@@ -121,7 +121,7 @@ var table = map[string]row{
 	},
 	"sync/view/review": {
 		[]string{
-			"apply", "condition", "desired", "desired/templates", "diff", "internal/printable", "render", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
+			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "internal/printable", "render", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
 			"sync/hosts/...", "sync/reconcile", "sync/schedule", "sync/state", "topology",
 		},
 		"it joins what a plan is with what a Git host is; observing AWS is handed in, and cannot change anything",

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v4"
@@ -47,7 +48,7 @@ type podSpec struct {
 }
 
 // charted is the pod of the chart, as the real Helm renders it.
-func charted(t *testing.T) podSpec {
+func charted(t *testing.T, flags ...string) podSpec {
 	t.Helper()
 	helm, err := filepath.Abs("../../bin/helm/helm")
 	if err != nil {
@@ -61,6 +62,7 @@ func charted(t *testing.T) podSpec {
 	}
 	home := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), helm, "template", "ops", "../../charts/quorate", "--set", "repository.url=https://git.example.com/acme/clusters.git")
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Env = append(os.Environ(), "HOME="+home, "HELM_CACHE_HOME="+home, "HELM_CONFIG_HOME="+home, "HELM_DATA_HOME="+home)
 	text, err := cmd.Output()
 	if err != nil {
@@ -75,6 +77,16 @@ func charted(t *testing.T) podSpec {
 		}
 		if o.Kind == "StatefulSet" {
 			return o.Spec.Template.Spec
+		}
+	}
+}
+
+func TestChartSetsTheSourcesOfKops(t *testing.T) {
+	digest := strings.Repeat("a", 64)
+	args := charted(t, "--set", "kops.sources={bundled,download},kops.mirror=https://mirror.example.com,kops.sha256={"+digest+"}").Containers[0].Args
+	for _, want := range []string{"--kops-sources=bundled,download", "--kops-mirror=https://mirror.example.com", "--kops-sha256=" + digest} {
+		if !slices.Contains(args, want) {
+			t.Errorf("%v lacks %s", args, want)
 		}
 	}
 }

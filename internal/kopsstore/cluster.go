@@ -23,6 +23,8 @@ type Cluster struct {
 	Files []File
 	// Untaken are the folders of the store that hold something that is not read.
 	Untaken []string
+	// KopsVersion is the kops that last updated the cluster; empty if none has.
+	KopsVersion string
 }
 
 // Clusters lists the clusters of a store, sorted.
@@ -82,6 +84,11 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 		return Cluster{}, fmt.Errorf("the store has no cluster %s: there is no %s/config", name, name)
 	}
 	c.Files = append(c.Files, others...)
+	if key := name + "/kops-version.txt"; slices.Contains(keys, key) {
+		version, err := s.Read(ctx, key)
+		c.KopsVersion = strings.TrimSpace(string(version))
+		return c, err
+	}
 	return c, nil
 }
 

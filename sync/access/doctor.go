@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,6 +20,7 @@ import (
 	"github.com/quorate/quorate/checkup"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/printable"
@@ -53,12 +55,13 @@ func (p *Provider) Diagnose(ctx context.Context, cluster desired.Cluster, planOn
 		run   func(context.Context) findings
 	}{
 		{"permissions", checkLimit, d.checkPermissions}, {"bucket", requestLimit, d.checkBucket}, {"lease", requestLimit, d.checkLease},
-		{"kops", checkLimit, d.checkKops}, {"kubernetes", requestLimit, d.checkKubernetes}, {"etcd", 2 * requestLimit, d.checkEtcd}, {"plan", checkLimit, d.checkPlan},
+		{"kops", checkLimit, d.checkKops}, {"sandbox", requestLimit, checkSandbox},
+		{"kubernetes", requestLimit, d.checkKubernetes}, {"etcd", 2 * requestLimit, d.checkEtcd}, {"plan", checkLimit, d.checkPlan},
 	}
 	results := make([]findings, len(checks))
 	var running sync.WaitGroup
 	for i, check := range checks {
-		if d.aws == nil && check.name != "kops" {
+		if d.aws == nil && check.name != "kops" && check.name != "sandbox" {
 			check.run = func(context.Context) findings { return notChecked("it needs credentials") }
 		}
 		running.Go(func() { results[i] = runCheck(ctx, check.name, check.limit, check.run) })
@@ -221,36 +224,34 @@ func (d *doctor) checkLease(ctx context.Context) findings {
 	return append(found, reportWrites(writes, err, "IAM allows writing it")...)
 }
 
-// checkKops compares the installed builds of kops with the version that the cluster needs.
+// checkKops finds the version of kops that the cluster needs.
 func (d *doctor) checkKops(ctx context.Context) findings {
-	const install = "put quorate-kops from the same release into the folder of quorate"
-	program, err := d.KopsProgram()
-	if err != nil {
-		return failed(err, install)
-	}
-	builds, err := program.Builds(ctx)
-	if err != nil {
-		return failed(err, install)
-	}
-	var versions []string
-	for _, b := range builds {
-		versions = append(versions, b.Version)
-	}
-	installed := strings.Join(versions, ", ")
 	stored, readable := d.storedKopsVersion(ctx)
-	switch needed := rendering.Newer(stored, d.cluster.Policy.KopsVersion); {
+	needed := cmp.Or(rendering.Newer(stored, d.cluster.Policy.KopsVersion), kopsbin.DefaultVersion)
+	binary, err := FindKops(ctx, needed)
+	missing, isMissing := errors.AsType[*kopsbin.NotFoundError](err)
+	unsupported, isUnsupported := errors.AsType[*kopsbin.UnsupportedError](err)
+	switch need := "the cluster needs kops " + needed; {
+	case isMissing:
+		return finding(checkup.Failure, need+", and "+missing.Cause(), missing.Remedy)
+	case isUnsupported:
+		return finding(checkup.Failure, need+", and "+unsupported.Cause(), unsupported.Remedy())
+	case err != nil:
+		return failed(err, "")
 	case !readable:
-		return notChecked("kops " + installed + " is installed, and the cluster's version cannot be read from the bucket")
-	case needed == "":
-		return passed("the cluster will be created with kops %s", versions[0])
-	case slices.Contains(versions, needed):
-		return passed("the cluster needs kops %s, which is installed", needed)
-	case rendering.Newer(needed, versions[0]) == needed:
-		return finding(checkup.Failure, fmt.Sprintf("the cluster needs kops %s, which is newer than what is installed: %s", needed, installed), "update Quorate")
+		return notChecked("kops " + binary.Version + " is installed, and the cluster's version cannot be read from the bucket")
+	case stored == "":
+		return passed("the cluster will be created with kops %s", needed)
 	default:
-		return finding(checkup.Failure, fmt.Sprintf("the cluster needs kops %s, and only %s is installed", needed, installed),
-			fmt.Sprintf("put quorate-kops-%s into the folder of quorate, or upgrade the cluster with the annotation quorate.dev/kops-version: %q", needed, versions[0]))
+		return passed("%s, which is installed", need)
 	}
+}
+
+func checkSandbox(context.Context) findings {
+	if err := kopsbin.CheckSandbox(); err != nil {
+		return finding(checkup.Warning, "kops runs unconfined, so pull requests from forks are not planned: "+err.Error(), "run the service on Linux 5.13 or later with Landlock")
+	}
+	return passed("the kernel confines kops")
 }
 
 // storedKopsVersion is empty for a new cluster.

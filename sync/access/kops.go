@@ -11,7 +11,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
@@ -97,16 +96,4 @@ func (p *Provider) account(ctx context.Context, api *sts.Client, cluster string)
 		caller, err := arn.Parse(aws.ToString(out.Arn))
 		return bootfiles.Account{ID: caller.AccountID, Partition: caller.Partition}, err
 	})
-}
-
-// NewKopsFinder finds kops beside this binary.
-func NewKopsFinder() (*kopsbin.Finder, error) {
-	program, err := os.Executable()
-	if err == nil {
-		program, err = filepath.EvalSymlinks(program)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return kopsbin.NewFinder(kopsbin.Config{Dirs: []string{filepath.Dir(program)}}), nil
 }

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/internal/durable"
@@ -18,20 +17,9 @@ func ExpandTemplates(ctx context.Context) templates.ExpandFunc {
 	return func(in templates.Input) ([]byte, []kopsspec.Problem, error) { return expander().Expand(ctx, in) }
 }
 
-var (
-	expander = sync.OnceValue(func() *templates.Expander {
-		return &templates.Expander{Find: findKops, Cache: newUserCache("templates")}
-	})
-	kopsFinder = sync.OnceValues(NewKopsFinder)
-)
-
-func findKops(ctx context.Context, version string) (kopsbin.Binary, error) {
-	finder, err := kopsFinder()
-	if err != nil {
-		return kopsbin.Binary{}, err
-	}
-	return finder.Find(ctx, version)
-}
+var expander = sync.OnceValue(func() *templates.Expander {
+	return &templates.Expander{Find: FindKops, Cache: newUserCache("templates")}
+})
 
 // newUserCache is in memory only if the user has no home directory.
 func newUserCache(name string) *durable.Cache {

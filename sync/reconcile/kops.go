@@ -3,12 +3,9 @@ package reconcile
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/topology"
@@ -29,7 +26,7 @@ func (p Planner) sketch(ctx context.Context, c desired.Cluster) (desired.Cluster
 	if _, refused := errors.AsType[bootfiles.RefusalError](err); refused && c.Policy.Deletion {
 		return c, nil
 	}
-	return sketched, err
+	return sketched, explainKopsError(err)
 }
 
 // A leg is what a cluster goes to now, as completely as it can be known.
@@ -51,16 +48,4 @@ func (p Planner) next(ctx context.Context, c desired.Cluster, seen actual.State)
 		l.cluster, l.state, err = p.Kops.Complete(ctx, l.cluster, seen)
 	}
 	return l, err
-}
-
-// refuseUnaskedKops refuses a build of kops that neither the store nor the annotation names. It has rendered in the place
-// of one that is missing, so that the plan shows what it would change.
-func (p *Planned) refuseUnaskedKops() {
-	ref := topology.StoreFile{Path: topology.KopsVersionFile}.Ref()
-	want, _ := topology.Find[topology.StoreFile](p.Cluster.Topology, ref)
-	have, _ := topology.Find[topology.StoreFile](p.State.Topology, ref)
-	asked := rendering.Newer(strings.TrimSpace(have.Content), p.Cluster.Policy.KopsVersion)
-	if asked != "" && want.Content != "" && want.Content != asked {
-		p.Plan.Refuse(ref, condition.Of(condition.KopsVersionUnasked, "version", asked, "build", want.Content))
-	}
 }

@@ -1,43 +1,59 @@
 package reconcile_test
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
-// onlyBuild is a service that has one build of kops, whichever is asked for.
-type onlyBuild struct {
+// installedKops has some versions of kops, which differ only in the version that they write.
+type installedKops struct {
 	bootfiles.Renderer
-	version string
+	versions []string
+	// stored, if set, replaces the version that the state store asks for, as a run of that kops by hand does.
+	stored string
 }
 
-func (b *onlyBuild) Render(ctx context.Context, _ string, r rendering.Request) (rendering.Result, error) {
-	made, err := b.Renderer.Render(ctx, "", r)
-	made.Files = map[string]string{"kops-version.txt": b.version}
+func (k *installedKops) Render(ctx context.Context, version string, r rendering.Request) (rendering.Result, error) {
+	if len(r.Store) > 0 { // a sketch has no store, and goes by the default kops
+		if version = cmp.Or(rendering.Newer(version, k.stored), kopsbin.DefaultVersion); !slices.Contains(k.versions, version) {
+			return rendering.Result{}, fmt.Errorf("render: %w", &kopsbin.NotFoundError{Version: version, Installed: k.versions})
+		}
+	}
+	made, err := k.Renderer.Render(ctx, "", r)
+	made.Files = map[string]string{"kops-version.txt": cmp.Or(version, kopsbin.DefaultVersion)}
 	return made, err
 }
 
-func TestAnotherBuildOfKopsIsRefusedUntilItIsAskedForAndRepairsGoOn(t *testing.T) {
+func TestAnotherKopsIsRefusedUntilItIsAskedForAndRepairsGoOn(t *testing.T) {
 	t.Parallel()
 	n := newScenario(t, small)
 	n.life.askPlainKops(t, n.want.Region)
-	kops := n.life.kops.(bootfiles.Furnisher)
-	build := &onlyBuild{kops.Renderer, "1.36.2"}
-	kops.Renderer = build
-	n.life.kops = kops
+	furnisher := n.life.kops.(bootfiles.Furnisher)
+	kops := &installedKops{Renderer: furnisher.Renderer, versions: []string{"1.36.2"}}
+	furnisher.Renderer = kops
+	n.life.kops = furnisher
 	n.until("kops 1.36.2 has written the cluster", 3*time.Hour, n.well)
 
-	build.version = "1.36.3"
-	for _, asked := range []string{"", "1.36.2"} {
-		n.want.Policy.KopsVersion = asked
+	const drift = `drift: kops 1.36.3 wrote the state store, not 1.36.2; write quorate.dev/kops-version: "1.36.3"`
+	for _, c := range []struct{ installed, stored, annotation, want string }{
+		{"1.35.1 1.36.3 1.37.0", "", "", `; write quorate.dev/kops-version: "1.36.3"`},
+		{"1.36.2", "1.36.3", "", drift},
+		{"1.36.2 1.36.3", "1.36.3", "", drift},
+		{"1.36.2 1.36.3", "1.36.3", "1.36.2", drift},
+	} {
+		kops.versions, kops.stored, n.want.Policy.KopsVersion = strings.Fields(c.installed), c.stored, c.annotation
 		n.reconciles(2)
-		if why := n.last.Reason(); !n.last.Idle() || !strings.Contains(why, `write quorate.dev/kops-version: "1.36.3"`) {
-			t.Fatalf("with the annotation %q: %s", asked, why)
+		if why := n.last.Reason(); !n.last.Idle() || !strings.Contains(why, c.want) {
+			t.Fatalf("%+v: %s", c, why)
 		}
 	}
 

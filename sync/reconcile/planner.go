@@ -140,9 +140,9 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	}
 	known := p.nodes(ctx, c, state.Instances)
 	state.Instances = known.versions(state.Instances)
-	planned, err := p.compare(awsapi.WithConfiguration(ctx), Planned{Cluster: c, State: state, At: at, Images: images, imageWait: p.imageWait}, known.marked(), stored.accepted.Inventory)
+	planned, err := p.compare(awsapi.WithConfiguration(ctx), Planned{Cluster: c, State: state, At: at, Images: images, imageWait: p.imageWait, accepted: stored.accepted}, known.marked(), stored.accepted.Inventory)
 	planned.incomplete = incomplete || known.err != nil
-	planned.Identity, planned.accepted, planned.Cluster.Policy.Paused = seen, stored.accepted, stored.paused(c.Policy.Paused)
+	planned.Identity, planned.Cluster.Policy.Paused = seen, stored.paused(c.Policy.Paused)
 	if err != nil {
 		return planned, err
 	}
@@ -248,7 +248,7 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 			return planned, nil
 		}
 		if err != nil {
-			return planned, err
+			return planned.refuseMissingKops(err)
 		}
 		policy := diff.Policy{KeepUnwanted: !c.Policy.Prune, Now: at, Rolling: next.cluster.Rolling, Marked: marked, Deferred: next.deferred, Network: c.Policy.Network}
 		if planned.inventory, err = p.inventory(ctx, next.cluster, next.state.Topology, recorded); err != nil {

@@ -62,6 +62,7 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 		next = c.Settings()
 		next.Inventory = planned.nextInventory()
 		next.Images = planned.pins()
+		next.KopsVersion = kopsVersionIn(planned.Cluster.Topology)
 	case next.Name == "":
 		next = c.Settings()
 		next.Digest, next.Rolling = "", nil

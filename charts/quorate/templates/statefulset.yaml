@@ -83,6 +83,13 @@ spec:
             {{- with .Values.aws.roleARN }}
             - {{ printf "--role-arn=%s" . | quote }}
             {{- end }}
+            - {{ printf "--kops-sources=%s" (join "," .Values.kops.sources) | quote }}
+            {{- with .Values.kops.mirror }}
+            - {{ printf "--kops-mirror=%s" . | quote }}
+            {{- end }}
+            {{- range .Values.kops.sha256 }}
+            - {{ printf "--kops-sha256=%s" . | quote }}
+            {{- end }}
             {{- range .Values.arguments }}
             - {{ . | quote }}
             {{- end }}
@@ -138,6 +145,7 @@ spec:
       topologySpreadConstraints:
         - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {{ include "quorate.selector" . | fromYaml | toJson }}}}
       volumes:
+        # The scratch directories of kops. The sandbox bounds them: a sizeLimit would evict the pod instead.
         - name: tmp
           emptyDir: {}
         # Secrets are mounted whole, not key by key, so that rotated ones arrive.

@@ -221,7 +221,8 @@ func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.
 	return r, err
 }
 
-// kopsVersion is never older than the kops that last wrote the store, because kops does not downgrade.
+// kopsVersion is never older than the kops that last wrote the store, because kops does not downgrade. If Git did not ask
+// for that version, the planner refuses the result.
 func kopsVersion(c desired.Cluster, r rendering.Request) string {
 	return rendering.Newer(strings.TrimSpace(r.Store[topology.KopsVersionFile]), c.Policy.KopsVersion)
 }

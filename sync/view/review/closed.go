@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
@@ -24,10 +25,10 @@ const maxTracked = 2000
 // service ran: earlier comments are still read, and no status stays pending.
 func (s *Service) endClosed(ctx context.Context, open map[int]host.PullRequest) {
 	for number, pr := range s.tracked {
-		if _, still := open[number]; still {
+		if _, still := open[number]; still || s.deferPoll(number) {
 			continue
 		}
-		if err := s.goodbye(ctx, pr); err != nil {
+		if err := s.goodbye(kopsbin.ForPullRequest(ctx, pr.Fork), pr); err != nil {
 			s.cfg.Log.Warn("closed pull request: what was said there last is not heard yet", "number", number, "error", err)
 			if s.pulls[number].goodbyes++; s.pulls[number].goodbyes < maxGoodbyes || ctx.Err() != nil {
 				continue
@@ -36,7 +37,7 @@ func (s *Service) endClosed(ctx context.Context, open map[int]host.PullRequest) 
 		s.forget(number)
 	}
 	for _, number := range slices.Sorted(maps.Keys(s.pulls)) {
-		if _, still := open[number]; !still && s.pulls[number].goodbyes == 0 {
+		if _, still := open[number]; !still && !s.deferPoll(number) && s.pulls[number].goodbyes == 0 {
 			s.forget(number)
 		}
 	}
@@ -80,6 +81,9 @@ func (s *Service) endPending(ctx context.Context, open map[int]host.PullRequest)
 	heads := map[string]bool{}
 	for _, pr := range open {
 		heads[pr.Head] = true
+	}
+	for _, r := range s.running {
+		heads[r.head] = true
 	}
 	for _, status := range s.cfg.Pending() {
 		if ours := status.Context == rollUp || strings.HasPrefix(status.Context, rollUp+"/"); ours && !heads[status.Commit] {

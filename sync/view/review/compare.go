@@ -157,7 +157,7 @@ func (s *Service) readUnits(ctx context.Context, fork string, pr host.PullReques
 		if s.cfg.Expand == nil {
 			return nil
 		}
-		return s.cfg.Expand(ctx)
+		return s.expandOutOfTurn(pr, s.cfg.Expand(ctx))
 	}
 	if units[0], err = s.units(fork, expand(ctx)); err != nil {
 		return units, err

@@ -62,6 +62,8 @@ type Config struct {
 	PlanOnly bool
 	// Forks plans pull requests from forks without being asked.
 	Forks bool
+	// NoSandbox, if set, is why kops cannot be confined. Pull requests from forks are then never planned.
+	NoSandbox error
 	// MaxAge is how old a plan may become while nothing is known to have moved.
 	MaxAge time.Duration
 	// Poll is the time between two polls of the host; zero means 30 s.

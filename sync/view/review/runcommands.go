@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -130,6 +131,9 @@ func (h hearing) permit() {
 }
 
 func (s *Service) replan(_ context.Context, h hearing, c host.Comment, _ command) (string, error) {
+	if h.pr.Fork && s.cfg.NoSandbox != nil {
+		return span(condition.Of(condition.ForkNeedsSandbox, "why", s.cfg.NoSandbox).String()), nil
+	}
 	if h.pr.Fork && !s.cfg.Forks && h.p.permitted != h.pr.Head {
 		if _, why := h.shownTo(c); why != "" {
 			return span(why), nil

@@ -27,7 +27,12 @@ type Service struct {
 	cfg       Config
 	schedule  *schedule.Schedule
 	manifests *manifests.Reader
-	pulls     map[int]*pull
+
+	// turn is a lock for the fields up to mu; see [Service.Run].
+	turn chan struct{}
+	// running are the reviews in progress, by pull request.
+	running map[int]*runningReview
+	pulls   map[int]*pull
 	// tracked are the pull requests that were open at their last check, so that the last comments on one are read even
 	// if it is closed while no service runs.
 	tracked map[int]host.PullRequest
@@ -67,7 +72,7 @@ func New(cfg Config) (*Service, error) {
 	}
 	s := &Service{
 		cfg: cfg, schedule: stream, pulls: map[int]*pull{}, tracked: map[int]host.PullRequest{},
-		moved: map[string]time.Time{}, heard: map[int]bool{},
+		moved: map[string]time.Time{}, heard: map[int]bool{}, turn: make(chan struct{}, 1), running: map[int]*runningReview{},
 	}
 	// No Judge: kops only sees the manifests of a pull request once they are valid and may be planned.
 	s.manifests = &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path}
@@ -95,29 +100,6 @@ func (s *Service) Moved(cluster string) {
 	s.schedule.Wake("")
 }
 
-// Run follows pull requests until ctx ends.
-func (s *Service) Run(ctx context.Context) {
-	for trigger := range s.schedule.Triggers(ctx) {
-		open, err := s.list(ctx)
-		if err != nil {
-			if ctx.Err() == nil {
-				s.cfg.Log.Warn("cannot list the pull requests", "error", err)
-				if trigger.Cluster != "" {
-					s.schedule.Fails(trigger.Cluster)
-				}
-			}
-			continue
-		}
-		if trigger.Cluster == "" {
-			s.sift(ctx, open)
-			continue
-		}
-		if number, err := strconv.Atoi(trigger.Cluster); err == nil {
-			s.one(ctx, open, number)
-		}
-	}
-}
-
 func (s *Service) list(ctx context.Context) (map[int]host.PullRequest, error) {
 	all, err := s.cfg.Host.PullRequests(ctx)
 	if err != nil {
@@ -136,6 +118,9 @@ func (s *Service) list(ctx context.Context) (map[int]host.PullRequest, error) {
 func (s *Service) sift(ctx context.Context, open map[int]host.PullRequest) {
 	s.endClosed(ctx, open)
 	for number, pr := range open {
+		if s.deferPoll(number) {
+			continue
+		}
 		p := s.pulls[number]
 		if p == nil || p.unsettled || !p.seen.Updated.Equal(pr.Updated) || p.seen.Head != pr.Head || p.seen.BaseCommit != pr.BaseCommit || s.aged(p) {
 			s.schedule.Waits(strconv.Itoa(number), 0)
@@ -151,12 +136,8 @@ func (s *Service) aged(p *pull) bool {
 }
 
 // one checks one pull request, and asks for it again if that failed.
-func (s *Service) one(ctx context.Context, open map[int]host.PullRequest, number int) {
-	pr, still := open[number]
-	if !still {
-		s.endClosed(ctx, open)
-		return
-	}
+func (s *Service) one(ctx context.Context, pr host.PullRequest) {
+	number := pr.Number
 	s.mu.Lock()
 	heard := s.heard[number]
 	delete(s.heard, number)
@@ -220,7 +201,7 @@ func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (
 
 // mayPlan reports whether kops may see the head of a pull request. p is nil for a new one.
 func (s *Service) mayPlan(pr host.PullRequest, p *pull) bool {
-	return !pr.Fork || s.cfg.Forks || p != nil && p.permitted == pr.Head
+	return !pr.Fork || s.cfg.NoSandbox == nil && (s.cfg.Forks || p != nil && p.permitted == pr.Head)
 }
 
 // expandAgain reads a pull request once more if its templates may be expanded by now, or if kops could not be run last time.
@@ -302,6 +283,9 @@ func (s *Service) find(ctx context.Context, pr host.PullRequest, p *pull) findin
 	if !s.mayPlan(pr, p) && len(p.touched.changes) > 0 && p.refused.Code == "" {
 		f.blocked = condition.Of(condition.ForkNotPlanned)
 	}
+	if f.blocked.Code != "" && s.cfg.NoSandbox != nil {
+		f.blocked = condition.Of(condition.ForkNeedsSandbox, "why", condition.Long{Whole: s.cfg.NoSandbox.Error(), Short: "see the comment"})
+	}
 	if len(p.touched.changes) == 0 || p.refused.Code != "" || f.blocked.Code != "" {
 		p.rows = nil
 		return f
@@ -309,7 +293,7 @@ func (s *Service) find(ctx context.Context, pr host.PullRequest, p *pull) findin
 	if !p.planned() {
 		s.post(ctx, commitstatus.Status{Commit: pr.Head, Context: rollUp, State: commitstatus.Pending, Description: "planning"})
 	}
-	p.rows = s.plan(ctx, p.touched.changes, p.rows)
+	s.yieldTurn(func() { p.rows = s.plan(ctx, p.touched.changes, p.rows) })
 	for _, r := range p.rows {
 		if r.at.After(p.at) {
 			p.at = r.at

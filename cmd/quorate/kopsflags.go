@@ -1,0 +1,40 @@
+package main
+
+import (
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/sync/access"
+)
+
+// addKopsFlags adds the flags that say where kops may come from. Each overrides an environment variable.
+func addKopsFlags(root *cobra.Command) {
+	flags := []struct{ name, variable, usage string }{
+		{"kops-dir", access.KopsDirVariable, "directory to search first for kops and kops-VERSION"},
+		{"kops-sources", access.KopsSourcesVariable, "where else to find kops: bundled (beside quorate), path, download, or none; by default " + access.DefaultKopsSources},
+		{"kops-mirror", access.KopsMirrorVariable, "URL to download kops from, in place of its GitHub releases"},
+		{"kops-sha256", access.KopsDigestsVariable, "digests of the only kops binaries that may run, separated by commas"},
+	}
+	for _, f := range flags {
+		root.PersistentFlags().Var(&environmentFlag{variable: f.variable}, f.name, f.usage+" ($"+f.variable+")")
+	}
+	root.PersistentPreRunE = func(*cobra.Command, []string) error {
+		_, err := access.NewKopsFinder()
+		return err
+	}
+}
+
+// An environmentFlag sets an environment variable. A flag for a list may be repeated.
+type environmentFlag struct{ variable, value string }
+
+func (f *environmentFlag) String() string { return f.value }
+func (f *environmentFlag) Type() string   { return "string" }
+
+func (f *environmentFlag) Set(value string) error {
+	if f.value != "" && (f.variable == access.KopsSourcesVariable || f.variable == access.KopsDigestsVariable) {
+		value = f.value + "," + value
+	}
+	f.value = value
+	return os.Setenv(f.variable, value)
+}

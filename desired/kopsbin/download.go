@@ -1,0 +1,166 @@
+package kopsbin
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	// maxDownloadBytes is about twice the size of a release, and maxDownloads is how many stay in the cache.
+	maxDownloadBytes = 512 << 20
+	maxDownloads     = 8
+	downloadTimeout  = 15 * time.Minute
+	// retryDownloadAfter keeps the reconciles of many clusters from repeating a download that fails.
+	retryDownloadAfter = 5 * time.Minute
+)
+
+// A download is the last attempt to download one version.
+type download struct {
+	sync.Mutex
+	err      error
+	failedAt time.Time
+}
+
+func releaseURL(mirror, version string) string {
+	return fmt.Sprintf("%s/v%s/kops-%s-%s", strings.TrimRight(mirror, "/"), version, runtime.GOOS, runtime.GOARCH)
+}
+
+func (f *Finder) downloadPath(version string) string {
+	return filepath.Join(f.config.Cache, "downloads", "kops-"+version)
+}
+
+func (f *Finder) download(ctx context.Context, version string) (Binary, error) {
+	if tenantOf(ctx).fork {
+		return Binary{}, errors.New("nothing is downloaded for a pull request from a fork")
+	}
+	if f.config.Cache == "" {
+		return Binary{}, errors.New("a download needs a cache directory: set XDG_CACHE_HOME")
+	}
+	entry, _ := f.downloads.LoadOrStore(version, &download{})
+	last := entry.(*download)
+	last.Lock()
+	defer last.Unlock()
+	path := f.downloadPath(version)
+	if binary, err := f.inspect(ctx, path); err == nil && binary.Version == version {
+		return binary, nil // another caller was first
+	}
+	if last.err != nil && time.Since(last.failedAt) < retryDownloadAfter {
+		return Binary{}, last.err
+	}
+	var binary Binary
+	err := f.saveRelease(ctx, releaseURL(f.config.Mirror, version), path)
+	if err == nil {
+		binary, err = f.inspect(ctx, path)
+	}
+	if err == nil && binary.Version != version {
+		err = fmt.Errorf("it is kops %s", binary.Version)
+	}
+	if err == nil {
+		pruneDownloads(filepath.Dir(path))
+		return binary, nil
+	}
+	_ = os.Remove(path)
+	if err = fmt.Errorf("the download failed: %w", err); ctx.Err() == nil {
+		last.err, last.failedAt = err, time.Now()
+	}
+	return Binary{}, err
+}
+
+// saveRelease makes the file executable only once it has the published digest.
+func (f *Finder) saveRelease(ctx context.Context, from, path string) error {
+	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
+	defer cancel()
+	var published bytes.Buffer
+	if err := copyURL(ctx, &published, from+".sha256", 1024); err != nil {
+		return err
+	}
+	want, _, _ := strings.Cut(strings.TrimSpace(published.String()), " ")
+	if !digestPattern.MatchString(want) {
+		return errors.New("its .sha256 file has no digest")
+	}
+	if len(f.config.Digests) > 0 && !slices.Contains(f.config.Digests, want) {
+		return fmt.Errorf("its digest %s is not allowed", want)
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	file, err := os.CreateTemp(filepath.Dir(path), "partial-*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name()) //nolint:errcheck // it is gone after the rename
+	sum := sha256.New()
+	if err := errors.Join(copyURL(ctx, io.MultiWriter(file, sum), from, maxDownloadBytes), file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	if got := fmt.Sprintf("%x", sum.Sum(nil)); got != want {
+		return fmt.Errorf("it has the digest %s, and %s is published", got, want)
+	}
+	if err := os.Chmod(file.Name(), 0o500); err != nil {
+		return err
+	}
+	return os.Rename(file.Name(), path)
+}
+
+var downloadClient = &http.Client{CheckRedirect: func(next *http.Request, via []*http.Request) error {
+	if len(via) >= 10 || via[0].URL.Scheme == "https" && next.URL.Scheme != "https" {
+		return errors.New("it redirects too often, or away from https")
+	}
+	return nil
+}}
+
+// copyURL names only the host in errors, which reach pull requests: a mirror's URL may have credentials.
+func copyURL(ctx context.Context, to io.Writer, from string, limit int64) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, from, nil)
+	if err != nil {
+		return errors.New("the mirror is not a URL")
+	}
+	name := filepath.Base(request.URL.Path) + " from " + request.URL.Host
+	response, err := downloadClient.Do(request)
+	if failure, is := errors.AsType[*url.Error](err); is {
+		err = failure.Err
+	}
+	if err != nil {
+		return fmt.Errorf("get %s: %w", name, err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("get %s: HTTP %d", name, response.StatusCode)
+	}
+	if _, err := io.Copy(to, http.MaxBytesReader(nil, response.Body, limit)); err != nil {
+		return fmt.Errorf("get %s: %w", name, err)
+	}
+	return nil
+}
+
+// pruneDownloads removes the oldest downloads, and what a killed process left of one. A version that is still needed is downloaded again.
+func pruneDownloads(dir string) {
+	entries, _ := os.ReadDir(dir)
+	var complete []os.FileInfo
+	for _, entry := range entries {
+		switch info, err := entry.Info(); {
+		case err != nil:
+		case strings.HasPrefix(entry.Name(), "kops-"):
+			complete = append(complete, info)
+		case time.Since(info.ModTime()) > downloadTimeout:
+			_ = os.Remove(filepath.Join(dir, entry.Name()))
+		}
+	}
+	slices.SortFunc(complete, func(a, b os.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
+	for _, info := range complete[min(len(complete), maxDownloads):] {
+		_ = os.Remove(filepath.Join(dir, info.Name()))
+	}
+}
