@@ -211,17 +211,18 @@ func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 			}
 
 			n.commits(strings.Replace(allLarge, "  name: ha.example.com\n", "  name: ha.example.com\n  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
-			n.sim.region.ResetCalls()
-			if n.reconciles(3); !n.last.Planned.Plan.EndsCluster() {
-				t.Fatalf("no teardown is planned: %s", n.last.Reason())
-			}
-			for _, call := range n.sim.region.Calls() {
+			n.sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
 				recordsDeletion := call.Operation == "PutObject" ||
 					call.Operation == "CreateTags" && strings.Contains(string(call.Body), url.QueryEscape(topology.TagApplied))
 				if awsapi.Mutating(call.Operation) && !recordsDeletion {
 					t.Errorf("the teardown called %s", call.Operation)
 				}
+				return awssim.Proceed
+			})
+			if n.reconciles(3); !n.last.Planned.Plan.EndsCluster() {
+				t.Fatalf("no teardown is planned: %s", n.last.Reason())
 			}
+			n.sim.region.SetIntercept(nil)
 			n.wantQuorum()
 		})
 	}
