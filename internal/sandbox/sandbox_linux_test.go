@@ -132,6 +132,7 @@ func TestAttacksFail(t *testing.T) {
 		{"chmod", secret}, {"touch", secret}, {"truncate", secret}, {"symlink", secret}, {"link", secret}, {"rename", secret}, {"fifo", "fifo"},
 		{"environment", "AWS_SECRET_ACCESS_KEY"}, {"descriptor", strconv.Itoa(high)}, {"parent", "environ"}, {"parent", "cmdline"},
 		{"signal"}, {"sigio"}, {"ptrace"}, {"prlimit"}, {"unlimit"}, {"keep-alive"}, {"exec-from-thread"}, {"io_uring"}, {"shared-memory"},
+		{"replace-reservation"}, {"network-socket"},
 		{"tcp", listen("tcp", "127.0.0.1:0")}, {"udp", "127.0.0.1:53"}, {"listen", "127.0.0.1:0"},
 		{"unix", listen("unix", filepath.Join(outside, "s"))}, {"unix", listen("unix", fmt.Sprint("@sandbox-test-", os.Getpid()))},
 	} {
@@ -209,9 +210,7 @@ func TestCancelKillsProgramWithoutCapabilities(t *testing.T) {
 func TestProgramDiesWithItsParent(t *testing.T) {
 	requireSandbox(t)
 	if os.Getenv("SANDBOX_TEST_PARENT") != "" {
-		c := Command{Path: hostile, Args: []string{"sleep", "http://proxy"}, Dir: filepath.Dir(hostile)}
-		c.Proxy = serve(func(_ http.ResponseWriter, r *http.Request) { fmt.Println(r.URL.Path) })
-		Run(t.Context(), c)
+		Run(t.Context(), Command{Path: hostile, Args: []string{"survive"}, Dir: filepath.Dir(hostile), Log: os.Stdout})
 		return
 	}
 	parent := testProcess(t, "^"+t.Name()+"$")

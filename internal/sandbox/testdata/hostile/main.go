@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strconv"
 	"strings"
@@ -19,6 +20,9 @@ import (
 )
 
 const mib = 1 << 20
+
+// version is set by the linker.
+var version string
 
 var attacks = map[string]func(target string) error{
 	"read":     func(path string) error { _, err := os.ReadFile(path); return err },
@@ -60,6 +64,30 @@ var attacks = map[string]func(target string) error{
 	"shared-memory": func(string) error {
 		_, err := syscall.Mmap(-1, 0, mib, syscall.PROT_WRITE, syscall.MAP_SHARED|syscall.MAP_ANON)
 		return err
+	},
+	"replace-reservation": func(string) error {
+		const flags = syscall.MAP_PRIVATE | syscall.MAP_ANON | syscall.MAP_NORESERVE
+		at, _, _ := syscall.Syscall6(syscall.SYS_MMAP, 0, 1024*mib, syscall.PROT_NONE, flags, 0, 0)
+		if _, _, errno := syscall.Syscall6(syscall.SYS_MMAP, at, 1024*mib, syscall.PROT_WRITE, flags|syscall.MAP_FIXED, 0, 0); errno != 0 {
+			return errno
+		}
+		return call(syscall.SYS_MUNMAP, at, 1024*mib, 0)
+	},
+	"network-socket": func(string) error {
+		fd, _ := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+		if domain, err := syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_DOMAIN); domain != syscall.AF_INET {
+			return fmt.Errorf("domain %d, %v", domain, err)
+		}
+		return nil
+	},
+	// survive needs nothing from the Go runtime, which would crash once its calls are no longer answered.
+	"survive": func(string) error {
+		runtime.GOMAXPROCS(1)
+		signals, line, pause := ^uint64(0), fmt.Appendf(nil, "/%d\n", os.Getpid()), syscall.Timespec{Sec: 60}
+		syscall.RawSyscall6(syscall.SYS_RT_SIGPROCMASK, 0, uintptr(unsafe.Pointer(&signals)), 0, 8, 0, 0)
+		syscall.RawSyscall(syscall.SYS_WRITE, 2, uintptr(unsafe.Pointer(&line[0])), uintptr(len(line)))
+		syscall.RawSyscall(syscall.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&pause)), 0, 0)
+		return nil
 	},
 	"tcp":    dial("tcp"),
 	"udp":    dial("udp"),
@@ -138,7 +166,27 @@ func dial(network string) func(string) error {
 	return func(address string) error { _, err := net.Dial(network, address); return err }
 }
 
+// playKops runs the attacks in the first template of kops toolbox template, one on each line, and fails with their results.
+func playKops() {
+	templates, _ := filepath.Glob("template/*/*")
+	script, _ := os.ReadFile(templates[0])
+	var results []string
+	for line := range strings.Lines(string(script)) {
+		name, target, _ := strings.Cut(strings.TrimSpace(line), " ")
+		results = append(results, fmt.Sprintf("%s:%t", name, attacks[name](target) == nil))
+	}
+	fmt.Fprintln(os.Stderr, "Error:", results)
+	os.Exit(1)
+}
+
 func main() {
+	switch os.Args[1] {
+	case "version":
+		fmt.Println(version)
+		return
+	case "toolbox":
+		playKops()
+	}
 	if err := attacks[os.Args[1]](strings.Join(os.Args[2:], " ")); err != nil {
 		fmt.Println(err)
 		os.Exit(1)
