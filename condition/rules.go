@@ -9,6 +9,7 @@ var (
 	ChangeSoaks        = code("ChangeSoaks", Service, "{environment} comes {soak} after {earlier}, at {ready}: {cluster} is healthy with the change since {since}", "An environment shows for a while that the change works.", "")
 	ClustersAtWork     = code("ClustersAtWork", Service, "at most {most} at once, and in progress: {busy}", "The rules bound how many clusters change at the same time.", "")
 	DestroysTooMuch    = code("DestroysTooMuch", Author, "it would take away {destroys} of {resources} resources, and in {environment} at most {most} % may go at once; {do}", "A mistake in a manifest must not remove a cluster.", "split it, or revert it and raise destroy first")
+	UpgradeEdited      = code("UpgradeEdited", Reviewer, "pull request {number} was edited and needs two approvers", "Quorate opened it, and a user pushed to it. A single approver could be that user.", "revert, and open a pull request of your own")
 	DirectPush         = code("DirectPush", Author, "{commit} is a direct push", "The rules require approvals, and a direct push has none.", "revert, and open a pull request")
 	EarlierLacksChange = code("EarlierLacksChange", Service, "{environment} comes after {earlier}, and {cluster} does not have the change yet{why}", "Environments have an order.", "")
 	EarlierUnhealthy   = code("EarlierUnhealthy", Operator, "{environment} comes after {earlier}, and {cluster} is not healthy with the change{why}", "A change that breaks one environment does not reach the next.", "run quorate explain")

@@ -59,7 +59,7 @@ var (
 		ignoreHealth: {isHealthSubjects, "a list: `\"kube-system/DaemonSet/cilium, check/error-rate\"`",
 			"workloads, instances, addons and checks whose failure does not stop a rollout or a promotion; `bake` skips the bake time ([health](rollout-health.md))"},
 		upgradeStepVersions: {isUpgradeSteps, "versions: `\"1.32.9,1.33.5\"`",
-			"the versions on the way of an upgrade over several minor versions of Kubernetes, instead of the newest patches that Quorate knows"},
+			"the versions on the way of an upgrade over several minor versions of Kubernetes, instead of the patches that kops's channel recommends"},
 		lost: {isLost, "ids: `\"vol-0a1b2c3d\"`",
 			"what is gone for good and may be made again: an etcd volume, or the VPC of a cluster that is to be built again. The status that refuses to make it names the id ([restoring](restoring.md))"},
 

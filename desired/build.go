@@ -46,8 +46,9 @@ type Cluster struct {
 	FollowedImages string
 	// KubernetesVersion is as the manifest writes it, or as [Cluster.At] was told.
 	KubernetesVersion string
-	// UpgradeSteps are the versions to go through on the way there, by the minor version that each is of.
-	UpgradeSteps map[int]string
+	// UpgradeSteps are the versions to go through on the way there, by minor version: those of quorate.dev/upgrade-steps, to which a
+	// plan adds the others. ReviewedSteps are those that the plan of a pull request showed for the same manifests.
+	UpgradeSteps, ReviewedSteps map[int]string
 	// Policy is what the annotations of the Cluster document say.
 	Policy Policy
 	// Rolling is how the instances of each group are replaced.

@@ -32,6 +32,8 @@ type Settings struct {
 	Stopped bool `json:"stopped,omitempty"`
 	// Images are the pins by Auto Scaling group. They come from a plan, so [Cluster.Settings] has none.
 	Images map[topology.Ref]ImagePin `json:"images,omitempty"`
+	// UpgradeSteps are the versions of the upgrade steps that lie ahead, by minor version. They come from a plan, too.
+	UpgradeSteps map[int]string `json:"upgradeSteps,omitempty"`
 	// Digest is that of the manifests, and Rolling the rolling update settings of each group.
 	Digest  string                                  `json:"digest,omitempty"`
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`

@@ -10,25 +10,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// newestPatches are the newest patch versions of Kubernetes by minor version: what the Go module proxy listed
-// for k8s.io/kubernetes on 2026-11-21. A control plane that goes up several minor versions stays on one of
-// these only until all its instances have it; quorate.dev/upgrade-steps names others.
-var newestPatches = map[int]string{
-	32: "1.32.13",
-	33: "1.33.13",
-	34: "1.34.4",
-	35: "1.35.4",
-	36: "1.36.3",
-}
-
 // upgradeStepVersions names the versions to go through, such as "1.32.9,1.33.5".
 const upgradeStepVersions = "upgrade-steps"
 
-// upgradeSteps are the versions below the wanted minor version.
+// upgradeSteps are the versions of the annotation below the wanted minor version.
 func (m manifest) upgradeSteps() map[int]string {
-	upgradeSteps := maps.Clone(newestPatches)
-	written, _ := parseUpgradeSteps(m.Metadata.Annotations[annotationPrefix+upgradeStepVersions])
-	maps.Copy(upgradeSteps, written)
+	upgradeSteps, _ := parseUpgradeSteps(m.Metadata.Annotations[annotationPrefix+upgradeStepVersions])
 	wanted, _ := topology.Minor(m.Spec.KubernetesVersion)
 	maps.DeleteFunc(upgradeSteps, func(minor int, _ string) bool { return minor >= wanted })
 	return upgradeSteps
@@ -71,4 +58,15 @@ func (c Cluster) At(version string) (Cluster, []Problem) {
 	versionRule(m, &r)
 	c.KubernetesVersion = version
 	return c, r.problems
+}
+
+// Channel is spec.channel as the manifest writes it; empty for kops's default.
+func (c Cluster) Channel() string {
+	name, _ := c.manifest.Raw["channel"].(string)
+	return name
+}
+
+// VersionProblem is an error at the cluster's spec.kubernetesVersion.
+func (c Cluster) VersionProblem(message string) Problem {
+	return c.manifest.Source.Problem(Error, "spec.kubernetesVersion", message)
 }

@@ -11,11 +11,11 @@ const stepsWritten = "  name: k.example.com\n  annotations: {quorate.dev/upgrade
 
 func TestTheManifestNamesTheVersionsOnTheWay(t *testing.T) {
 	unwritten := buildOne(t)
-	if diff := cmp.Diff(map[int]string{32: newestPatches[32], 33: newestPatches[33]}, unwritten.UpgradeSteps); diff != "" {
+	if diff := cmp.Diff(map[int]string{}, unwritten.UpgradeSteps); diff != "" {
 		t.Error(diff)
 	}
 	written := buildOne(t, edit{"  name: k.example.com\n", stepsWritten})
-	if diff := cmp.Diff(map[int]string{32: newestPatches[32], 33: "v1.33.5"}, written.UpgradeSteps); diff != "" {
+	if diff := cmp.Diff(map[int]string{33: "v1.33.5"}, written.UpgradeSteps); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -59,6 +59,7 @@ type repository struct {
 	controller   *atomic.Pointer[controller]
 	pauseChanged chan struct{}
 
+	proposals *gitrepo.Repo // the mirror of pull requests
 	reviews   *review.Service
 	approvals *approval.Store
 	blocked   *sync.Map // of blockedPlan, by cluster name
@@ -222,6 +223,7 @@ func (r *repository) openPromotion(name string) error {
 		}
 		return given
 	}
+	cfg.IsEditedUpgrade = r.approvals.IsEditedUpgrade
 	r.promotion = promotion.New(cfg)
 	return nil
 }

@@ -49,6 +49,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.proposals = mirror
 	doc, err := r.openDocument("approvals.json")
 	if err != nil {
 		return nil, err
@@ -63,7 +64,11 @@ func (r *repository) openReviews() (*review.Service, error) {
 	return review.New(review.Config{
 		Host: leaderHost{r.host, s.elector}, Repository: mirror, Path: r.Path, Branch: cmp.Or(r.Git.Branch, "main"), Poster: r.spool, Expand: access.ExpandTemplates,
 		Plan: func(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
-			return s.planPullRequest(ctx, provider, r.approvals.WithRollouts(c), trustedStore)
+			planned, err := s.planPullRequest(ctx, provider, r.approvals.WithRollouts(c), trustedStore, r.openMergedAPI(c))
+			if err != nil {
+				return planned, err
+			}
+			return planned, r.approvals.SaveUpgradeSteps(c.Digest, planned.UpgradeSteps)
 		},
 		State: doc, Approvals: r.approvals, ClusterStore: s.clusterStore, OnCommand: s.onCommand, Explain: r.explain,
 		Audit: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending,
@@ -81,17 +86,31 @@ func (s *Service) pullRequestAccess() *access.Provider {
 	return access.New(access.Config{Role: cmp.Or(s.cfg.PullRequests.Role, own.Role), Roles: roles, Proxy: own.Proxy, Environment: own.Environment, ReadOnly: true})
 }
 
+type upgradeAPIOpener = func(context.Context) (reconcile.UpgradeAPI, error)
+
+// openMergedAPI connects to the merged cluster with the name of a proposed one. The pull request decides no address and no credential.
+func (r *repository) openMergedAPI(proposed desired.Cluster) upgradeAPIOpener {
+	return func(ctx context.Context) (reconcile.UpgradeAPI, error) {
+		for _, ref := range r.refs() {
+			if merged, found := ref.clusters()[proposed.Name]; found && merged.Region == proposed.Region {
+				return r.service.access.OpenUpgradeAPI(ctx, merged)
+			}
+		}
+		return nil, errors.New("this service knows no merged cluster of that name and region")
+	}
+}
+
 // maxPullRequestClients bounds the clusters whose clients are cached for pull requests.
 const maxPullRequestClients = 100
 
 // planPullRequest reads the cluster's state store only if the branch names it, too.
-func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
+func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider, c desired.Cluster, trustedStore bool, api upgradeAPIOpener) (reconcile.Planned, error) {
 	provider.Trim(maxPullRequestClients)
 	planner, err := provider.Planner(ctx, c)
 	if err != nil {
 		return reconcile.Planned{}, err
 	}
-	planner.Prices = s.cfg.Prices
+	planner.Prices, planner.OpenUpgradeAPI = s.cfg.Prices, api
 	if trustedStore {
 		return planner.Plan(ctx, c)
 	}

@@ -19,7 +19,7 @@ import (
 func TestAPullRequestCannotMakeTheServiceReadAnotherStateStore(t *testing.T) {
 	region := stateBucket(t)
 	s := newService(t, Config{Access: access.Config{Environment: access.Environment{Renderer: sketchtest.New(t).Renderer}}})
-	if _, err := s.planPullRequest(t.Context(), s.pullRequestAccess(), exampleCluster(t), false); err == nil || !strings.Contains(err.Error(), "no merged manifest names the state store") {
+	if _, err := s.planPullRequest(t.Context(), s.pullRequestAccess(), exampleCluster(t), false, nil); err == nil || !strings.Contains(err.Error(), "no merged manifest names the state store") {
 		t.Errorf("the plan came to %v", err)
 	}
 	for _, call := range region.Calls() {

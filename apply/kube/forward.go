@@ -36,7 +36,12 @@ type Ports struct {
 
 // Dial connects to a port of an instance that carries a member of the etcd cluster. The instance is an instance id.
 func (p Ports) Dial(ctx context.Context, etcd, instance string, port uint16) (net.Conn, error) {
-	pod, err := p.podOf(ctx, "etcd-manager-"+etcd, instance)
+	return p.dialPod(ctx, "etcd-manager-"+etcd, instance, port)
+}
+
+// dialPod connects to a port through the static pod of a component on an instance.
+func (p Ports) dialPod(ctx context.Context, component, instance string, port uint16) (net.Conn, error) {
+	pod, err := p.podOf(ctx, component, instance)
 	if err != nil {
 		return nil, allowed(err)
 	}

@@ -78,7 +78,7 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/validation", "condition", "desired", "desired/kopsbin", "desired/rendering", "diff", "internal/prices", "internal/printable",
+			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/prices", "internal/printable",
 			"internal/awsapi", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",

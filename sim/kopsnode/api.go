@@ -46,6 +46,7 @@ func (n *node) routes() http.Handler {
 	mux.HandleFunc("GET /readyz", n.healthcheck)
 	mux.HandleFunc("GET /livez", n.healthcheck)
 	mux.HandleFunc("GET /healthz", n.healthcheck)
+	mux.HandleFunc("GET /metrics", n.serveMetrics)
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, version.Info{GitVersion: "v" + strings.TrimPrefix(n.nodeup.KubernetesVersion, "v")})
 	})

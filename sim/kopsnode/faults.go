@@ -22,6 +22,8 @@ type Faults struct {
 	BreakAddons []string `json:"breakAddons"`
 	// SkipAddons stops channels from installing and updating addons.
 	SkipAddons bool `json:"skipAddons"`
+	// DeprecatedRequests are what the API servers report in apiserver_requested_deprecated_apis.
+	DeprecatedRequests []DeprecatedRequest `json:"deprecatedRequests"`
 }
 
 // SetFaults replaces all faults. They take effect with the next API request.

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/actual/history"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
@@ -70,6 +71,8 @@ type Environment struct {
 	Etcd apply.Etcd
 	// Kubernetes replaces the Kubernetes API. If it returns nil, there is no access to it.
 	Kubernetes func() apply.Nodes
+	// Channel replaces the hosts of kops's channels.
+	Channel channel.Fetch
 	// Renderer replaces the quorate-kops program beside this binary. Kops also replaces kops's files in the state store,
 	// for instances that do not boot from them.
 	Renderer bootfiles.Renderer

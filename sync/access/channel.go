@@ -11,3 +11,11 @@ import (
 func NewChannelFetcher() channel.Fetch {
 	return channel.NewFetcher(os.Getenv("AWS_ENDPOINT_URL"), strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))...)
 }
+
+// Channels fetches kops channels.
+func (p *Provider) Channels() channel.Fetch {
+	if replaced := p.cfg.Environment.Channel; replaced != nil {
+		return replaced
+	}
+	return NewChannelFetcher()
+}

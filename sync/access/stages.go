@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/x509"
 
+	"k8s.io/client-go/rest"
+
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/vitals"
 	"github.com/quorate/quorate/apply"
@@ -33,7 +35,8 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		return reconcile.Planner{}, err
 	}
 	planner := reconcile.Planner{
-		Now: p.cfg.Environment.Now, Store: p.ClusterStore,
+		Now: p.cfg.Environment.Now, Store: p.ClusterStore, Channel: p.Channels(),
+		OpenUpgradeAPI: func(ctx context.Context) (reconcile.UpgradeAPI, error) { return p.OpenUpgradeAPI(ctx, cluster) },
 		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 			return actual.Observe(ctx, c.reader, scope)
 		},
@@ -60,6 +63,19 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 	planner.Kubernetes, _ = c.nodes.(reconcile.Kubernetes)
 	planner.Kops, err = p.kops(ctx, cluster)
 	return planner, err
+}
+
+// OpenUpgradeAPI connects to the Kubernetes API that the cluster's manifests name. They must not be those of a pull request.
+func (p *Provider) OpenUpgradeAPI(ctx context.Context, cluster desired.Cluster) (reconcile.UpgradeAPI, error) {
+	c, err := p.connect(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	api, ok := c.nodes.(*kube.Cluster)
+	if !ok {
+		return nil, reconcile.ErrNoKubernetes
+	}
+	return kube.Ports{Cluster: *api, Config: func(ctx context.Context) (*rest.Config, error) { return p.streamConfig(ctx, cluster) }}, nil
 }
 
 // Applier changes the cluster for as long as the lease is held.

@@ -41,6 +41,9 @@ type document struct {
 	Approvals []Approval `json:"approvals"`
 	// Rollouts is by cluster and instance group: instances launched before that time are replaced.
 	Rollouts map[string]map[string]time.Time `json:"rollouts"`
+	// UpgradeSteps and Upgrades are oldest first.
+	UpgradeSteps []reviewedSteps      `json:"upgradeSteps,omitempty"`
+	Upgrades     []UpgradePullRequest `json:"upgradePullRequests,omitempty"`
 }
 
 // A Store holds the approvals of one repository. A change is in the state store when its method returns nil; after an
@@ -111,10 +114,15 @@ func (s *Store) RequestRollout(cluster, group string, before time.Time) error {
 	})
 }
 
-// WithRollouts returns the cluster with the rolling updates that were requested for it.
+// WithRollouts returns the cluster with the rolling updates that were requested for it, and the upgrade steps that were reviewed.
 func (s *Store) WithRollouts(c desired.Cluster) desired.Cluster {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	for _, reviewed := range s.data.UpgradeSteps {
+		if reviewed.Manifest == c.Digest {
+			c.ReviewedSteps = reviewed.Steps
+		}
+	}
 	c.Rolling = maps.Clone(c.Rolling)
 	for group, at := range s.data.Rollouts[c.Name] {
 		if ref, ok := FindGroup(c, group); ok {

@@ -31,6 +31,7 @@ import (
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/approval/promotion"
@@ -190,7 +191,7 @@ type world struct {
 // access reaches the life's region, and the world.
 func (l *life) access(w *world) access.Config {
 	return access.Config{OnAnswer: l.calls.add, Environment: access.Environment{
-		HTTP: &http.Client{Transport: l}, MaxBackoff: time.Millisecond, Kops: w, Etcd: w,
+		HTTP: &http.Client{Transport: l}, MaxBackoff: time.Millisecond, Kops: w, Etcd: w, Channel: kopsnode.FetchChannel,
 		Now: func() time.Time { return w.now() }, Kubernetes: func() apply.Nodes { return w.nodes },
 	}}
 }

@@ -35,14 +35,23 @@ type leg struct {
 	state       actual.State
 	upgradeStep *diff.UpgradeStep
 	deferred    map[topology.Ref]string
+	// steps and minorUpgrade are as in [Planned].
+	steps        map[int]string
+	minorUpgrade bool
 }
 
 // next finds the leg of a cluster. The store tells which versions run where Kubernetes cannot be asked, so it is
 // checked before; an upgrade step on the way is rendered besides.
-func (p Planner) next(ctx context.Context, c desired.Cluster, seen actual.State) (l leg, err error) {
+func (p Planner) next(ctx context.Context, c desired.Cluster, seen actual.State, pinned map[int]string) (l leg, err error) {
 	if l.cluster, l.state, err = p.Kops.Complete(ctx, c, seen); err != nil {
 		return l, err
 	}
+	var minors []int
+	minors, l.minorUpgrade = minorsOnTheWay(c, l.state.Topology, l.state.Instances)
+	if l.steps, err = p.resolveUpgradeSteps(ctx, c, minors, pinned); err != nil {
+		return l, err
+	}
+	l.cluster.UpgradeSteps = l.steps
 	l.cluster, l.upgradeStep, l.deferred = nextUpgradeStep(l.cluster, l.state.Topology, l.state.Instances)
 	if l.cluster.KubernetesVersion != c.KubernetesVersion {
 		l.cluster, l.state, err = p.Kops.Complete(ctx, l.cluster, seen)

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/prices"
@@ -41,6 +42,10 @@ type Planner struct {
 	Preflight Preflight
 	// Kubernetes is nil without access to it.
 	Kubernetes Kubernetes
+	// OpenUpgradeAPI is called only before a minor upgrade. Without access to Kubernetes it returns [ErrNoKubernetes].
+	OpenUpgradeAPI func(context.Context) (UpgradeAPI, error)
+	// Channel is fetched only for an upgrade over several minor versions.
+	Channel channel.Fetch
 	// Identity keeps a cluster from being taken for another, or created a second time.
 	Identity *identity.Checker
 	// Store opens the cluster's folder of Quorate's state.
@@ -91,14 +96,17 @@ type Planned struct {
 	PreflightOverride string
 	// Overridden are the refusals of the preflight that the manifests override.
 	Overridden []string
+	// UpgradeSteps are the versions between the API servers' and the manifest's, by minor version.
+	UpgradeSteps map[int]string
 
-	accepted   desired.Settings               // the last accepted ones; zero if there are none
-	inventory  diff.Inventory                 // what the cluster is proven to own
-	applied    map[topology.Ref]topology.Tags // see loadAppliedMarks
-	orderedBy  order.Status                   // what the order of the steps goes by
-	compared   bool                           // kops took the manifests, so that State has the state store, too
-	incomplete bool                           // AWS did not show something at first, or Kubernetes did not answer, so no response is reused
-	imageWait  condition.Condition            // see [Planner]
+	minorUpgrade bool                           // some API server runs an older minor version than the manifest's
+	accepted     desired.Settings               // the last accepted ones; zero if there are none
+	inventory    diff.Inventory                 // what the cluster is proven to own
+	applied      map[topology.Ref]topology.Tags // see loadAppliedMarks
+	orderedBy    order.Status                   // what the order of the steps goes by
+	compared     bool                           // kops took the manifests, so that State has the state store, too
+	incomplete   bool                           // AWS did not show something at first, or Kubernetes did not answer, so no response is reused
+	imageWait    condition.Condition            // see [Planner]
 }
 
 // Plan observes AWS and plans. It makes describing calls and dry runs only. Manifests that kops refuses give a plan with
@@ -191,7 +199,11 @@ func (p Planner) check(ctx context.Context, c desired.Cluster, planned *Planned,
 	if err := p.preflight(ctx, c, planned); err != nil {
 		return err
 	}
-	planned.Warnings = append(planned.Warnings, p.rehearse(ctx, planned.withAddonRolls(), known)...)
+	warnings, rehearsed := p.checkUpgrade(ctx, c, *planned)
+	if !rehearsed {
+		warnings = append(warnings, p.rehearse(ctx, planned.withAddonRolls(), known)...)
+	}
+	planned.Warnings = append(planned.Warnings, warnings...)
 	if p.checked != nil && len(planned.Plan.Forbidden()) == 0 {
 		*p.checked = planChecks{changes, slices.Clone(planned.Warnings), planned.Overridden}
 	}
@@ -242,7 +254,7 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 		planned.Plan.KeepOverridden(overrides)
 		planned.State.Lacking = nil // nothing has to be there for a cluster that ends
 	} else {
-		next, err := p.next(ctx, c, state)
+		next, err := p.next(ctx, c, state, planned.accepted.UpgradeSteps)
 		if refusal, is := errors.AsType[bootfiles.RefusalError](err); is {
 			planned.Plan = refused(c, refusal)
 			return planned, nil
@@ -258,7 +270,7 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 		policy.Blocked, policy.Stopped = blockedGroups(planned.Images), c.Policy.Stopped
 		planned.Cluster, planned.State, planned.compared = next.cluster, next.state, true
 		planned.Plan = policy.Between(next.cluster.Topology, next.state.Topology, next.state.Instances)
-		planned.Plan.UpgradeStep = next.upgradeStep
+		planned.Plan.UpgradeStep, planned.UpgradeSteps, planned.minorUpgrade = next.upgradeStep, next.steps, next.minorUpgrade
 		planned.refuseUnaskedKops()
 		planned.refuseUpgrade(policy.Blocked)
 		planned.checkStop(policy.Blocked)

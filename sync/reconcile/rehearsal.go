@@ -79,7 +79,7 @@ func (p Planner) rehearse(ctx context.Context, planned Planned, n nodes) []strin
 		notes = append(notes, "no access to Kubernetes: whether the instances of "+strings.Join(undrained, ", ")+
 			" can be drained is unknown, and without it they are terminated undrained; give --keys-from-state or --kubeconfig")
 	}
-	return append(notes, p.rehearseGroups(ctx, names, groups)...)
+	return append(notes, rehearseGroups(ctx, p.Kubernetes, names, groups)...)
 }
 
 // replacedBy returns the nodes of the instances that a change terminates.
@@ -94,11 +94,11 @@ func (n nodes) replacedBy(change diff.Change) []kube.Node {
 }
 
 // rehearseGroups rehearses all groups at once, so that the pods are listed once.
-func (p Planner) rehearseGroups(ctx context.Context, names []string, groups []kube.NodeGroup) []string {
+func rehearseGroups(ctx context.Context, api Kubernetes, names []string, groups []kube.NodeGroup) []string {
 	if len(groups) == 0 {
 		return nil
 	}
-	found, err := p.Kubernetes.Rehearse(ctx, groups)
+	found, err := api.Rehearse(ctx, groups)
 	if err != nil {
 		return []string{fmt.Sprintf("whether the instances of %s can be drained is unknown: %v", strings.Join(names, ", "), err)}
 	}

@@ -54,7 +54,7 @@ func (s stored) paused(annotation string) string {
 }
 
 // saveSettings records the settings of manifests that proceed. Of others it records only a pause, which is always safe,
-// and, for a cluster that has no record yet, how to reach it.
+// the upgrade steps, and, for a cluster that has no record yet, how to reach it.
 func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Planned, mode Mode) error {
 	next := planned.accepted
 	switch {
@@ -68,6 +68,9 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 		next.Digest, next.Rolling = "", nil
 	case c.Policy.Paused != "":
 		next.Paused = c.Policy.Paused
+	}
+	if planned.compared && (mode == Apply || len(planned.UpgradeSteps) > 0) { // also while the plan waits for a window or an approval
+		next.UpgradeSteps = planned.UpgradeSteps
 	}
 	if cmp.Equal(next, planned.accepted, cmpopts.EquateEmpty()) {
 		return nil

@@ -2,15 +2,19 @@ package reconcile
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/mod/semver"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -39,6 +43,46 @@ type climb struct {
 	next int
 	// running are the versions of API servers, and of groups that have none.
 	running []string
+}
+
+// minorsOnTheWay lists the minor versions between that of the oldest API server and the wanted one, and reports whether the wanted
+// one is newer at all.
+func minorsOnTheWay(want desired.Cluster, have topology.Topology, instances []topology.Instance) (minors []int, upgrade bool) {
+	c := climb{have: have, instances: instances, least: math.MaxInt, next: math.MaxInt}
+	c.survey()
+	wanted, known := topology.Minor(want.KubernetesVersion)
+	if !known || c.least >= wanted {
+		return nil, false
+	}
+	for minor := c.least + 1; minor < min(wanted, c.least+maxUpgradeSteps); minor++ {
+		minors = append(minors, minor)
+	}
+	return minors, true
+}
+
+// maxUpgradeSteps bounds the work for a mistyped version.
+const maxUpgradeSteps = 20
+
+// resolveUpgradeSteps picks a version for each minor: the manifest's, the one that an earlier reconcile pinned, the one that reviewers
+// saw, or else the channel's. So a change of the channel moves no upgrade that was reviewed or merged.
+func (p Planner) resolveUpgradeSteps(ctx context.Context, c desired.Cluster, minors []int, pinned map[int]string) (map[int]string, error) {
+	steps := map[int]string{}
+	load := sync.OnceValues(func() (channel.Channel, error) { return p.Channel.Load(ctx, c.Channel()) })
+	for _, minor := range minors {
+		if steps[minor] = cmp.Or(c.UpgradeSteps[minor], pinned[minor], c.ReviewedSteps[minor]); steps[minor] != "" {
+			continue
+		}
+		const remedy = "name the versions on the way in the annotation quorate.dev/upgrade-steps"
+		recommendations, err := load()
+		if err != nil {
+			return nil, fmt.Errorf("the upgrade goes through Kubernetes 1.%d: %w; or %s", minor, err, remedy)
+		}
+		if steps[minor] = recommendations.RecommendedPatch(fmt.Sprintf("1.%d.0", minor)); steps[minor] == "" {
+			why := fmt.Sprintf("the upgrade goes through Kubernetes 1.%d, and the cluster's channel recommends no version of it; %s", minor, remedy)
+			return nil, bootfiles.RefusalError{Problems: []desired.Problem{c.VersionProblem(why)}}
+		}
+	}
+	return steps, nil
 }
 
 // nextUpgradeStep finds the version that a cluster goes to now, which is the manifest's own as long as that is one minor

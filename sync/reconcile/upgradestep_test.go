@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/topology"
 )
@@ -22,7 +23,12 @@ func versioned(t *testing.T, version, annotations string) desired.Cluster {
 	if annotations != "" {
 		text = strings.Replace(text, "name: ha.example.com\n", "name: ha.example.com\n  annotations: {"+annotations+"}\n", 1)
 	}
-	return sketchtest.Cluster(t, text)
+	c := sketchtest.Cluster(t, text)
+	var err error
+	if c.UpgradeSteps, err = (Planner{Channel: kopsnode.FetchChannel}).resolveUpgradeSteps(t.Context(), c, []int{32, 33, 34, 35}, nil); err != nil {
+		t.Fatal(err)
+	}
+	return c
 }
 
 // running is the example as it stands: what the instance of each control-plane node runs, in the order of their zones, or

@@ -140,3 +140,10 @@ func (p *Promotion) others(except string) []rules.Other {
 	}
 	return others
 }
+
+// DecideOrder says whether the environments before that of a manifest have applied the head, and have been healthy with it for its soak time.
+func (p *Promotion) DecideOrder(path string) rules.Verdict {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.book.Rules.DecideOrder(rules.Question{Now: time.Now(), Path: path, Others: p.others("")})
+}

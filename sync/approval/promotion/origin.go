@@ -135,7 +135,21 @@ func (o *origins) of(ctx context.Context, c change) origin {
 	out.approvals = slices.DeleteFunc(append(out.approvals, commenters...), func(p rules.Person) bool {
 		return slices.ContainsFunc(merges, func(m merge) bool { return strings.EqualFold(m.pullRequest.Author, p.Name) })
 	})
+	o.discountEditor(&out, merges, c.cluster.Digest)
 	return out
+}
+
+// discountEditor keeps a user from approving their own commit in a pull request that the service opened. The host names the service as
+// the author, and does not say who pushed: of two approvers, one is another user.
+func (o *origins) discountEditor(out *origin, merges []merge, digest string) {
+	if o.cfg.IsEditedUpgrade == nil || slices.ContainsFunc(out.approvals, func(p rules.Person) bool { return !strings.EqualFold(p.Name, out.approvals[0].Name) }) {
+		return
+	}
+	for _, m := range merges {
+		if m.found && o.cfg.IsEditedUpgrade(m.pullRequest.Number, m.pullRequest.Head, digest) {
+			out.approvals, out.uncounted = nil, condition.Of(condition.UpgradeEdited, "number", m.pullRequest.Number)
+		}
+	}
 }
 
 // join takes in one merge of a change, newest first.

@@ -19,6 +19,9 @@ type Config struct {
 	Reviews Reviews
 	// Approvals are those that were given by a comment; nil for none.
 	Approvals func(cluster, digest string) []Approval
+	// IsEditedUpgrade reports that the service opened a pull request, and that a user changed what it does to the manifests with a
+	// digest; nil if the service opens none.
+	IsEditedUpgrade func(number int, head, digest string) bool
 	// Branch is the one that is applied.
 	Branch string
 	// State holds the progress of the clusters and the agreed rules over restarts.

@@ -137,6 +137,9 @@ func (r Rules) DecideOnPlan(q Question) Verdict {
 	return slices.MinFunc(all, func(a, b Verdict) int { return cmp.Compare(a.Answer, b.Answer) })
 }
 
+// DecideOrder asks only whether the earlier environments are ready.
+func (r Rules) DecideOrder(q Question) Verdict { return r.hear(q).order() }
+
 // DecideOnChange decides whether these rules may be changed for a cluster now: if whatever they rule might be done.
 func (r Rules) DecideOnChange(q Question) Verdict {
 	for _, q.Risk = range diff.Risks() {

@@ -11,6 +11,9 @@ type document struct {
 	Override     struct {
 		By []string `yaml:"by" doc:"users who may override"`
 	} `yaml:"override" doc:"the trailer Quorate-Override"`
+	Upgrades struct {
+		Schedule string `yaml:"schedule" doc:"when they are opened and updated: a cron expression, in UTC unless it begins with CRON_TZ=ZONE"`
+	} `yaml:"upgrades" doc:"pull requests for what kops's channel recommends: see [upgrading](upgrading.md)"`
 	// Signatures are read by sync/git/signature.
 	Signatures any `yaml:"signatures" doc:"who must sign commits: see [signatures](signatures.md)"`
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/robfig/cron/v3"
+
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/diff"
@@ -41,9 +43,29 @@ func (r *reader) check(doc document) {
 	if r.rules.StateStore = doc.StateStore; doc.StateStore != "" && !strings.HasPrefix(doc.StateStore, "s3://") {
 		r.Errorf("stateStore", "%q is not a state store; write s3://BUCKET", doc.StateStore)
 	}
+	r.rules.Upgrades = r.upgradeSchedule(doc)
 	for i, e := range doc.Environments {
 		r.rules.Environments = append(r.rules.Environments, r.environment(fmt.Sprintf("environments[%d]", i), e, r.rules.Environments))
 	}
+}
+
+func (r *reader) upgradeSchedule(doc document) cron.Schedule {
+	const at = "upgrades.schedule"
+	text := doc.Upgrades.Schedule
+	if text == "" {
+		return nil
+	}
+	if doc.Signatures != nil {
+		r.Errorf(at, "Quorate cannot sign its commits, and signatures requires that; remove upgrades, and run quorate upgrade where you can sign")
+	}
+	if !strings.Contains(text, "TZ=") || !strings.Contains(text, " ") { // the parser panics on a time zone without a schedule
+		text = "CRON_TZ=UTC " + text
+	}
+	schedule, err := cron.ParseStandard(text)
+	if err != nil || schedule.Next(time.Now()).IsZero() {
+		r.Errorf(at, `%q is not a schedule; write a cron expression such as "0 8-16 * * Mon-Thu"`, doc.Upgrades.Schedule)
+	}
+	return schedule
 }
 
 func (r *reader) bound(path string, n int) int {

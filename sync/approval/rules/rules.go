@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/robfig/cron/v3"
+
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/pathpattern"
 )
@@ -23,6 +25,8 @@ type Rules struct {
 	Overriders []string
 	// StateStore is where clusters are kept whose manifests do not say it: s3://BUCKET, as kops's --state.
 	StateStore string
+	// Upgrades is when upgrade pull requests are opened; nil for never.
+	Upgrades cron.Schedule
 }
 
 // An Environment is a set of clusters that are treated alike.

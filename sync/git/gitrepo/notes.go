@@ -98,7 +98,7 @@ func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, 
 }
 
 func (n *Notes) commit(parent plumbing.Hash) (plumbing.Hash, error) {
-	by := object.Signature{Name: "Quorate", Email: "quorate@localhost", When: time.Now()}
+	by := object.Signature{Name: committerName, Email: committerEmail, When: time.Now()}
 	c := &object.Commit{Author: by, Committer: by, TreeHash: n.root, Message: "Notes added by Quorate\n"}
 	if !parent.IsZero() {
 		c.ParentHashes = []plumbing.Hash{parent}

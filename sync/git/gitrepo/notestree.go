@@ -171,7 +171,9 @@ func (n *Notes) put(tree plumbing.Hash, names []string, data []byte) (plumbing.H
 		blob := &plumbing.MemoryObject{}
 		blob.SetType(plumbing.BlobObject)
 		_, _ = blob.Write(data) // into memory
-		entry.Mode = filemode.Regular
+		if entry.Mode != filemode.Executable {
+			entry.Mode = filemode.Regular
+		}
 		entry.Hash, err = n.store.SetEncodedObject(blob)
 	} else {
 		if entry.Mode != filemode.Dir {

@@ -35,6 +35,8 @@ type ground interface {
 	reviewed() bool
 	// propose opens a pull request with these files, from a fork or not.
 	propose(t *testing.T, author string, fork bool, files ...string) (number int, head string)
+	// pushBranch makes a branch with one new commit.
+	pushBranch(t *testing.T, name string)
 	// page is how many pull requests the host lists at once, at most.
 	page() int
 	// proposeMany opens as many pull requests.
@@ -89,6 +91,7 @@ func contract(t *testing.T, g ground) {
 		{"who is in a team", teams},
 		{"reviews", reviews},
 		{"whoever asks how a commit came hears of the pull request that brought it", merged},
+		{"our own pull requests are opened, edited and found in every state", ownPullRequests},
 		{"an outage is no commit that came by itself", mergedInAStorm},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -564,4 +567,47 @@ func tokenFile(t *testing.T, token string) string {
 		t.Fatal(err)
 	}
 	return file
+}
+
+func ownPullRequests(t *testing.T, g ground) {
+	author, can := g.open(t).(host.Author)
+	if can != g.reviewed() {
+		t.Fatalf("it is an Author: %v", can)
+	}
+	if !can {
+		return
+	}
+	const branch, other = "quorate/upgrade-dev", "quorate/upgrade-dev2"
+	expect := func(want host.OwnPullRequest, number int) {
+		t.Helper()
+		got, err := author.FindPullRequest(t.Context(), "main", branch)
+		if err != nil || got.Number != number || got.Open != want.Open || got.Merged != want.Merged || !got.Equal(want.Description) {
+			t.Fatalf("got %+v, %v; want number %d, %+v", got, err, number, want)
+		}
+	}
+	create := func(branch string, text host.Description) int {
+		t.Helper()
+		number, err := author.CreatePullRequest(t.Context(), "main", branch, text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return number
+	}
+	g.pushBranch(t, branch)
+	g.pushBranch(t, other)
+	expect(host.OwnPullRequest{}, 0)
+	text := host.Description{Title: "First", Body: "From " + branch}
+	number := create(branch, text)
+	create(other, host.Description{Title: "Other", Body: "From " + other})
+	expect(host.OwnPullRequest{Description: text, Open: true}, number)
+	for _, closeIt := range []bool{false, true} {
+		text.Title, text.Body = text.Title+"!", text.Body+"!"
+		if err := author.EditPullRequest(t.Context(), number, text, closeIt); err != nil {
+			t.Fatal(err)
+		}
+		expect(host.OwnPullRequest{Description: text, Open: !closeIt}, number)
+	}
+	number = create(branch, text)
+	g.merge(t, number, "merge")
+	expect(host.OwnPullRequest{Description: text, Merged: true}, number)
 }

@@ -32,7 +32,9 @@ type proposal struct {
 	approvals    []approval
 	opened       time.Time
 	// merged is the commit that brought it, empty while it is open, and by whom.
-	merged, mergedBy string
+	merged, mergedBy    string
+	branch, title, body string
+	closed              bool
 }
 
 type comment struct {
@@ -82,8 +84,27 @@ func (f *forge) with(commit string) []*proposal {
 
 // open are those that nobody merged.
 func (f *forge) open() []*proposal {
-	return slices.DeleteFunc(slices.Clone(f.proposals), func(p *proposal) bool { return p.merged != "" })
+	return slices.DeleteFunc(slices.Clone(f.proposals), func(p *proposal) bool { return p.merged != "" || p.closed })
 }
+
+// listed are the open proposals, or with the state all every one from a branch, newest first.
+func (f *forge) listed(state, branch string) []*proposal {
+	if state != "all" {
+		return f.open()
+	}
+	all := slices.DeleteFunc(slices.Clone(f.proposals), func(p *proposal) bool { return p.branch != branch })
+	slices.Reverse(all)
+	return all
+}
+
+func (f *forge) create(branch, title, body string) *proposal {
+	number := len(f.proposals) + 1
+	p := &proposal{number: number, author: "robot", head: fmt.Sprintf("%040x", 0xabc000+number), branch: branch, title: title, body: body, opened: f.now()}
+	f.proposals = append(f.proposals, p)
+	return p
+}
+
+func (g *forgeGround) pushBranch(*testing.T, string) {}
 
 func (f *forge) proposal(number string) *proposal {
 	for _, p := range f.proposals {

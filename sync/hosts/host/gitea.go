@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -109,6 +110,50 @@ func giteaPullRequest(pr *gitea.PullRequest) PullRequest {
 		out.Head, out.Base, out.Fork = pr.Head.Sha, pr.Base.Ref, pr.Head.RepoID != pr.Base.RepoID
 	}
 	return out
+}
+
+// pullRequestsFrom goes through the list of issues, because that of pull requests has no filter for authors or branches. An issue
+// does not say its branch, so the likely ones are read until one matches.
+func (h *giteaHost) pullRequestsFrom(ctx context.Context, author, branch string, page int) ([]OwnPullRequest, int, error) {
+	opts := gitea.ListIssueOption{State: gitea.StateAll, Type: gitea.IssueTypePull, CreatedBy: author, ListOptions: giteaOptions(page)}
+	issues, resp, err := h.client(ctx).ListRepoIssues(h.owner, h.name, opts)
+	if err != nil {
+		return nil, 0, err
+	}
+	issues = present(issues)
+	slices.SortFunc(issues, func(a, b *gitea.Issue) int { return cmp.Compare(b.Index, a.Index) })
+	all := make([]OwnPullRequest, len(issues))
+	for i, issue := range issues {
+		if issue.State != gitea.StateOpen && !strings.Contains(issue.Body, branch) {
+			continue
+		}
+		pr, _, err := h.client(ctx).GetPullRequest(h.owner, h.name, issue.Index)
+		if err != nil {
+			return nil, 0, err
+		}
+		if pr != nil && pr.Head != nil && pr.Head.Name == branch { // Ref changes when the branch is deleted
+			all[i] = OwnPullRequest{giteaPullRequest(pr), Description{pr.Title, pr.Body}, pr.State == gitea.StateOpen, pr.HasMerged}
+			break
+		}
+	}
+	return all, nextAtGitea(resp), nil
+}
+
+func (h *giteaHost) createPullRequest(ctx context.Context, base, branch string, text Description) (int, error) {
+	pr, _, err := h.client(ctx).CreatePullRequest(h.owner, h.name, gitea.CreatePullRequestOption{Base: base, Head: branch, Title: text.Title, Body: text.Body})
+	if err != nil || pr == nil {
+		return 0, err
+	}
+	return int(pr.Index), nil
+}
+
+func (h *giteaHost) editPullRequest(ctx context.Context, number int, text Description, closeIt bool) error {
+	opts := gitea.EditPullRequestOption{Title: text.Title, Body: &text.Body}
+	if closeIt {
+		opts.State = new(gitea.StateClosed)
+	}
+	_, _, err := h.client(ctx).EditPullRequest(h.owner, h.name, int64(number), opts)
+	return err
 }
 
 func giteaLogin(u *gitea.User) string {

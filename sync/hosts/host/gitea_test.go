@@ -137,6 +137,17 @@ func (g *giteaGround) pull(t *testing.T, person giteatest.Person, head string) i
 	return pr.Number
 }
 
+func (g *giteaGround) pushBranch(t *testing.T, name string) {
+	t.Helper()
+	g.git(t, g.clone, "checkout", "--quiet", "-B", "pushed", "origin/main")
+	if err := os.WriteFile(filepath.Join(g.clone, "pushed"), []byte(name), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	g.git(t, g.clone, "add", "--all")
+	g.git(t, g.clone, "commit", "--quiet", "--message", name)
+	g.git(t, g.clone, "push", "--quiet", "origin", "HEAD:refs/heads/"+name)
+}
+
 // proposeMany pushes all branches at once.
 func (g *giteaGround) proposeMany(t *testing.T, count int) {
 	t.Helper()

@@ -49,6 +49,8 @@ func newGitHubShape(t *testing.T) *gitHubShape {
 		"GET /user": g.user,
 		"POST /repos/acme/clusters/statuses/{sha}":                 g.postStatus,
 		"GET /repos/acme/clusters/pulls":                           g.listPulls,
+		"POST /repos/acme/clusters/pulls":                          g.createPull,
+		"PATCH /repos/acme/clusters/pulls/{n}":                     g.editPull,
 		"GET /repos/acme/clusters/pulls/{n}":                       g.getPull,
 		"GET /repos/acme/clusters/commits/{sha}/pulls":             g.pullsOf,
 		"GET /repos/acme/clusters/branches/{branch}":               g.branch,
@@ -116,7 +118,21 @@ func (g *gitHubShape) postStatus(w http.ResponseWriter, r *http.Request, _ strin
 }
 
 func (g *gitHubShape) listPulls(w http.ResponseWriter, r *http.Request, _ string) {
-	g.replyPulls(w, r, g.forge.open())
+	g.replyPulls(w, r, g.listed(r.FormValue("state"), strings.TrimPrefix(r.FormValue("head"), "acme:")))
+}
+
+func (g *gitHubShape) createPull(w http.ResponseWriter, r *http.Request, _ string) {
+	var in struct{ Head, Title, Body string }
+	json.NewDecoder(r.Body).Decode(&in)
+	reply(w, http.StatusCreated, g.pull("pull-request", g.create(in.Head, in.Title, in.Body)))
+}
+
+func (g *gitHubShape) editPull(w http.ResponseWriter, r *http.Request, _ string) {
+	var in struct{ State, Title, Body string }
+	json.NewDecoder(r.Body).Decode(&in)
+	p := g.proposal(r.PathValue("n"))
+	p.title, p.body, p.closed = in.Title, in.Body, p.closed || in.State == "closed"
+	reply(w, http.StatusOK, g.pull("pull-request", p))
 }
 
 func (g *gitHubShape) replyPulls(w http.ResponseWriter, r *http.Request, proposals []*proposal) {
@@ -140,6 +156,9 @@ func (g *gitHubShape) pull(example string, p *proposal) map[string]any {
 		"requested_teams": []any{}, // GitHub's example has teams that are not as its description says
 		"html_url":        fmt.Sprintf("https://github.com/acme/clusters/pull/%d", p.number),
 	}
+	if facts["title"], facts["body"] = p.title, p.body; p.closed {
+		facts["state"] = "closed"
+	}
 	if p.merged != "" {
 		facts["state"], facts["merged_at"] = "closed", g.now()
 	}
@@ -150,7 +169,7 @@ func (g *gitHubShape) pull(example string, p *proposal) map[string]any {
 		}
 	}
 	pull := g.api.object(example, facts)
-	g.set(pull, "head", p.head, "new-topic", source)
+	g.set(pull, "head", p.head, cmp.Or(p.branch, "new-topic"), source)
 	g.set(pull, "base", forgeTip, "main", map[string]any{"id": 1296269})
 	return pull
 }

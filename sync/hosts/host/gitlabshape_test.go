@@ -33,6 +33,8 @@ func newGitLabShape(t *testing.T) *gitLabShape {
 		"GET /projects/{id}/repository/branches/{branch}":            g.branch,
 		"GET /projects/{id}/repository/commits/{sha}/merge_requests": g.requestsOf,
 		"GET /projects/{id}/merge_requests":                          g.listRequests,
+		"POST /projects/{id}/merge_requests":                         g.createRequest,
+		"PUT " + mr:                                                  g.editRequest,
 		"GET " + mr + "/versions":                                    g.versions,
 		"GET " + mr + "/approvals":                                   g.approvals,
 		"GET " + mr + "/notes":                                       g.listNotes,
@@ -176,18 +178,36 @@ func (g *gitLabShape) render(p *proposal) map[string]any {
 		source = 6
 	}
 	state, merger := "opened", any(nil)
+	if p.closed {
+		state = "closed"
+	}
 	if p.merged != "" {
 		state, merger = "merged", g.person(p.mergedBy)
 	}
 	return map[string]any{
 		"id": 1000 + p.number, "iid": p.number, "state": state, "merge_user": merger, "target_branch": "main", "source_branch": "topic", "sha": p.head,
+		"title": p.title, "description": p.body,
 		"author": g.person(p.author), "source_project_id": source, "target_project_id": 5, "project_id": 5, "draft": false,
 		"web_url": fmt.Sprintf("https://gitlab.example.com/acme/infra/clusters/-/merge_requests/%d", p.number), "changes_count": fmt.Sprint(len(p.files)),
 	}
 }
 
 func (g *gitLabShape) listRequests(w http.ResponseWriter, r *http.Request) {
-	replyPage(w, r, g.forge.open(), g.render)
+	replyPage(w, r, g.listed(r.FormValue("state"), r.FormValue("source_branch")), g.render)
+}
+
+func (g *gitLabShape) createRequest(w http.ResponseWriter, r *http.Request) {
+	var in map[string]string
+	json.NewDecoder(r.Body).Decode(&in)
+	reply(w, http.StatusCreated, g.render(g.create(in["source_branch"], in["title"], in["description"])))
+}
+
+func (g *gitLabShape) editRequest(w http.ResponseWriter, r *http.Request) {
+	var in map[string]string
+	json.NewDecoder(r.Body).Decode(&in)
+	p := g.proposal(r.PathValue("iid"))
+	p.title, p.body, p.closed = in["title"], in["description"], p.closed || in["state_event"] == "close"
+	reply(w, http.StatusOK, g.render(p))
 }
 
 func (g *gitLabShape) requestsOf(w http.ResponseWriter, r *http.Request) {

@@ -22,6 +22,11 @@ type forge interface {
 	tip(ctx context.Context, branch string) (string, error)
 	// merged is the pull request that brought a commit to a branch, zero if none did.
 	merged(ctx context.Context, branch, commit string) (PullRequest, error)
+	// pullRequestsFrom lists, newest first and in any state, at least those of the author from a branch. Those of other
+	// branches are left out or zero.
+	pullRequestsFrom(ctx context.Context, author, branch string, page int) (all []OwnPullRequest, next int, err error)
+	createPullRequest(ctx context.Context, base, branch string, text Description) (number int, err error)
+	editPullRequest(ctx context.Context, number int, text Description, closeIt bool) error
 
 	// me is the name that our comments bear.
 	me(ctx context.Context) (string, error)

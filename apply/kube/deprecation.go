@@ -1,0 +1,139 @@
+package kube
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+	"golang.org/x/sync/errgroup"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+
+	"github.com/quorate/quorate/internal/printable"
+)
+
+const (
+	// deprecationMetric is set for each deprecated API that an API server has served since it started:
+	// https://kubernetes.io/docs/reference/using-api/deprecation-policy/#rest-resources-aka-api-objects
+	deprecationMetric = "apiserver_requested_deprecated_apis"
+	apiServerPort     = 443
+	// maxMetrics is in bytes. The metrics of a large cluster have some tens of megabytes.
+	maxMetrics = 256 << 20
+)
+
+// A DeprecatedAPI is one that clients have requested.
+type DeprecatedAPI struct {
+	// Name is GROUP/VERSION and the resource: "flowcontrol.apiserver.k8s.io/v1beta3 flowschemas".
+	Name string
+	// RemovedRelease is the version of Kubernetes that no longer serves it, such as "1.32"; empty if none is planned.
+	RemovedRelease string
+}
+
+// Deprecations are what the API servers of a cluster report.
+type Deprecations struct {
+	APIs []DeprecatedAPI // sorted by name
+	// Servers counts the API servers whose metrics were read. If that is not all of them, Err says why.
+	Servers int
+	Err     error
+}
+
+// ReadDeprecations reads the metrics of the API server on each instance, because each counts only its own requests. If no
+// port can be forwarded, it reads those of the one that the load balancer picks.
+func (p Ports) ReadDeprecations(ctx context.Context, instances []string) (d Deprecations) {
+	found, failures := make([][]DeprecatedAPI, len(instances)), make([]error, len(instances))
+	var tasks errgroup.Group
+	for i, instance := range instances {
+		tasks.Go(func() error {
+			found[i], failures[i] = p.readDeprecationsOf(ctx, instance)
+			return failures[i]
+		})
+	}
+	d.Err = tasks.Wait()
+	for i := range instances {
+		if failures[i] == nil {
+			d.APIs, d.Servers = append(d.APIs, found[i]...), d.Servers+1
+		}
+	}
+	if d.Servers == 0 {
+		var err error
+		if d.APIs, err = readDeprecations(ctx, p.api); err != nil {
+			return Deprecations{Err: err}
+		}
+		if d.Servers = 1; len(instances) <= 1 {
+			d.Err = nil
+		}
+	}
+	slices.SortFunc(d.APIs, func(a, b DeprecatedAPI) int { return strings.Compare(a.Name, b.Name) })
+	d.APIs = slices.Compact(d.APIs)
+	return d
+}
+
+// readDeprecationsOf keeps the cluster's address in the URL, so that the server's certificate is verified as usual.
+func (p Ports) readDeprecationsOf(ctx context.Context, instance string) ([]DeprecatedAPI, error) {
+	config, err := p.Config(ctx)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := p.dialPod(ctx, "kube-apiserver", instance, apiServerPort)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	config = rest.CopyConfig(config)
+	config.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil }
+	config.Dial = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
+	api, err := kubernetes.NewForConfig(config)
+	if err != nil {
+		return nil, err
+	}
+	return readDeprecations(ctx, api)
+}
+
+func readDeprecations(ctx context.Context, api kubernetes.Interface) ([]DeprecatedAPI, error) {
+	metrics, err := api.CoreV1().RESTClient().Get().AbsPath("/metrics").SetHeader("Accept", "text/plain").MaxRetries(0).Stream(ctx)
+	if apierrors.IsForbidden(err) {
+		return nil, errors.New("the credentials lack get on the nonResourceURL /metrics")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read /metrics: %w", err)
+	}
+	defer metrics.Close()
+	return parseDeprecations(io.LimitReader(metrics, maxMetrics))
+}
+
+// parseDeprecations parses only the lines of the one metric: all of them would take hundreds of megabytes.
+func parseDeprecations(metrics io.Reader) (apis []DeprecatedAPI, err error) {
+	var text bytes.Buffer
+	lines := bufio.NewScanner(metrics)
+	for lines.Scan() {
+		if bytes.HasPrefix(lines.Bytes(), []byte(deprecationMetric+"{")) {
+			text.WriteString(lines.Text() + "\n")
+		}
+	}
+	parser := expfmt.NewTextParser(model.UTF8Validation)
+	families, err := parser.TextToMetricFamilies(&text)
+	if err = errors.Join(lines.Err(), err); err != nil {
+		return nil, fmt.Errorf("read /metrics: %w", err)
+	}
+	for _, series := range families[deprecationMetric].GetMetric() {
+		labels := map[string]string{}
+		for _, label := range series.GetLabel() {
+			labels[label.GetName()] = printable.Line(label.GetValue())
+		}
+		name := path.Join(labels["group"], labels["version"]) + " " + path.Join(labels["resource"], labels["subresource"])
+		apis = append(apis, DeprecatedAPI{name, labels["removed_release"]})
+	}
+	return apis, nil
+}

@@ -1,0 +1,28 @@
+package kopsnode
+
+import (
+	"fmt"
+	"net/http"
+)
+
+// A DeprecatedRequest is a client's use of a deprecated API.
+type DeprecatedRequest struct {
+	Group          string `json:"group"`
+	Version        string `json:"version"`
+	Resource       string `json:"resource"`
+	RemovedRelease string `json:"removedRelease"`
+	// Zone is that of the API server that served it; empty for all of them.
+	Zone string `json:"zone"`
+}
+
+// serveMetrics has the one metric of an API server that Quorate reads.
+func (n *node) serveMetrics(w http.ResponseWriter, _ *http.Request) {
+	var requests []DeprecatedRequest
+	n.withCluster(func(c *cluster) { requests = c.region.currentFaults().DeprecatedRequests })
+	fmt.Fprintln(w, "# TYPE apiserver_requested_deprecated_apis gauge")
+	for _, r := range requests {
+		if r.Zone == "" || r.Zone == n.host.Zone {
+			fmt.Fprintf(w, "apiserver_requested_deprecated_apis{group=%q,removed_release=%q,resource=%q,subresource=\"\",version=%q} 1\n", r.Group, r.RemovedRelease, r.Resource, r.Version)
+		}
+	}
+}

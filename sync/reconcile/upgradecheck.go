@@ -1,0 +1,78 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// UpgradeAPI is what a plan reads from a cluster before a minor upgrade; [kube.Ports] implements it.
+type UpgradeAPI interface {
+	Kubernetes
+	ReadDeprecations(ctx context.Context, instances []string) kube.Deprecations
+}
+
+// ErrNoKubernetes is the error of [Planner.OpenUpgradeAPI] without credentials for the cluster.
+var ErrNoKubernetes = errors.New("no access to Kubernetes; give --keys-from-state or --kubeconfig")
+
+// upgradeCheckTimeout keeps an API server that hangs from delaying the plan.
+const upgradeCheckTimeout = 30 * time.Second
+
+// checkUpgrade warns of what a minor upgrade would break or wait for: removed APIs that are in use, and whatever blocks the
+// drain of any worker, also of those that only a later upgrade step replaces. It reports whether it could reach Kubernetes.
+func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned Planned) (warnings []string, reached bool) {
+	if !planned.minorUpgrade || planned.Plan.Empty() {
+		return nil, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, upgradeCheckTimeout)
+	defer cancel()
+	wanted, _ := topology.Minor(c.KubernetesVersion)
+	api, err := p.OpenUpgradeAPI(ctx)
+	var known map[string]kube.Node
+	if err == nil {
+		known, err = api.Nodes(ctx)
+	}
+	if err != nil {
+		return []string{fmt.Sprintf("whether APIs that Kubernetes 1.%d removes are in use, and whether disruption budgets would block the upgrade, is unknown: %v", wanted, err)}, false
+	}
+	var servers []string
+	workers := map[string]kube.NodeGroup{}
+	for _, m := range planned.State.Instances {
+		node, joined := known[m.ID]
+		switch {
+		case m.Gone() || m.Warm():
+		case m.Role == topology.ControlPlane || m.Role == topology.APIServer:
+			servers = append(servers, m.ID)
+		case m.Role == topology.Worker && joined && !m.Group.IsZero():
+			workers[m.Group.Name] = kube.NodeGroup{Nodes: append(workers[m.Group.Name].Nodes, node), Settings: planned.Cluster.Rolling[m.Group]}
+		}
+	}
+	names := slices.Sorted(maps.Keys(workers))
+	var groups []kube.NodeGroup
+	for _, name := range names {
+		groups = append(groups, workers[name])
+	}
+	blocked := rehearseGroups(ctx, api, names, groups)
+	return append(describeRemovedAPIs(api.ReadDeprecations(ctx, servers), wanted, len(servers)), blocked...), true
+}
+
+// describeRemovedAPIs leaves out the APIs that the wanted minor version still serves.
+func describeRemovedAPIs(d kube.Deprecations, wanted, servers int) (warnings []string) {
+	for _, api := range d.APIs {
+		if removed, known := topology.Minor(api.RemovedRelease); known && removed <= wanted {
+			warnings = append(warnings, fmt.Sprintf("Kubernetes %s removes %s, which is still in use; migrate its clients first (the API server's audit log marks their requests with k8s.io/deprecated)", api.RemovedRelease, api.Name))
+		}
+	}
+	if d.Err != nil {
+		warnings = append(warnings, fmt.Sprintf("whether APIs that Kubernetes 1.%d removes are in use is unknown for %d of %s: %v", wanted, servers-d.Servers, printable.Count(servers, "API server"), d.Err))
+	}
+	return warnings
+}
