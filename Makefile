@@ -148,7 +148,7 @@ archtest: ## Check imports between packages, and that generated documentation is
 #   TestKilled…, TestADay…                    test-crash
 #   TestContract…                             contract
 #   all others                                test-scenarios, test-race, test-chaos or test-unit, by their package
-OWN_TARGET := ^Test(Script|GiteaScript|Kops|DemoScript|RandomUser|Killed|ADay|Contract)
+OWN_TARGET := ^Test(Script|GiteaScript|UpgradePullRequests|Kops|DemoScript|RandomUser|Killed|ADay|Contract)
 
 # The race detector makes tests ten times as slow, so it runs only on packages that start goroutines or use locks.
 CONCURRENT_PACKAGES = $(filter-out ./sim/awssim/%,$(shell grep -rlE --include='*.go' --exclude='*_test.go' \
@@ -337,6 +337,10 @@ kops-upgrade: $(KOPS) $(RENDERER) $(OLDER) ## Create a cluster with kops 1.35.1,
 
 TERRAFORM_PROVIDER_VERSION := 6.46.0
 TERRAFORM := bin/terraform-aws-$(TERRAFORM_PROVIDER_VERSION)
+
+.PHONY: upgrade-prs
+upgrade-prs: build $(KOPS) $(GITEA) ## Take a patch release from dev to prod by pull requests, with three clusters and a real Gitea
+	$(E2E) -run '^TestUpgradePullRequests$$' ./cmd/quorate
 
 .PHONY: terraform
 terraform: build $(KOPS) $(TERRAFORM) ## Adopt a cluster that the real kops and Terraform made; needs terraform and micromamba

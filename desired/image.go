@@ -109,3 +109,19 @@ func imageRule(m manifest, r *report) {
 		}
 	}
 }
+
+// A WrittenImage is the spec.image of an instance group.
+type WrittenImage struct {
+	// Image is empty if the group names none.
+	InstanceGroup, Image string
+	// Architecture is that of the group's instance types, as kops's channel spells it: amd64 or arm64.
+	Architecture string
+}
+
+// WrittenImages has one entry for each instance group, in the order of the manifests. It needs no kops.
+func (c Cluster) WrittenImages() (images []WrittenImage) {
+	for _, g := range c.manifest.groups {
+		images = append(images, WrittenImage{g.Name(), g.Spec.Image, strings.Replace(architectureOf(g), "x86_64", "amd64", 1)})
+	}
+	return images
+}

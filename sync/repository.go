@@ -244,6 +244,7 @@ func (r *repository) run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	tasks.Go(func() { flushStatuses(ctx, r.spool, cmp.Or(r.service.cfg.Schedule.Poll, 30*time.Second), r.log) })
 	tasks.Go(func() { r.reviews.Run(ctx) })
+	tasks.Go(func() { r.proposeUpgrades(ctx) })
 	for _, ref := range r.refs() {
 		tasks.Go(func() { ref.runController(ctx) })
 	}

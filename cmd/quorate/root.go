@@ -28,7 +28,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Plan and apply manifests:", []*cobra.Command{importCommand(), validateCommand(), renderCommand(), planCommand(), applyCommand(), topologyCommand(), pricesCommand()}},
+		{"Plan and apply manifests:", []*cobra.Command{importCommand(), validateCommand(), renderCommand(), planCommand(), applyCommand(), upgradeCommand(), topologyCommand(), pricesCommand()}},
 		{"Run the service, and read its audit trail:", []*cobra.Command{runCommand(), historyCommand(), auditCommand()}},
 		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), explainCommand()}},
 		{"Stop and continue changes:", []*cobra.Command{pauseCommand(), resumeCommand()}},

@@ -31,6 +31,11 @@ func TestGiteaScript(t *testing.T) {
 	}
 }
 
+// TestUpgradePullRequests takes a patch release through three clusters. make upgrade-prs runs it.
+func TestUpgradePullRequests(t *testing.T) {
+	runWithGitea(t, "testdata/giteaslow/a-patch-release-goes-from-dev-to-prod.txtar")
+}
+
 // runWithGitea gives a script a Gitea of its own, with the repository robot/clusters.
 func runWithGitea(t *testing.T, file string) {
 	t.Parallel()

@@ -103,6 +103,10 @@ var table = map[string]row{
 	"sync/hosts/host":         {[]string{"internal/printable", "sync/hosts/commitstatus"}, "it knows Git hosts and what a status is, and nothing of what is said with either"},
 	"sync/hosts/webhook":      {[]string{"sync/hosts/host"}, "it hears what a host says, whose make it must know, and does not know who acts on it"},
 
+	"sync/upgrade": {
+		[]string{"condition", "desired", "desired/channel", "desired/templates", "internal/printable", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests", "sync/hosts/host"},
+		"it edits files and opens pull requests, and cannot reach a cluster",
+	},
 	"sync/approval":       {[]string{"desired", "sync/state", "topology"}, "it stores what users approved, and decides nothing"},
 	"sync/approval/rules": {[]string{"condition", "desired", "desired/kopsspec", "diff", "internal/pathpattern", "internal/printable"}, "approval is decided from the risk of a plan, without AWS or Git"},
 	"sync/approval/promotion": {

@@ -56,6 +56,8 @@ func TestMain(m *testing.M) {
 
 // A life is one process of the service: when it is killed, no further call goes out.
 type life struct {
+	// newPatches makes the channel recommend 1.34.9 and 1.35.9.
+	newPatches atomic.Bool
 	region *awssim.Region
 	killed atomic.Bool
 	// latency is added to every request, as a network does.
@@ -191,9 +193,16 @@ type world struct {
 // access reaches the life's region, and the world.
 func (l *life) access(w *world) access.Config {
 	return access.Config{OnAnswer: l.calls.add, Environment: access.Environment{
-		HTTP: &http.Client{Transport: l}, MaxBackoff: time.Millisecond, Kops: w, Etcd: w, Channel: kopsnode.FetchChannel,
+		HTTP: &http.Client{Transport: l}, MaxBackoff: time.Millisecond, Kops: w, Etcd: w, Channel: l.fetchChannel,
 		Now: func() time.Time { return w.now() }, Kubernetes: func() apply.Nodes { return w.nodes },
 	}}
+}
+
+func (l *life) fetchChannel(context.Context, string) (string, error) {
+	if l.newPatches.Load() {
+		return strings.ReplaceAll(kopsnode.StableChannel, ".4}", ".9}"), nil
+	}
+	return kopsnode.StableChannel, nil
 }
 
 // planner is that of quorate plan without access to etcd.

@@ -79,6 +79,7 @@ func TestAClusterClimbsFourMinorVersionsFromOneCommit(t *testing.T) {
 		if result.Err != nil || result.Report.State() == apply.Failed || time.Now().After(deadline) {
 			t.Fatalf("it does not converge: %v %s", result.Err, result.Report.Reason())
 		}
+		l.newPatches.Store(true) // which must not move the steps of an upgrade that has begun
 		holdSkew(t, append(karpenters(t, result.Planned.State.Topology), result.Planned.State.Instances...), minors)
 		if upgradeStep := result.Planned.Plan.UpgradeStep; upgradeStep != nil {
 			if _, way, _ := strings.Cut(upgradeStep.String(), ": "); len(upgradeSteps) == 0 || upgradeSteps[len(upgradeSteps)-1] != way {

@@ -162,3 +162,15 @@ func TestNewWorkersAreMadeWhenTheControlPlaneIsThere(t *testing.T) {
 		}
 	}
 }
+
+func TestUpgradeStepsDoNotFollowTheChannelOnceTheyAreKnown(t *testing.T) {
+	c, p := versioned(t, "v1.36.1", ""), Planner{Channel: kopsnode.FetchChannel}
+	c.UpgradeSteps, c.ReviewedSteps = map[int]string{32: "1.32.1"}, map[int]string{32: "1.32.3", 33: "1.33.3", 34: "1.34.3"}
+	got, err := p.resolveUpgradeSteps(t.Context(), c, []int{32, 33, 34, 35}, map[int]string{32: "1.32.2", 33: "1.33.2"})
+	if diff := cmp.Diff(map[int]string{32: "1.32.1", 33: "1.33.2", 34: "1.34.3", 35: "1.35.4"}, got); diff != "" || err != nil {
+		t.Error(diff, err)
+	}
+	if _, err := p.resolveUpgradeSteps(t.Context(), c, []int{31}, nil); err == nil || !strings.Contains(err.Error(), "quorate.dev/upgrade-steps") {
+		t.Errorf("a step that the channel lacks: %v", err)
+	}
+}

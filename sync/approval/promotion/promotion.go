@@ -76,6 +76,13 @@ func (p *Promotion) Current() Rulebook {
 	return p.book
 }
 
+// Head is the commit that the current rules are from; empty before the first.
+func (p *Promotion) Head() (string, Rulebook) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.head.Hash, p.book
+}
+
 // SetHead makes the rules and clusters of a commit the current ones. It returns the clusters that were blocked: the caller
 // reconciles them again.
 func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Cluster) []string {

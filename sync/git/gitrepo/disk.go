@@ -90,7 +90,7 @@ func resolveArguments(paths []string) (args []argument, base string, err error) 
 		if a.root = a.resolved; !a.isDir {
 			a.root = filepath.Dir(a.resolved)
 		}
-		if root, ok := workingCopyOf(a.root); ok {
+		if root, ok := FindWorkingCopy(a.root); ok {
 			a.root, a.inRepository = root, true
 		}
 		if base == "" {
@@ -104,7 +104,8 @@ func resolveArguments(paths []string) (args []argument, base string, err error) 
 	return args, base, nil
 }
 
-func workingCopyOf(dir string) (string, bool) {
+// FindWorkingCopy returns the root of the Git working copy that an absolute path is in.
+func FindWorkingCopy(dir string) (string, bool) {
 	for ; !hasGitDir(dir); dir = filepath.Dir(dir) {
 		if filepath.Dir(dir) == dir {
 			return "", false

@@ -1,0 +1,145 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/upgrade"
+)
+
+func upgradeCommand() *cobra.Command {
+	var u upgrading
+	c := &cobra.Command{
+		Use:   "upgrade [PATH…]",
+		Short: "Edit manifests to the Kubernetes patch and the images that kops recommends",
+		Example: `  quorate upgrade clusters/dev
+  quorate upgrade clusters/dev --kubernetes-version 1.35`,
+		Long: `Edit manifests (by default those below the current folder) to the Kubernetes
+patch and the images that their kops channel recommends. Comments and layout are
+kept; for a template, the file that holds the value is edited. Nothing is
+downgraded, and custom images are left alone. It needs no AWS access, and changes
+no cluster: commit the edits. Exits 1 if an edit cannot be made.`,
+		RunE: func(c *cobra.Command, _ []string) error { return u.run(c.Context(), c) },
+	}
+	u.flags(c)
+	c.Flags().StringVar(&u.version, "kubernetes-version", "", "upgrade to this version, such as 1.35.4, or 1.35 for the patch that the channel recommends")
+	c.Flags().BoolVar(&u.dryRun, "dry-run", false, "print the changes, and edit no file")
+	cli.AddOutputFlag(c, &u.output, "text", "json")
+	return c
+}
+
+// upgrading is one run of the upgrade command.
+type upgrading struct {
+	selection
+	version, output string
+	dryRun          bool
+}
+
+// upgradeReport is the JSON output.
+type upgradeReport struct {
+	Changes []upgrade.Change `json:"changes"`
+	Skipped []upgrade.Note   `json:"skipped"`
+	Failed  []upgrade.Note   `json:"failed"`
+	Files   []string         `json:"files"`
+}
+
+func (u *upgrading) run(ctx context.Context, c *cobra.Command) error {
+	if err := upgrade.CheckVersion(u.version); err != nil {
+		return fmt.Errorf("--kubernetes-version: %w", err)
+	}
+	clusters, _, err := u.clusters(ctx, c.ErrOrStderr())
+	if err != nil {
+		return err
+	}
+	editor, err := u.openEditor(ctx)
+	if err != nil {
+		return err
+	}
+	recommended := upgrade.Recommend(ctx, access.NewChannelFetcher(), clusters, u.version)
+	edits := editor.Edit(recommended.Changes)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	report := upgradeReport{
+		Changes: append([]upgrade.Change{}, edits.Made...), Skipped: append([]upgrade.Note{}, recommended.Skipped...),
+		Failed: append([]upgrade.Note{}, slices.Concat(recommended.Failed, edits.Failed)...), Files: []string{},
+	}
+	for _, path := range slices.Sorted(maps.Keys(edits.Files)) {
+		name := editor.Listing.LocalName(path)
+		if report.Files = append(report.Files, name); u.dryRun {
+			continue
+		}
+		if err := os.WriteFile(name, edits.Files[path], 0o600); err != nil { // it exists, and keeps its mode
+			return err
+		}
+	}
+	if err := u.print(c, report); err != nil || len(report.Failed) == 0 {
+		return err
+	}
+	return errProblems
+}
+
+// openEditor reads the whole working copy, because clusters that were not chosen may share files with those that were.
+func (u *upgrading) openEditor(ctx context.Context) (upgrade.Editor, error) {
+	editor := upgrade.Editor{Reader: &manifests.Reader{Expand: access.ExpandTemplates(ctx)}, Store: stateStore(u.store, u.paths[0])}
+	paths := slices.Clone(u.paths)
+	for _, path := range u.paths {
+		absolute, err := filepath.Abs(path)
+		if err != nil {
+			return editor, err
+		}
+		if root, found := gitrepo.FindWorkingCopy(absolute); !found {
+			editor.Partial = true
+		} else if root = relativeToHere(root); !slices.Contains(paths, root) {
+			paths = append(paths, root)
+		}
+	}
+	var err error
+	editor.Listing, _, err = gitrepo.ListLocal(paths...)
+	return editor, err
+}
+
+func relativeToHere(path string) string {
+	here, _ := os.Getwd() // without one, Rel fails
+	if relative, err := filepath.Rel(here, path); err == nil {
+		return relative
+	}
+	return path
+}
+
+func (u *upgrading) print(c *cobra.Command, report upgradeReport) error {
+	w := c.OutOrStdout()
+	if u.output == "json" {
+		return writeJSON(w, report)
+	}
+	for _, change := range report.Changes {
+		fmt.Fprintln(w, change)
+	}
+	for _, note := range report.Skipped {
+		fmt.Fprintln(w, "skipped", note)
+	}
+	for _, note := range report.Failed {
+		fmt.Fprintln(c.ErrOrStderr(), "quorate:", note)
+	}
+	verb := "Edited"
+	if u.dryRun {
+		verb = "Would edit"
+	}
+	for _, file := range report.Files {
+		fmt.Fprintln(w, verb, file)
+	}
+	if len(report.Files)+len(report.Failed) == 0 {
+		fmt.Fprintln(w, "Nothing to upgrade.")
+	}
+	return nil
+}

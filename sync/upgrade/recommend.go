@@ -1,0 +1,145 @@
+// Package upgrade answers one question: which edits take clusters to the Kubernetes version and the images that kops recommends?
+//
+// [Recommend] compares clusters with their channels, and [Editor.Edit] makes the changes in the text of their files; quorate upgrade
+// is these two. A [Proposer] turns the edits into pull requests. See docs/adr/0039-upgrades-arrive-as-pull-requests.md.
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/channel"
+)
+
+// A Field is the Kubernetes version of a cluster, or the image of one of its instance groups.
+type Field struct {
+	Cluster string `json:"cluster"`
+	// InstanceGroup is empty for the Kubernetes version.
+	InstanceGroup string `json:"instanceGroup,omitempty"`
+}
+
+func (f Field) String() string {
+	if f.InstanceGroup == "" {
+		return f.Cluster + ": Kubernetes"
+	}
+	return f.Cluster + ": image of " + f.InstanceGroup
+}
+
+// A Change gives a field a new value.
+type Change struct {
+	Field
+	From string `json:"from"`
+	To   string `json:"to"`
+	// file is [desired.Cluster.File]. A working copy may have several clusters of one name.
+	file string
+}
+
+func (c Change) String() string { return fmt.Sprintf("%s %s → %s", c.Field, c.From, c.To) }
+
+// A Note says why a field stays as it is.
+type Note struct {
+	Field
+	Reason string `json:"reason"`
+}
+
+func (n Note) String() string { return fmt.Sprintf("%s: %s", n.Field, n.Reason) }
+
+// A Recommendation has the changes of each cluster with its version first.
+type Recommendation struct {
+	Changes []Change
+	// Skipped are left alone on purpose. Failed could not be compared with the channel, or were asked to go to an older version.
+	Skipped, Failed []Note
+}
+
+var (
+	targetVersion = regexp.MustCompile(`^v?1\.\d+(\.\d+(-[0-9a-z.]+)?)?$`)
+	// imageName keeps a channel from putting anything else into a manifest or a pull request.
+	imageName = regexp.MustCompile(`^[\w./:*+-]{1,300}$`)
+)
+
+// CheckVersion accepts what [Recommend] takes as a version.
+func CheckVersion(version string) error {
+	if version != "" && (!targetVersion.MatchString(version) || !semver.IsValid(withV(version))) {
+		return fmt.Errorf("%q is not a Kubernetes version; write one such as 1.35.4, or 1.35 for the patch that the channel recommends", version)
+	}
+	return nil
+}
+
+// Recommend finds the changes that take clusters to a Kubernetes version, and to the channel's images for it. version is exact
+// (1.35.4), a minor version (1.35), or empty for each cluster's own minor; the channel supplies the patch. Nothing is downgraded.
+func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Cluster, version string) (r Recommendation) {
+	type loaded struct {
+		channel.Channel
+		err error
+	}
+	channels := map[string]loaded{}
+	for _, c := range clusters {
+		if c.Policy.Deletion || c.Policy.Stopped {
+			r.Skipped = append(r.Skipped, Note{Field{Cluster: c.Name}, "the cluster is stopped, or is being deleted"})
+			continue
+		}
+		l, known := channels[c.Channel()]
+		if !known {
+			l.Channel, l.err = fetch.Load(ctx, c.Channel())
+			channels[c.Channel()] = l
+		}
+		err := l.err
+		if err == nil {
+			err = r.add(c, l.Channel, version)
+		}
+		if err != nil {
+			r.Failed = append(r.Failed, Note{Field{Cluster: c.Name}, err.Error()})
+		}
+	}
+	return r
+}
+
+func (r *Recommendation) add(c desired.Cluster, ch channel.Channel, version string) error {
+	field, current, target := Field{Cluster: c.Name}, c.KubernetesVersion, version
+	switch {
+	case version == "":
+		target = ch.RecommendedPatch(current)
+	case strings.Count(version, ".") == 1:
+		if target = ch.RecommendedPatch(version); target == "" {
+			return errors.New("its channel recommends no patch of " + version + "; name one")
+		}
+	}
+	switch order := semver.Compare(withV(target), withV(current)); {
+	case target == "":
+		r.Skipped, target = append(r.Skipped, Note{field, "its channel recommends no patch of " + strings.TrimPrefix(semver.MajorMinor(withV(current)), "v")}), current
+	case order > 0:
+		if target = strings.TrimPrefix(target, "v"); strings.HasPrefix(current, "v") {
+			target = withV(target)
+		}
+		r.Changes = append(r.Changes, Change{field, current, target, c.File})
+	case order < 0 && version != "" && withV(version) != semver.MajorMinor(withV(current)):
+		return fmt.Errorf("%s is older than %s, and a cluster is never downgraded", target, current)
+	default:
+		target = current
+	}
+	for _, g := range c.WrittenImages() {
+		r.addImage(c, g, ch.RecommendedImage(g.Architecture, target), ch)
+	}
+	return nil
+}
+
+func (r *Recommendation) addImage(c desired.Cluster, g desired.WrittenImage, recommended string, ch channel.Channel) {
+	field, current := Field{c.Name, g.InstanceGroup}, g.Image
+	switch {
+	case current == recommended, !imageName.MatchString(recommended), channel.IsOlderImage(recommended, current):
+	case current == "":
+		r.Skipped = append(r.Skipped, Note{field, "it names none, and keeps the AMI that it has; to upgrade it, write image: " + recommended})
+	case !ch.IsStockImage(current):
+		r.Skipped = append(r.Skipped, Note{field, "it is a custom image"})
+	default:
+		r.Changes = append(r.Changes, Change{field, current, recommended, c.File})
+	}
+}
+
+func withV(version string) string { return "v" + strings.TrimPrefix(version, "v") }

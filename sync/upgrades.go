@@ -1,0 +1,30 @@
+package sync
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/upgrade"
+)
+
+// proposeUpgrades opens upgrade pull requests until ctx ends, if quorate.yaml asks for them. A service that only plans opens none,
+// and neither does one that follows a tag or a commit: no merge would move those.
+func (r *repository) proposeUpgrades(ctx context.Context) {
+	s := r.service
+	if s.cfg.PlanOnly || r.Git.Tag != "" || r.Git.Commit != "" {
+		return
+	}
+	proposer := upgrade.Proposer{
+		Host: r.host, Mirror: r.proposals, Branch: cmp.Or(r.Git.Branch, "main"), Channels: s.access.Channels(), Approvals: r.approvals,
+		Reader: &manifests.Reader{Repository: r.proposals, Path: r.Path, Expand: access.ExpandTemplates(ctx)},
+		Head: func() (string, rules.Rules) {
+			commit, book := r.promotion.Head()
+			return commit, book.Rules
+		},
+		Order: r.promotion.DecideOrder, Leads: s.active, Log: r.log,
+	}
+	proposer.Run(ctx)
+}
