@@ -58,8 +58,8 @@ func TestMain(m *testing.M) {
 type life struct {
 	// newPatches makes the channel recommend 1.34.9 and 1.35.9.
 	newPatches atomic.Bool
-	region *awssim.Region
-	killed atomic.Bool
+	region     *awssim.Region
+	killed     atomic.Bool
 	// latency is added to every request, as a network does.
 	latency time.Duration
 	// kops, if set, is asked in place of the one that knows no instances; see plainKops.

@@ -49,20 +49,20 @@ var errDeposed = errors.New("this service is no longer the leader")
 // Run follows upgrades.schedule until ctx ends. What fails is tried again at the next scheduled time.
 func (p *Proposer) Run(ctx context.Context) {
 	tick := time.Tick(time.Second) // the schedule can change with any commit
-	for checked := time.Now(); ; {
+	for checked, schedule := time.Now(), ""; ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick:
 		}
 		commit, book := p.Head()
-		now := time.Now()
 		if commit == "" {
 			continue
 		}
-		due := book.Upgrades != nil && !book.Upgrades.Next(checked).After(now)
-		if book.Upgrades == nil || due {
-			checked = now
+		now := time.Now()
+		due := book.Upgrades.IsDue(checked, now)
+		if due || book.Upgrades.Text != schedule { // a new schedule does not make up for its past
+			checked, schedule = now, book.Upgrades.Text
 		}
 		if !due || !p.Leads(ctx) {
 			continue

@@ -49,11 +49,11 @@ func (r *reader) check(doc document) {
 	}
 }
 
-func (r *reader) upgradeSchedule(doc document) cron.Schedule {
+func (r *reader) upgradeSchedule(doc document) Schedule {
 	const at = "upgrades.schedule"
 	text := doc.Upgrades.Schedule
 	if text == "" {
-		return nil
+		return Schedule{}
 	}
 	if doc.Signatures != nil {
 		r.Errorf(at, "Quorate cannot sign its commits, and signatures requires that; remove upgrades, and run quorate upgrade where you can sign")
@@ -65,7 +65,7 @@ func (r *reader) upgradeSchedule(doc document) cron.Schedule {
 	if err != nil || schedule.Next(time.Now()).IsZero() {
 		r.Errorf(at, `%q is not a schedule; write a cron expression such as "0 8-16 * * Mon-Thu"`, doc.Upgrades.Schedule)
 	}
-	return schedule
+	return Schedule{doc.Upgrades.Schedule, schedule}
 }
 
 func (r *reader) bound(path string, n int) int {

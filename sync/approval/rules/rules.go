@@ -25,8 +25,19 @@ type Rules struct {
 	Overriders []string
 	// StateStore is where clusters are kept whose manifests do not say it: s3://BUCKET, as kops's --state.
 	StateStore string
-	// Upgrades is when upgrade pull requests are opened; nil for never.
-	Upgrades cron.Schedule
+	// Upgrades is when upgrade pull requests are opened.
+	Upgrades Schedule
+}
+
+// A Schedule is a cron expression. The zero value is never.
+type Schedule struct {
+	Text  string
+	times cron.Schedule
+}
+
+// IsDue reports whether a scheduled time lies after since, and not after now.
+func (s Schedule) IsDue(since, now time.Time) bool {
+	return s.times != nil && !s.times.Next(since).After(now)
 }
 
 // An Environment is a set of clusters that are treated alike.
