@@ -67,19 +67,6 @@ func (c Channel) RecommendedPatch(version string) string {
 	return ""
 }
 
-// RecommendedMinor returns what `kops upgrade cluster` of kopsVersion proposes: the recommended patch of the next minor version if
-// that kops supports it and the channel has one, or else [Channel.RecommendedPatch].
-func (c Channel) RecommendedMinor(version, kopsVersion string) string {
-	current, err := semver.ParseTolerant(version)
-	kops, kopsErr := semver.ParseTolerant(kopsVersion)
-	if next := (semver.Version{Major: current.Major, Minor: current.Minor + 1}); err == nil && kopsErr == nil && next.LTE(kops) {
-		if recommended := c.RecommendedPatch(next.String()); recommended != "" {
-			return recommended
-		}
-	}
-	return c.RecommendedPatch(version)
-}
-
 // RecommendedImage returns the image for an architecture ("amd64" or "arm64") and a Kubernetes version, as spec.image spells it.
 // It returns "" if the channel has none.
 func (c Channel) RecommendedImage(architecture, version string) string {

@@ -270,8 +270,8 @@ var outsiders = []struct {
 	},
 	{
 		"github.com/prometheus/",
-		[]string{"sync/view/metrics", "sync/access"},
-		"what is counted is decided in one place, where the labels are bounded; sync/access only sends the queries of health checks",
+		[]string{"sync/view/metrics", "sync/access", "apply/kube"},
+		"what is counted is decided in one place, where the labels are bounded; sync/access only sends the queries of health checks, and apply/kube reads an API server's metrics",
 	},
 	{
 		"github.com/coreos/go-oidc/",

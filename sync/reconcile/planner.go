@@ -199,7 +199,7 @@ func (p Planner) check(ctx context.Context, c desired.Cluster, planned *Planned,
 	if err := p.preflight(ctx, c, planned); err != nil {
 		return err
 	}
-	warnings, rehearsed := p.checkUpgrade(ctx, c, *planned)
+	warnings, rehearsed := p.checkUpgrade(ctx, c, *planned, known)
 	if !rehearsed {
 		warnings = append(warnings, p.rehearse(ctx, planned.withAddonRolls(), known)...)
 	}

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,7 @@ const upgradeCheckTimeout = 30 * time.Second
 
 // checkUpgrade warns of what a minor upgrade would break or wait for: removed APIs that are in use, and whatever blocks the
 // drain of any worker, also of those that only a later upgrade step replaces. It reports whether it could reach Kubernetes.
-func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned Planned) (warnings []string, reached bool) {
+func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned Planned, seen nodes) (warnings []string, reached bool) {
 	if !planned.minorUpgrade || planned.Plan.Empty() {
 		return nil, false
 	}
@@ -36,8 +37,8 @@ func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned Pl
 	defer cancel()
 	wanted, _ := topology.Minor(c.KubernetesVersion)
 	api, err := p.OpenUpgradeAPI(ctx)
-	var known map[string]kube.Node
-	if err == nil {
+	known := seen.known
+	if err = cmp.Or(err, seen.err); err == nil && known == nil { // the plan of a pull request has not asked
 		known, err = api.Nodes(ctx)
 	}
 	if err != nil {

@@ -94,14 +94,31 @@ func (f *fixture) tip(branch string) string {
 	return hash
 }
 
-// merge waits until Gitea has worked out that it can.
-func (f *fixture) merge(number int) {
+// await waits for what Gitea does in the background after a push.
+func (f *fixture) await(what string, done func() bool) {
 	f.Helper()
-	path := fmt.Sprint("/repos/robot/clusters/pulls/", number)
-	for pr := (struct{ Mergeable bool }{}); !pr.Mergeable; <-time.After(50 * time.Millisecond) {
-		f.robot.Do(f.T, http.MethodGet, path, nil, &pr)
+	for deadline := time.Now().Add(2 * time.Minute); !done(); <-time.After(100 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			f.Fatal("Gitea did not " + what)
+		}
 	}
-	f.robot.Do(f.T, http.MethodPost, path+"/merge", map[string]any{"Do": "squash"}, nil)
+}
+
+func (f *fixture) merge(number int, branch string) {
+	f.Helper()
+	f.await("notice the push", func() bool {
+		return strings.HasPrefix(f.git("ls-remote", "origin", fmt.Sprintf("refs/pull/%d/head", number)), f.tip(branch))
+	})
+	f.await("merge", func() bool { // it refuses while it checks for conflicts
+		url := fmt.Sprintf("%s/api/v1/repos/robot/clusters/pulls/%d/merge", strings.TrimSuffix(f.url, "/robot/clusters.git"), number)
+		request, err := http.NewRequestWithContext(f.Context(), http.MethodPost, url, strings.NewReader(`{"Do": "squash"}`))
+		f.check(err)
+		request.Header = http.Header{"Authorization": {"token " + f.robot.Token}, "Content-Type": {"application/json"}}
+		response, err := http.DefaultClient.Do(request)
+		f.check(err)
+		defer response.Body.Close()
+		return response.StatusCode == http.StatusOK
+	})
 }
 
 // expect runs a service that has just started without local state, and compares the pull requests, newest first.
@@ -166,8 +183,12 @@ func TestPullRequestsFollowTheChannelAndRespectUsers(t *testing.T) {
 	f.expect("open dev 1.34.5")
 
 	t.Log("A closed one is respected until there is something newer, also after its branch is deleted.")
-	f.robot.Do(t, http.MethodPatch, "/repos/robot/clusters/pulls/1", map[string]any{"state": "closed"}, nil)
 	f.git("push", "-q", "origin", ":"+dev)
+	f.await("close the pull request of a deleted branch", func() bool {
+		var pr struct{ State string }
+		f.robot.Do(t, http.MethodGet, "/repos/robot/clusters/pulls/1", nil, &pr)
+		return pr.State == "closed"
+	})
 	f.patch = 4
 	f.expect("closed dev 1.34.5")
 	f.patch = 6
@@ -183,7 +204,7 @@ func TestPullRequestsFollowTheChannelAndRespectUsers(t *testing.T) {
 	}
 
 	t.Log("prod follows when dev has soaked.")
-	f.merge(2)
+	f.merge(2, dev)
 	f.soaking = true
 	f.expect("closed dev 1.34.6", "closed dev 1.34.5")
 	f.soaking = false
@@ -203,7 +224,7 @@ func TestPullRequestsFollowTheChannelAndRespectUsers(t *testing.T) {
 	t.Log("The squashed branch is reused, and a revert stands.")
 	f.patch = 8
 	f.expect(append([]string{"open dev 1.34.8"}, earlier...)...)
-	f.merge(4)
+	f.merge(4, dev)
 	f.checkout("main")
 	f.setVersion("dev.yaml", "v1.34.8", "v1.34.7")
 	f.push("main")
