@@ -78,7 +78,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 }
 
 // pullRequestAccess is read-only, and has no access to Kubernetes: a manifest names the address of its API and the store
-// of its CA, and a pull request can name any.
+// of its CA, and a pull request can name any. See [repository.openMergedAPI] for minor upgrades.
 func (s *Service) pullRequestAccess() *access.Provider {
 	own := s.cfg.Access
 	roles := maps.Collect(maps.All(own.Roles))

@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/sim/kubetest"
@@ -145,6 +146,7 @@ func TestKubernetesNodesAreDrained(t *testing.T) {
 		"a node that is to stay is given back":                       release,
 		"two budgets over one pod are found in the rehearsal":        twoBudgets,
 		"no pod is evicted after the lease is lost":                  leaseLost,
+		"a deprecated API that was requested is reported":            deprecatedAPI,
 		"a silent kubelet is not ready":                              silence,
 		"the pods of a dead kubelet get their grace period, no more": deadKubelet,
 	} {
@@ -368,5 +370,16 @@ func deadKubelet(t *testing.T, k8s *kubetest.ControlPlane) {
 	}
 	if !drained(time.Hour, corev1.ConditionUnknown) {
 		t.Errorf("the drain waits for %v, whose end no kubelet will confirm", s.podsOn("a"))
+	}
+}
+
+// No port can be forwarded here, so only the API server that answers is read.
+func deprecatedAPI(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newScene(t, k8s, 0)
+	s.must(k8s.Client.CoreV1().RESTClient().Get().Resource("endpoints").Do(t.Context()).Error())
+	ports := kube.Ports{Cluster: s.cluster, Config: func(context.Context) (*rest.Config, error) { return &rest.Config{}, nil }}
+	got := ports.ReadDeprecations(t.Context(), []string{"i-a", "i-b"})
+	if !slices.Contains(got.APIs, kube.DeprecatedAPI{Name: "v1 endpoints"}) || got.Servers != 1 || got.Err == nil {
+		t.Errorf("got %+v; want v1 endpoints from one API server, and why the other is unknown", got)
 	}
 }

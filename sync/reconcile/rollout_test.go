@@ -42,7 +42,7 @@ func instancesOf(t *testing.T, workers int, edit func(i int, m *topology.Instanc
 
 func planned(t *testing.T, annotations string, have topology.Topology, instances []topology.Instance) Planned {
 	t.Helper()
-	p, err := Planner{Kops: sketchtest.New(t)}.compare(t.Context(), Planned{Cluster: versioned(t, "v1.34.2", annotations), State: actual.State{Topology: have, Instances: instances}, At: noon}, nil, desired.Settings{})
+	p, err := Planner{Kops: sketchtest.New(t)}.compare(t.Context(), Planned{Cluster: versioned(t, "v1.34.2", annotations), State: actual.State{Topology: have, Instances: instances}, At: noon}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
