@@ -27,8 +27,8 @@ func upgradeCommand() *cobra.Command {
 		Long: `Edit manifests (by default those below the current folder) to the Kubernetes
 patch and the images that their kops channel recommends. Comments and layout are
 kept; for a template, the file that holds the value is edited. Nothing is
-downgraded, and custom images are left alone. It needs no AWS access, and changes
-no cluster: commit the edits. Exits 1 if an edit cannot be made.`,
+downgraded, and custom images are left alone. It needs no AWS access, and
+changes no cluster: commit the edits. Exits 1 if an edit cannot be made.`,
 		RunE: func(c *cobra.Command, _ []string) error { return u.run(c.Context(), c) },
 	}
 	u.flags(c)
