@@ -6,8 +6,7 @@ fail() { echo "release-test: $*" >&2; exit 1; }
 [ "$(id -u)" = 0 ] || fail "chroot needs root: sudo make release-test"
 command -v debootstrap >/dev/null || fail "debootstrap is missing: apt-get install debootstrap"
 [ -f dist/release/SHA256SUMS ] || fail "there is no release: make release"
-programs=(quorate quorate-kops)
-for mod in desired/kops/kops-*.mod; do programs+=("quorate-$(basename "$mod" .mod)"); done
+programs=(quorate "kops-$(sed -n 's/.*DefaultVersion = "\(.*\)"$/\1/p' desired/kopsbin/find.go)")
 arch=$(dpkg --print-architecture)
 work=$(mktemp -d)
 trap 'rm -rf --one-file-system "$work"' EXIT
@@ -20,7 +19,7 @@ sha256sum --check --strict SHA256SUMS
 debootstrap --variant=minbase bookworm "$root" ${MIRROR:+"$MIRROR"} >"$work/log" 2>&1 || fail "debootstrap: $(tail "$work/log")"
 cp quorate_*_"$arch".deb "$root/quorate.deb"
 inside dpkg --install /quorate.deb
-# quorate finds its renderers through /proc/self/exe. A link does that without the right to mount.
+# quorate finds its kops, and starts the sandbox, through /proc/self/exe. A link does that without the right to mount.
 rm -rf --one-file-system "${root:?}/proc"
 mkdir -p "$root/proc/self"
 ln -s /usr/bin/quorate "$root/proc/self/exe"
@@ -36,7 +35,7 @@ for program in "${programs[@]}"; do
 	inside "$program" version
 	cmp "$root/usr/bin/$program" "$work/archive/$program"
 	grep -qxF "$(sha256sum <"$root/usr/bin/$program")" "$work/layers" || fail "the image lacks the package's $program"
-	grep -q CycloneDX "$program"_*_linux_"$arch".cdx.json || fail "$program has no SBOM"
+	grep -q CycloneDX "${program%%-*}"_*_linux_"$arch".cdx.json || fail "$program has no SBOM"
 done
 
 inside quorate sim --help >/dev/null

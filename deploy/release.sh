@@ -8,6 +8,8 @@ platforms=${*:2}
 number=${version#v} # as packages count
 [[ $number =~ ^[0-9]+\.[0-9]+\.[0-9]+ ]] || number=0.0.0-g$number
 export SOURCE_DATE_EPOCH="${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}" LC_ALL=C TZ=UTC
+# With its version in the name, the bundled kops does not replace the one that a user has installed.
+kops=kops-$(sed -n 's/.*DefaultVersion = "\(.*\)"$/\1/p' desired/kopsbin/find.go)
 out=$PWD/dist/release
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -30,7 +32,7 @@ for shell in bash zsh fish; do bin/quorate completion $shell >"$work/docs/comple
 debian() {
 	local files=$work/debian
 	rm -rf "$files"
-	install -D -t "$files/usr/bin" "$2"/quorate*
+	install -D -t "$files/usr/bin" "$2"/quorate* "$2/$kops"
 	install -D -m 644 -t "$files/usr/share/man/man1" "$2"/man/*
 	gzip -n9 "$files"/usr/share/man/man1/*
 	install -D -m 644 "$2/completions/quorate.bash" "$files/usr/share/bash-completion/completions/quorate"
@@ -53,6 +55,7 @@ for platform in $platforms; do
 		program=${path##*/}
 		bin/release/cyclonedx-gomod bin -json -std -noserial -notimestamp -version "$version" -output "$out/${name/quorate/$program}.cdx.json" "$path"
 	done
+	mv "$files/kops" "$files/$kops"
 	cp -r "$work"/docs/* LICENSE CHANGELOG.md "$files"
 	pack "$files" | gzip -n9 >"$out/$name.tar.gz"
 	[[ $platform != linux/* ]] || debian "${platform#*/}" "$files"

@@ -21,7 +21,7 @@ func TestHostileKopsIsConfined(t *testing.T) {
 	if err := kopsbin.CheckSandbox(); err != nil {
 		t.Skip(err)
 	}
-	shared, _ := os.MkdirTemp("/tmp", "hostile-kops-*") // every user can reach /tmp
+	shared, _ := os.MkdirTemp("/tmp", "hostile-kops-*") //nolint:usetesting // another user must reach it
 	defer os.RemoveAll(shared)
 	os.Chmod(shared, 0o755)
 	quorate, hostile := filepath.Join(shared, "quorate"), filepath.Join(shared, "hostile")

@@ -20,8 +20,10 @@ import (
 const (
 	// DefaultVersion is the kops that make builds, and the one that a new cluster gets unless it names another.
 	DefaultVersion = "1.36.2"
-	// OldestMinor and NewestMinor bound the supported versions: those that make kops-versions tests.
-	OldestMinor, NewestMinor = "1.32", "1.37"
+	// OldestMinor is the oldest supported minor version: the first that make kops-versions tests.
+	OldestMinor = "1.32"
+	// NewestMinor is the newest supported minor version.
+	NewestMinor = "1.37"
 	// Releases is where the kops project publishes its binaries.
 	Releases = "https://github.com/kubernetes/kops/releases/download"
 )

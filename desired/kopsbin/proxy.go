@@ -64,7 +64,7 @@ func (a *authority) proxy(handler http.Handler) func(net.Listener) {
 				tunnels.add(tls.Server(conn, config))
 			}
 		})
-		go server.Serve(tunnels) //nolint:errcheck // it returns when the server is closed
+		go server.Serve(tunnels)
 		_ = server.Serve(listener)
 		_ = server.Close()
 	}

@@ -29,7 +29,7 @@ type container struct {
 }
 
 // built are the programs of make build. They run on an empty root only if they are static.
-var built = Binaries{Program: "../../bin/quorate", Kops: "../../bin/quorate-kops"}
+var built = Binaries{Program: "../../bin/quorate", Kops: "../../bin/kops/kops"}
 
 func unpacked(t *testing.T) container {
 	t.Helper()
@@ -142,8 +142,15 @@ func TestTheProgramRunsInItsImage(t *testing.T) {
 			t.Errorf("%v\n%s", err, out)
 		}
 	})
-	t.Run("it has a kops to ask", func(t *testing.T) {
-		if out, err := c.command(t, Kops, "version").Output(); err != nil || !strings.HasPrefix(string(out), "1.") {
+	t.Run("it finds and runs its kops", func(t *testing.T) {
+		version, err := c.command(t, Kops, "version", "--short").Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.file(t, "/store/small.example.com/config", string(manifest))
+		c.file(t, "/store/small.example.com/kops-version.txt", string(version))
+		out, err := c.command(t, Program, "import", "--state-store=/store", "--cluster=small.example.com").CombinedOutput()
+		if err != nil || !strings.Contains(string(out), "found at "+Kops) {
 			t.Errorf("%v\n%s", err, out)
 		}
 	})

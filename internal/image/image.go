@@ -17,9 +17,9 @@ import (
 
 // What the image promises to its users.
 const (
-	// Program is the entry point, and Kops the program beside it that it asks what kops makes of a cluster.
+	// Program is the entry point, and Kops the default version of kops, which it finds beside itself.
 	Program = "/quorate"
-	Kops    = "/quorate-kops"
+	Kops    = "/kops"
 	// State is the folder that is to outlive the container, and the home of its user.
 	State = "/var/lib/quorate"
 	// User is the uid and the gid: a number, since Kubernetes' runAsNonRoot believes no name.

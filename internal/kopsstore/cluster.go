@@ -84,12 +84,17 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 		return Cluster{}, fmt.Errorf("the store has no cluster %s: there is no %s/config", name, name)
 	}
 	c.Files = append(c.Files, others...)
-	if key := name + "/kops-version.txt"; slices.Contains(keys, key) {
-		version, err := s.Read(ctx, key)
-		c.KopsVersion = strings.TrimSpace(string(version))
-		return c, err
+	c.KopsVersion, err = readKopsVersion(ctx, s, name, keys)
+	return c, err
+}
+
+func readKopsVersion(ctx context.Context, s Store, name string, keys []string) (string, error) {
+	key := name + "/kops-version.txt"
+	if !slices.Contains(keys, key) {
+		return "", nil
 	}
-	return c, nil
+	version, err := s.Read(ctx, key)
+	return strings.TrimSpace(string(version)), err
 }
 
 // Annotate sets an annotation on the Cluster document, and keeps the rest of its text.

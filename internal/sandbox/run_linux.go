@@ -36,13 +36,19 @@ func Check() error {
 	probe.Lock()
 	defer probe.Unlock()
 	if !probe.done {
-		_, err := capture(context.Background(), Command{Dir: "/"}, runConfined)
+		err := setUpEmptySandbox()
 		// Any other failure, such as a lack of memory, must not turn the sandbox off.
 		if _, refused := errors.AsType[setupError](err); refused || err == nil {
 			probe.done, probe.err = true, err
 		}
 	}
 	return probe.err
+}
+
+// setUpEmptySandbox takes milliseconds, and its result serves every later caller, so no caller can cancel it.
+var setUpEmptySandbox = func() error {
+	_, err := capture(context.Background(), Command{Dir: "/"}, runConfined)
+	return err
 }
 
 // runConfined starts this executable as the launcher, which confines itself and then becomes the program.

@@ -21,7 +21,7 @@ import (
 func TestWhatIsLeftInTheFolderIsWhatIsPushed(t *testing.T) {
 	t.Setenv("DOCKER_CONFIG", t.TempDir()) // nobody's logins
 	programs := t.TempDir()
-	for _, name := range []string{"linux/amd64/quorate", "linux/amd64/quorate-kops", "linux/amd64/quorate-kops-1.35.1", "linux/amd64/quorate-sim", "linux/arm64/quorate"} {
+	for _, name := range []string{"linux/amd64/quorate", "linux/amd64/kops", "linux/amd64/quorate-sim", "linux/arm64/quorate"} {
 		file := filepath.Join(programs, name)
 		if err := errors.Join(
 			os.MkdirAll(filepath.Dir(file), 0o700),
@@ -63,8 +63,8 @@ func TestWhatIsLeftInTheFolderIsWhatIsPushed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if layers, err := amd64.Layers(); len(layers) != 4 {
-		t.Errorf("%d layers, want the root and three programs, without quorate-sim: %v", len(layers), err)
+	if layers, err := amd64.Layers(); len(layers) != 3 {
+		t.Errorf("%d layers, want the root and two programs, without quorate-sim: %v", len(layers), err)
 	}
 	if _, err := remote.Image(ref, remote.WithPlatform(v1.Platform{OS: "linux", Architecture: "arm64"})); err == nil {
 		t.Error("the image has a platform that was not asked for")

@@ -132,7 +132,7 @@ func (h hearing) permit() {
 
 func (s *Service) replan(_ context.Context, h hearing, c host.Comment, _ command) (string, error) {
 	if h.pr.Fork && s.cfg.NoSandbox != nil {
-		return span(condition.Of(condition.ForkNeedsSandbox, "why", s.cfg.NoSandbox).String()), nil
+		return span(condition.Of(condition.ForkNeedsSandbox, "why", s.cfg.NoSandbox).String()), nil //nolint:nilerr // it is the answer
 	}
 	if h.pr.Fork && !s.cfg.Forks && h.p.permitted != h.pr.Head {
 		if _, why := h.shownTo(c); why != "" {
