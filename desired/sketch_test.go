@@ -1,20 +1,18 @@
 package desired
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/sim/rendertest"
 )
 
-var kops = rendering.New(filepath.Dir(testprocess.Find("quorate-kops")), filepath.Join(os.TempDir(), "quorate-sketches"), nil)
+var kops = rendering.New(rendertest.Config())
 
 // asked is the cluster as kops makes it, whose answers are kept from one run of the tests to the next.
 func asked(t testing.TB, c Cluster) Cluster {
 	t.Helper()
-	testprocess.Built(t, "quorate-kops", "build")
+	rendertest.Require(t)
 	made, err := kops.Render(t.Context(), "", c.Sketch("123456789012"))
 	if err != nil || len(made.Problems) > 0 {
 		t.Fatalf("kops does not take it: %v %v", err, made.Problems)

@@ -1,16 +1,13 @@
 package sync
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/sim/kopsnode"
+	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sim/statetest"
-	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/repositories"
@@ -33,7 +30,7 @@ func TestTheServiceExplainsWhatBlockedItsLastReconcile(t *testing.T) {
 	if err := stateBucket(t).AddHostedZone("example.com"); err != nil {
 		t.Fatal(err)
 	}
-	kops := rendering.New(filepath.Dir(testprocess.Built(t, "quorate-kops", "build")), "", kopsnode.Checksum)
+	kops := rendertest.New(t)
 	s := newService(t, Config{PlanOnly: true, Access: access.Config{Environment: access.Environment{Renderer: kops}}})
 	w, err := s.openRepository(repositories.Repository{Git: gitrepo.Config{URL: t.TempDir()}}, nil, statetest.Session(t, s.cfg.StateDir))
 	if err != nil {

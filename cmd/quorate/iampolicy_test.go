@@ -22,7 +22,7 @@ func printedPolicies(t *testing.T, use string) string {
 }
 
 func TestThePageOfPermissionsShowsWhatTheCommandPrints(t *testing.T) {
-	t.Setenv("PATH", installed(t, nil, t.TempDir()))
+	t.Setenv("PATH", installed(t, nil))
 	old, err := os.ReadFile(permissionsPage)
 	if err != nil {
 		t.Fatal(err)

@@ -142,5 +142,6 @@ func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desir
 	if err != nil {
 		return nil, err
 	}
-	return kops.Rotate(ctx, rotation)
+	version, _ := topology.Find[topology.StoreFile](planned.Cluster.Topology, topology.StoreFile{Path: topology.KopsVersionFile}.Ref())
+	return kops.Rotate(ctx, version.Content, rotation)
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -41,13 +41,13 @@ func readManifests(ctx context.Context, store string, judge desired.Judge, paths
 // withKops calls build with a judge that adds what kops has against manifests. If all is set the clusters get what kops
 // makes of them; else it is only asked about those that have an error already. Without a kops there is nothing to add.
 func withKops(ctx context.Context, all bool, build func(desired.Judge) error) error {
-	kops, err := access.NewRenderer("", nil)
+	kops, err := access.NewOfflineRenderer()
 	if err != nil {
 		return err
 	}
 	var failure error
 	err = build(bootfiles.Judge(ctx, kops, all, func(err error) {
-		if !errors.Is(err, rendering.ErrNoProgram) {
+		if !errors.Is(err, kopsbin.ErrNotFound) {
 			failure = err
 		}
 	}))

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +32,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/sim/kopstest"
+	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/access"
 )
@@ -56,9 +56,7 @@ func converseOfKops(t *testing.T, dir string, others map[string]string) {
 // installWithKops is [install] with the real kops, and the environment that it needs.
 func installWithKops(t *testing.T, others map[string]string) func(*testscript.Env) error {
 	t.Helper()
-	programs := map[string]string{"kops": testprocess.Built(t, "kops/kops", "kops")}
-	maps.Copy(programs, others)
-	setup, downloads := install(t, programs), kopstest.Downloads()
+	setup, downloads := install(t, others), kopstest.Downloads()
 	return func(env *testscript.Env) error {
 		for key, value := range map[string]string{
 			"AWS_REGION": "us-east-1", "S3_REGION": "us-east-1", "S3_ACCESS_KEY_ID": "script", "S3_SECRET_ACCESS_KEY": "script",
@@ -70,62 +68,33 @@ func installWithKops(t *testing.T, others map[string]string) func(*testscript.En
 	}
 }
 
-// sharedRenderer is quorate-kops with its output shared between scripts. Scripts that begin with the same manifest in the same
-// account get the same keys, and so need the same renderings. The lock keeps those that start together from all making them.
-// A refusal is not shared: kops also refuses when it runs out of time.
-const sharedRenderer = `#!/bin/sh
-[ "${1:-keys}" = keys ] || exec '%[1]s' "$@"
-request=$(cat)
-output='%[2]s'-$1-$(printf %%s "$request" | sha256sum | cut -c 1-64)
-{
-	flock 9
-	if [ ! -e "$output" ]; then
-		printf %%s "$request" | '%[1]s' "$@" >"$output.$$" || exit
-		grep -qF '"problems":' "$output.$$" && output=$output.$$ || mv "$output.$$" "$output"
-	fi
-} 9>"$output.lock"
-exec cat "$output"
-`
-
-// install puts quorate into a folder with its own kops beside it, as people do, and with other programs. Scripts are
-// set up to find them. They share what kops made of a manifest; runs share it, too, if $QUORATE_TEST_CACHE names a folder.
+// install puts quorate into a folder with the default kops beside it, as people do, and with other programs. Scripts are
+// set up to find them. They share the cache of kops's output with all other tests.
 func install(t testing.TB, others map[string]string) func(*testscript.Env) error {
 	t.Helper()
-	made := cmp.Or(os.Getenv("QUORATE_TEST_CACHE"), t.TempDir())
-	bin := installed(t, others, made)
+	bin := installed(t, others)
 	return func(env *testscript.Env) error {
 		if err := setup(env); err != nil {
 			return err
 		}
 		env.Setenv("PATH", bin+string(filepath.ListSeparator)+env.Getenv("PATH"))
 		cache := filepath.Join(env.Getenv("XDG_CACHE_HOME"), "quorate")
-		if err := os.MkdirAll(cache, 0o700); err != nil {
+		if err := errors.Join(os.MkdirAll(cache, 0o700), os.MkdirAll(rendertest.CacheDir(), 0o700)); err != nil {
 			return err
 		}
-		return os.Symlink(made, filepath.Join(cache, "kops"))
+		return os.Symlink(rendertest.CacheDir(), filepath.Join(cache, "kops"))
 	}
 }
 
-// installed is the folder with the programs; made is where the output of quorate-kops is kept.
-func installed(t testing.TB, others map[string]string, made string) string {
+// installed is the folder with the programs.
+func installed(t testing.TB, others map[string]string) string {
 	t.Helper()
-	bin := t.TempDir()
-	for name, program := range others {
+	bin, programs := t.TempDir(), map[string]string{"kops": rendertest.Require(t)}
+	maps.Copy(programs, others)
+	for name, program := range programs {
 		if err := os.Symlink(program, filepath.Join(bin, name)); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if err := os.Symlink(testprocess.Built(t, "kops/kops", "build"), filepath.Join(bin, "kops-"+kopsbin.DefaultVersion)); err != nil {
-		t.Fatal(err)
-	}
-	program := testprocess.Built(t, "quorate-kops", "build")
-	build, err := os.Stat(program)
-	if err != nil {
-		t.Fatal(err)
-	}
-	renderer := fmt.Sprintf(sharedRenderer, program, filepath.Join(made, fmt.Sprint("output-", build.ModTime().UnixNano())))
-	if err := os.WriteFile(filepath.Join(bin, "quorate-kops"), []byte(renderer), 0o700); err != nil {
-		t.Fatal(err)
 	}
 	for _, name := range []string{"quorate", simProgram} {
 		if err := linkOrCopy(filepath.Join(testprocess.BuildQuorate(t), name), filepath.Join(bin, name)); err != nil {

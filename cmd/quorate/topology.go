@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -24,12 +23,9 @@ func topologyCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "topology [PATH…]",
 		Short:   "Print the AWS resources that a manifest asks for, without AWS",
-		Example: "  quorate topology clusters/ha.example.com --output terraform",
+		Example: "  quorate topology clusters/ha.example.com --output json",
 		Long: `Print the AWS resources that a manifest asks for, without AWS. A manifest does
-not name its account; AWS_ACCOUNT_ID in the environment does.
-
---output terraform omits user data; for that, run
-kops update cluster --target terraform.`,
+not name its account; AWS_ACCOUNT_ID in the environment does.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cluster, warnings, err := chosen.cluster(c.Context(), c.ErrOrStderr())
 			if err != nil {
@@ -38,18 +34,11 @@ kops update cluster --target terraform.`,
 			for _, warning := range warnings {
 				fmt.Fprintln(c.ErrOrStderr(), warning)
 			}
-			kops, err := access.NewRenderer("", nil)
+			kops, err := access.NewOfflineRenderer()
 			if err != nil {
 				return err
 			}
 			account := cmp.Or(os.Getenv("AWS_ACCOUNT_ID"), bootfiles.SomeAccount)
-			if output == "terraform" {
-				text, err := bootfiles.Terraform(c.Context(), kops, cluster, account)
-				if err != nil {
-					return err
-				}
-				return writeJSON(c.OutOrStdout(), json.RawMessage(cluster.HidePlaceholders(string(text))))
-			}
 			if cluster, err = bootfiles.Sketch(c.Context(), kops, cluster, account); err != nil {
 				return err
 			}
@@ -62,7 +51,7 @@ kops update cluster --target terraform.`,
 		},
 	}
 	chosen.flags(c)
-	cli.AddOutputFlag(c, &output, "text", "json", "terraform")
+	cli.AddOutputFlag(c, &output, "text", "json")
 	return c
 }
 

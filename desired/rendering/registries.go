@@ -2,49 +2,93 @@ package rendering
 
 import (
 	"context"
-	"maps"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/google/go-containerregistry/pkg/authn"
+	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"golang.org/x/sync/errgroup"
 )
-
-// Placeholder stands for a digest that is not known yet; see [Request.Mark].
-const Placeholder = "sha256:0000000000000000000000000000000000000000000000000000000000000000"
-
-// A Lookup asks for the digests of images. Only Hosts are asked: manifests are untrusted input, and can name any image.
-type Lookup struct{ Images, Hosts []string }
 
 // A Pin is the digest of an image, or why there is none.
 type Pin struct{ Digest, Failure string }
 
-// Registries give a pin for each of the images, and possibly for others.
-type Registries func(ctx context.Context, images []string) (map[string]Pin, error)
+// Registries return a pin for each of the images.
+type Registries func(ctx context.Context, images []string) map[string]Pin
 
-// public are the registries that kops 1.36.2 takes images from for AWS, and that answer without credentials.
-var public = []string{"registry.k8s.io", "index.docker.io", "quay.io", "ghcr.io", "public.ecr.aws", "nvcr.io"}
+// ImageName spells an image with a tag as a registry is asked for it: index.docker.io/library/busybox:1 for busybox:1.
+// It returns "" for a text that is none.
+func ImageName(image string) string {
+	tag, err := name.NewTag(image)
+	if err != nil {
+		return ""
+	}
+	return tag.Name()
+}
 
-// pinsLast is how long answers are used again, failures too: a commit that waits is planned in every reconcile.
-const pinsLast = 10 * time.Minute
+// publicRegistries are those that kops 1.36.2 takes images from for AWS, and that answer without credentials.
+var publicRegistries = []string{"registry.k8s.io", "index.docker.io", "quay.io", "ghcr.io", "public.ecr.aws", "nvcr.io"}
 
-// Registries asks the public registries and those that are named besides, all at once. The environment of that process
-// has proxies, certificates and the place of Docker's configuration.
-func (r *Renderer) Registries(environment []string, others ...string) Registries {
+// pinLifetime is how long answers are used again, failures too: a commit that waits is planned in every reconcile.
+const pinLifetime = 10 * time.Minute
+
+// NewRegistries asks registries as kops does, with the credentials of Docker's configuration. It asks only the public ones and those
+// that are named besides, because a manifest can name any image.
+func NewRegistries(transport http.RoundTripper, others ...string) Registries {
+	hosts := slices.Concat(publicRegistries, others)
 	var mu sync.Mutex
 	known, since := map[string]Pin{}, time.Now()
-	return func(ctx context.Context, images []string) (map[string]Pin, error) {
-		if len(images) == 0 { // a cluster without new images waits for no other's
-			return map[string]Pin{}, nil
+	return func(ctx context.Context, images []string) map[string]Pin {
+		pins := map[string]Pin{}
+		var all errgroup.Group
+		all.SetLimit(16) // a new cluster has some twenty images
+		for _, image := range images {
+			all.Go(func() error {
+				mu.Lock()
+				if time.Since(since) > pinLifetime {
+					known, since = map[string]Pin{}, time.Now()
+				}
+				pin, found := known[image]
+				mu.Unlock()
+				if !found {
+					pin = lookUpDigest(ctx, transport, hosts, image)
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				if pins[image] = pin; ctx.Err() == nil {
+					known[image] = pin
+				}
+				return nil
+			})
 		}
-		mu.Lock()
-		defer mu.Unlock()
-		if time.Since(since) > pinsLast {
-			known, since = map[string]Pin{}, time.Now()
-		}
-		images = slices.DeleteFunc(slices.Clone(images), func(image string) bool { return known[image] != Pin{} })
-		var err error
-		if len(images) > 0 {
-			err = r.call(ctx, "", "digests", environment, Lookup{images, slices.Concat(public, others)}, &known)
-		}
-		return maps.Clone(known), err
+		_ = all.Wait() // failures are in the pins
+		return pins
 	}
+}
+
+// registryLimit bounds one lookup. kops asks for one image after the other, within the sandbox's time limit.
+const registryLimit = 5 * time.Second
+
+func lookUpDigest(ctx context.Context, transport http.RoundTripper, hosts []string, image string) Pin {
+	ref, err := name.NewTag(image)
+	if err != nil {
+		return Pin{Failure: err.Error()}
+	}
+	if !slices.Contains(hosts, ref.RegistryStr()) {
+		return Pin{Failure: ref.RegistryStr() + " is not in QUORATE_CHECKSUM_HOSTS"}
+	}
+	ctx, cancel := context.WithTimeout(ctx, registryLimit)
+	defer cancel()
+	options := []remote.Option{remote.WithContext(ctx), remote.WithTransport(transport), remote.WithAuthFromKeychain(authn.DefaultKeychain)}
+	if head, err := remote.Head(ref, options...); err == nil {
+		return Pin{Digest: head.Digest.String()}
+	}
+	manifest, err := remote.Get(ref, options...) // some registries do not answer HEAD
+	if err != nil {
+		return Pin{Failure: err.Error()}
+	}
+	return Pin{Digest: manifest.Digest.String()}
 }

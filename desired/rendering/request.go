@@ -3,7 +3,7 @@ package rendering
 import "github.com/quorate/quorate/desired/instancetype"
 
 // A Request is everything that the bytes depend on: two equal requests to one version of kops have the same
-// [Result]. It holds no private key and no credentials.
+// [Result]. It holds no private key. kops sees placeholders for the credentials in Environment.
 type Request struct {
 	// Manifests are the YAML documents of one cluster, as they stand in Git.
 	Manifests []string `json:"manifests"`
@@ -17,10 +17,10 @@ type Request struct {
 	// certificates Quorate has published. These take precedence over the nodeup configuration. Of
 	// "secrets/ciliumpassword" it has only the path. The paths are the usual ones also for a keyStore or secretStore elsewhere.
 	Store map[string]string `json:"store,omitempty"`
-	// Digests are what container images are pinned to, by the image's name with its tag. Other images go by their tags.
+	// Digests are what container images are pinned to, by [ImageName]. An image with an empty digest goes by its tag.
 	Digests map[string]string `json:"digests,omitempty"`
-	// Mark asks to pin those other images to [Placeholder] instead, which shows where kops would pin them.
-	Mark bool `json:"mark,omitempty"`
+	// Registries are asked for the digests of other images. Without them these go by their tags.
+	Registries Registries `json:"-"`
 	// DiscoveryRegion is that of the discoveryStore's bucket, which is part of the issuer's URL. Empty means the cluster's.
 	DiscoveryRegion string `json:"discoveryRegion,omitempty"`
 
@@ -39,9 +39,9 @@ type Request struct {
 	// files, is left out of the answer.
 	Sketch bool `json:"sketch,omitempty"`
 
-	// Fetched are texts from the internet by their URL: checksums of programs that kops does not know by heart.
-	// [Renderer] fills it in.
-	Fetched map[string]string `json:"fetched,omitempty"`
+	// Predict lets a sketch be rendered with the facts of the cluster's last full request, so that the next full request is
+	// answered from the cache. The topology then has real values in the place of made-up ones.
+	Predict bool `json:"-"`
 
 	// Make are the paths of the keysets and secrets to make; only for [Renderer.Keys].
 	Make []string `json:"make,omitempty"`

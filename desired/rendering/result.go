@@ -1,8 +1,6 @@
 package rendering
 
 import (
-	"encoding/json"
-
 	"github.com/quorate/quorate/topology"
 )
 
@@ -27,15 +25,10 @@ type Result struct {
 	// Pending says why the bytes of groups and files cannot be final yet: keys that are not made, a load
 	// balancer without addresses. What is rendered then must not be written. Empty means that all is final.
 	Pending string `json:"pending,omitempty"`
-	// Marked reports that an image got [Placeholder] for its digest. What is rendered then must not be written.
-	Marked bool `json:"marked,omitempty"`
-	// Terraform is what AWS would get, in Terraform's JSON syntax; only for [Renderer.Terraform].
-	Terraform json.RawMessage `json:"terraform,omitempty"`
+	// Pins are those of the container images that kops looked up, by [ImageName].
+	Pins map[string]Pin `json:"pins,omitempty"`
 	// Problems are what kops has against the manifests; nothing else is set then.
 	Problems []Problem `json:"problems,omitempty"`
-	// Missing are the URLs of texts that kops cannot do without, and [Request.Fetched] lacks; nothing else is set
-	// then.
-	Missing []string `json:"missing,omitempty"`
 }
 
 // A Group is what the instances of one instance group boot from.

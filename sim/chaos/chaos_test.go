@@ -3,11 +3,9 @@ package chaos
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"runtime"
@@ -21,6 +19,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 
 	"github.com/quorate/quorate/sim/kopsnode"
+	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
@@ -60,25 +59,10 @@ func (l testLog) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// kops is the real one. What it answered is kept from one run to the next. Every service reads the whole program that it
-// asks at its start, to know it again; here that is a script of three lines.
+// kops is the real one. Its output is kept from one run to the next.
 func kops(t *testing.T) Kops {
 	t.Helper()
-	program := testprocess.Built(t, "quorate-kops", "build")
-	text, err := os.ReadFile(program)
-	if err != nil {
-		t.Fatal(err)
-	}
-	version, err := exec.CommandContext(t.Context(), program, "version").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	script := fmt.Sprintf("#!/bin/sh\n# %x\n[ \"$1\" = version ] && echo %s && exit\nexec '%s' \"$@\"\n", sha256.Sum256(text), strings.TrimSpace(string(version)), program)
-	folder := t.TempDir()
-	if err := os.WriteFile(filepath.Join(folder, "quorate-kops"), []byte(script), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	return Kops{Programs: folder, Cache: filepath.Join(os.TempDir(), "quorate-chaos"), Member: testprocess.Find("chaos-member")}
+	return Kops{Programs: filepath.Dir(rendertest.Require(t)), Cache: rendertest.CacheDir(), Member: testprocess.Find("chaos-member")}
 }
 
 // TestChaos plays days and adds up their figures. SIGTERM lets it end with the days in progress.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/kopsnode"
@@ -24,13 +25,13 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// Kops is how kops is asked: the folder of quorate-kops, and the one where its answers are kept, which all days
+// Kops is how kops is asked: the folder of its binary, and the one where its answers are kept, which all days
 // can share. Member is the program that runs as a member of etcd; empty for this one.
 type Kops struct{ Programs, Cache, Member string }
 
 // renderer asks it, without the internet.
 func (k Kops) renderer() *rendering.Renderer {
-	return rendering.New(k.Programs, k.Cache, kopsnode.Checksum)
+	return rendering.New(rendering.Config{Kops: kopsbin.NewFinder(kopsbin.Config{Dirs: []string{k.Programs}, Cache: k.Cache}), Cache: k.Cache, Checksum: kopsnode.Checksum})
 }
 
 // keeping is a renderer, with keys that are the same in all worlds: so kops is asked the same in each, and only once.

@@ -3,7 +3,7 @@ package kopstest_test
 import (
 	"bytes"
 	"context"
-	"path/filepath"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sim/kopstest"
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
@@ -47,7 +47,10 @@ func wantEmpty(t *testing.T, w *kopstest.World, name string) {
 // renderer is one for all tests, which run in turn: it renders nothing twice.
 var renderer *rendering.Renderer
 
-// furnisher asks our own kops, of the same version, in the environment of the other one.
+// registries reaches those of [online]; it is nil in other tests.
+var registries http.RoundTripper
+
+// furnisher renders in the environment of the kops that the test runs by hand.
 func furnisher(t *testing.T, w *kopstest.World) bootfiles.Furnisher {
 	t.Helper()
 	environment := map[string]string{}
@@ -57,7 +60,7 @@ func furnisher(t *testing.T, w *kopstest.World) bootfiles.Furnisher {
 		}
 	}
 	if renderer == nil {
-		renderer = rendering.New(filepath.Dir(testprocess.Built(t, "quorate-kops", "build")), "", rendering.Checksums("", w.Downloads))
+		renderer = rendertest.New(t)
 	}
 	f := bootfiles.Furnisher{
 		Renderer: renderer,
@@ -67,8 +70,8 @@ func furnisher(t *testing.T, w *kopstest.World) bootfiles.Furnisher {
 		},
 		Environment: environment,
 	}
-	if slices.ContainsFunc(w.Env, func(set string) bool { return strings.HasPrefix(set, "HTTPS_PROXY=") }) {
-		f.Registries = renderer.Registries(w.Env, "mirror.example.com")
+	if registries != nil {
+		f.Registries = rendering.NewRegistries(registries, "mirror.example.com")
 	}
 	return f
 }

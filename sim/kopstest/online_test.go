@@ -13,7 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,10 +21,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/kopstest"
-	"github.com/quorate/quorate/sim/testprocess"
 )
 
 const etcdManifest, coreDNS = "manifests/etcd/main-control-plane-us-east-1a.yaml", "addons/coredns.addons.k8s.io/k8s-1.12.yaml"
@@ -129,9 +127,10 @@ func online(t *testing.T, w *kopstest.World) *internet {
 	w.Env = append(slices.DeleteFunc(w.Env, regexp.MustCompile(`^(KOPS_BASE_URL|S3_|AWS_ENDPOINT_URL)`).MatchString),
 		"HTTPS_PROXY="+proxy.URL, "SSL_CERT_FILE="+tempFile(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
 
-	shared := renderer
-	t.Cleanup(func() { renderer = shared })
-	renderer = rendering.New(filepath.Dir(testprocess.Built(t, "quorate-kops", "build")), "", kopsnode.Checksum)
+	roots := x509.NewCertPool()
+	roots.AddCert(must(x509.ParseCertificate(der)).of(t))
+	registries = &http.Transport{Proxy: http.ProxyURL(must(url.Parse(proxy.URL)).of(t)), TLSClientConfig: &tls.Config{RootCAs: roots}}
+	t.Cleanup(func() { registries = nil })
 	return all
 }
 

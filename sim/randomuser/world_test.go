@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/kopstest"
+	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/simnet"
 	"github.com/quorate/quorate/sim/standalone"
 	"github.com/quorate/quorate/sim/testprocess"
@@ -70,7 +71,7 @@ type world struct {
 // create builds the cluster. Everything ends with owner, or with stop.
 func (w *world) create(owner *testing.T) {
 	w.dir, w.bin, w.kops = owner.TempDir(), testprocess.BuildQuorate(w.t), testprocess.Built(w.t, "kops/kops", "kops")
-	testprocess.Built(w.t, "quorate-kops", "build")
+	rendertest.Require(w.t)
 	network, release, err := simnet.Reserve()
 	w.must(err)
 	w.stop = sync.OnceFunc(func() { w.close(); release() })

@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos"
 	"github.com/quorate/quorate/sim/kopsnode"
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/sim/rendertest"
 )
 
 func TestMain(m *testing.M) {
@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 
 // One control plane lives through all of it: each part begins where the one before it ended.
 func TestAControlPlane(t *testing.T) {
-	s, err := chaos.NewStage(chaos.Kops{Programs: filepath.Dir(testprocess.Built(t, "quorate-kops", "build")), Cache: t.TempDir()})
+	s, err := chaos.NewStage(chaos.Kops{Programs: filepath.Dir(rendertest.Require(t)), Cache: rendertest.CacheDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

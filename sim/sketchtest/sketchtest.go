@@ -1,35 +1,31 @@
 // Package sketchtest answers one question: what is the cluster of this manifest, for a test that needs no state store
 // and no instances?
 //
-// [Cluster] builds one, and [Kops] stands where a planner asks kops. Both ask the real kops (bin/quorate-kops), and
+// [Cluster] builds one, and [Kops] stands where a planner asks kops. Both ask the real kops (bin/kops/kops), and
 // keep its answers from one run of the tests to the next.
 package sketchtest
 
 import (
 	"context"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
 // Kops is kops as far as manifests tell what it makes: what instances boot from is left out, and so is the state store.
 type Kops struct{ *rendering.Renderer }
 
-const program = "quorate-kops"
-
 // shared is made before any test begins: one that plays with time could not share what another one made.
-var shared = Kops{rendering.New(filepath.Dir(testprocess.Find(program)), filepath.Join(os.TempDir(), "quorate-sketches"), nil)}
+var shared = Kops{rendering.New(rendertest.Config())}
 
 // New is the one beside the other programs in bin. A test without it is skipped, and fails under CI.
 func New(t testing.TB) Kops {
 	t.Helper()
-	testprocess.Built(t, program, "build")
+	rendertest.Require(t)
 	return shared
 }
 

@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/channel"
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
@@ -27,39 +30,38 @@ func (p *Provider) Renderer() (bootfiles.Renderer, error) {
 	return p.KopsProgram()
 }
 
-// KopsProgram is the quorate-kops beside this binary. It caches its output in the user's cache directory.
+// KopsProgram runs the kops binaries that are installed. It caches their output in the user's cache directory.
 func (p *Provider) KopsProgram() (*rendering.Renderer, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.renderer != nil {
 		return p.renderer, nil
 	}
-	cache, err := os.UserCacheDir()
-	if err == nil {
-		cache = filepath.Join(cache, "quorate", "kops")
-	} // without a home directory nothing is cached
-	endpoint, hosts := os.Getenv("AWS_ENDPOINT_URL"), strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))
-	found, err := NewRenderer(cache, rendering.Checksums(endpoint, hosts...))
+	config, err := rendererConfig()
 	if err != nil {
 		return nil, err
 	}
-	if found.Region = endpoint; endpoint == "" { // simulated instances pull no images
-		p.registries = found.Registries(os.Environ(), hosts...)
+	endpoint, hosts := os.Getenv("AWS_ENDPOINT_URL"), strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))
+	config.Region, config.Checksum, config.Channel = endpoint, rendering.Checksums(endpoint, hosts...), channel.NewFetcher(endpoint, hosts...)
+	if endpoint == "" { // simulated instances pull no images
+		p.registries = rendering.NewRegistries(http.DefaultTransport, hosts...)
 	}
-	p.renderer = found
-	return found, nil
+	p.renderer = rendering.New(config)
+	return p.renderer, nil
 }
 
-// NewRenderer runs the quorate-kops in the directory of this binary. An empty cache directory disables caching.
-func NewRenderer(cache string, fetch rendering.Fetch) (*rendering.Renderer, error) {
-	program, err := os.Executable()
-	if err == nil {
-		program, err = filepath.EvalSymlinks(program)
+// NewOfflineRenderer renders sketches, for commands that use no network.
+func NewOfflineRenderer() (*rendering.Renderer, error) {
+	config, err := rendererConfig()
+	return rendering.New(config), err
+}
+
+func rendererConfig() (config rendering.Config, err error) {
+	if cache, err := os.UserCacheDir(); err == nil { // without a home directory, the cache is in memory
+		config.Cache = filepath.Join(cache, "quorate", "kops")
 	}
-	if err != nil {
-		return nil, err
-	}
-	return rendering.New(filepath.Dir(program), cache, fetch), nil
+	config.Kops, err = NewKopsFinder()
+	return config, err
 }
 
 // kops renders a cluster with what its state store has.

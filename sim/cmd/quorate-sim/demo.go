@@ -48,8 +48,9 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 		if err != nil {
 			return err
 		}
-		defer os.RemoveAll(made)                                 //nolint:errcheck // a temporary folder
-		kops, err := access.NewRenderer(made, kopsnode.Checksum) // so that the story needs no internet
+		defer os.RemoveAll(made) //nolint:errcheck // a temporary folder
+		finder, err := access.NewKopsFinder()
+		kops := rendering.New(rendering.Config{Kops: finder, Cache: made, Checksum: kopsnode.Checksum}) // so that the demo needs no internet
 		if err != nil {
 			return err
 		}

@@ -311,12 +311,9 @@ func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []k
 // Keys makes the keysets and secrets of a cluster, as apply.Keys wants it.
 func (f Furnisher) Keys(c desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error) {
 	return func(ctx context.Context, paths []string) (map[string]string, error) {
-		request, err := f.of(c).request(ctx, c, actual.State{})
-		if err != nil {
-			return nil, err
-		}
-		request.Make = paths
-		return f.Renderer.Keys(ctx, kopsVersion(c, request.Request), request.Request)
+		request := c.Sketch(SomeAccount) // the keys do not depend on AWS
+		request.Make, request.Environment = paths, f.Environment
+		return f.Renderer.Keys(ctx, kopsVersion(c, rendering.Request{Store: f.readKopsVersion(ctx, c)}), request)
 	}
 }
 

@@ -11,81 +11,79 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// render asks kops, which pins each container image to the digest that its registry has today. Here an image stays as
-// the store has it, pinned or not, so that a moved tag starts no roll. Only a new image costs a request. If that fails it
+// render runs kops, which pins each container image to the digest that its registry has today. Here an image stays as
+// the store has it, pinned or not, so that a moved tag starts no rollout. Only a new image costs a request. If that fails it
 // goes by its tag, as with kops, and a warning says so.
 func (f Furnisher) render(ctx context.Context, version string, r request) (result rendering.Result, warnings []string, err error) {
-	r.Mark = f.Registries != nil || slices.ContainsFunc(r.imageFiles, func(s topology.BootFile) bool { return strings.Contains(s.Content, "@sha256:") })
-	if result, err = f.Renderer.Render(ctx, version, r.Request); err != nil || !result.Marked {
+	hasPins := slices.ContainsFunc(r.imageFiles, func(s topology.BootFile) bool { return strings.Contains(s.Content, "@sha256:") })
+	if r.Registries = f.Registries; hasPins || f.Registries != nil {
+		r.Digests = r.storedPins(nil)
+	}
+	if result, err = f.Renderer.Render(ctx, version, r.Request); err != nil || len(result.Pins) == 0 {
 		return result, nil, err
 	}
-	var fresh []string
-	if r.Digests, fresh = r.storedPins(result); f.Registries != nil {
-		pins, err := f.Registries(ctx, fresh)
-		if err != nil {
-			return result, nil, err
-		}
-		for _, image := range fresh {
-			if r.Digests[image] = pins[image].Digest; pins[image].Failure != "" {
-				warnings = append(warnings, "the image "+image+" is not pinned to a digest, and goes by its tag: "+pins[image].Failure)
-			}
+	files := maps.Clone(result.Files)
+	for _, g := range result.Groups {
+		maps.Copy(files, g.Files)
+	}
+	confirmed := r.storedPins(files)
+	differs := func(image string) bool {
+		before, guessed := r.Digests[image]
+		after, known := confirmed[image]
+		return before != after || guessed != known
+	}
+	if slices.ContainsFunc(slices.Collect(maps.Keys(result.Pins)), differs) {
+		r.Digests = confirmed
+		result, err = f.Renderer.Render(ctx, version, r.Request)
+	}
+	for _, image := range slices.Sorted(maps.Keys(result.Pins)) {
+		if failure := result.Pins[image].Failure; failure != "" {
+			warnings = append(warnings, "the image "+image+" is not pinned to a digest, and goes by its tag: "+failure)
 		}
 	}
-	r.Mark = false
-	result, err = f.Renderer.Render(ctx, version, r.Request)
 	return result, warnings, err
 }
 
-// storedPins gives the digests of the marked images that the store has, empty for one that goes by its tag, and names the
-// others. Files also repeat the manifests, and a hook of one group must not choose the image of another. So a file counts
-// only for the images that it marks, and a digest only if it is the only one there and no stored manifest has it.
-func (r request) storedPins(marked rendering.Result) (digests map[string]string, fresh []string) {
-	files, stored := maps.Clone(marked.Files), maps.Clone(r.Store)
-	for _, g := range marked.Groups {
-		maps.Copy(files, g.Files)
-	}
+// storedPins returns the digests of the images in the store, by [rendering.ImageName]; empty for one that goes by its tag.
+//
+// Files also repeat the manifests, and a hook of one group must not choose the image of another. So a digest counts only if it is
+// the only one in its file and no stored manifest has it. Given the rendered files, a stored file counts only for the images that it
+// still has.
+func (r request) storedPins(rendered map[string]string) map[string]string {
+	stored := maps.Clone(r.Store)
 	maps.DeleteFunc(stored, func(path, _ string) bool { return strings.HasPrefix(path, "igconfig/") })
 	manifests := strings.Join(slices.Collect(maps.Values(stored)), "\n")
-	digests = map[string]string{}
+	digests := map[string]string{}
 	for _, file := range r.imageFiles { // of two files the later counts
-		images := markedIn(files[file.Path])
-		if len(images) == 0 {
-			continue
-		}
-		has := wordsOf(file.Content, images)
-		for _, image := range images {
-			pins := slices.DeleteFunc(slices.Clone(has), func(w string) bool { return !strings.HasPrefix(w, image+"@") || strings.Contains(manifests, w) })
-			if len(pins) == 1 {
-				digests[image] = strings.TrimPrefix(pins[0], image+"@")
-			} else if _, known := digests[image]; !known && slices.Contains(has, image) {
-				digests[image] = ""
+		for image, pins := range imagesIn(file.Content) {
+			name := rendering.ImageName(image)
+			if name == "" || rendered != nil && !strings.Contains(rendered[file.Path], image) {
+				continue
+			}
+			byTag := slices.Contains(pins, "")
+			pins = slices.DeleteFunc(pins, func(pin string) bool { return pin == "" || strings.Contains(manifests, image+"@"+pin) })
+			if _, known := digests[name]; len(pins) == 1 {
+				digests[name] = pins[0]
+			} else if byTag && !known {
+				digests[name] = ""
 			}
 		}
 	}
-	all := markedIn(strings.Join(slices.Collect(maps.Values(files)), "\n"))
-	return digests, slices.DeleteFunc(all, func(image string) bool { _, known := digests[image]; return known })
+	return digests
 }
 
-// markedIn are the images that have the placeholder in a text, sorted.
-func markedIn(text string) (images []string) {
-	parts := strings.Split(text, "@"+rendering.Placeholder)
-	for _, before := range parts[:len(parts)-1] {
-		images = append(images, before[strings.LastIndexFunc(before, partsWords)+1:])
+// imagesIn finds the words of the form NAME:TAG and NAME:TAG@DIGEST, and returns the distinct digests of each; "" stands for none.
+func imagesIn(text string) map[string][]string {
+	images := map[string][]string{}
+	for word := range strings.FieldsFuncSeq(text, separatesWords) {
+		image, digest, _ := strings.Cut(word, "@")
+		if strings.Contains(strings.Trim(image, ":"), ":") && !slices.Contains(images[image], digest) {
+			images[image] = append(images[image], digest)
+		}
 	}
-	slices.Sort(images)
-	return slices.Compact(images)
+	return images
 }
 
-// wordsOf are the spellings of the images in a text, with a digest or without.
-func wordsOf(text string, images []string) []string {
-	words := slices.DeleteFunc(strings.FieldsFunc(text, partsWords), func(w string) bool {
-		image, _, _ := strings.Cut(w, "@")
-		return !slices.Contains(images, image)
-	})
-	slices.Sort(words)
-	return slices.Compact(words)
-}
-
-func partsWords(c rune) bool {
+func separatesWords(c rune) bool {
 	return !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("_./:-@", c)
 }

@@ -2,7 +2,6 @@ package bootfiles
 
 import (
 	"errors"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -10,9 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/sim/rendertest"
 )
 
 // Each group says something of a field that kops refuses in two of them. It does not say in which.
@@ -26,7 +24,7 @@ func TestWhatKopsHasAgainstGroupsStandsAtEachOfThem(t *testing.T) {
 	if len(clusters) != 1 {
 		t.Fatal(problems)
 	}
-	kops := rendering.New(filepath.Dir(testprocess.Built(t, "quorate-kops", "build")), "", nil)
+	kops := rendertest.New(t)
 	_, err := Sketch(t.Context(), kops, clusters[0], SomeAccount)
 	refusal, is := errors.AsType[RefusalError](err)
 	if !is {
@@ -42,7 +40,7 @@ func TestWhatKopsHasAgainstGroupsStandsAtEachOfThem(t *testing.T) {
 }
 
 func TestATypoThatKopsRefusesHasItsLineAndARemedy(t *testing.T) {
-	kops := rendering.New(filepath.Dir(testprocess.Built(t, "quorate-kops", "build")), "", nil)
+	kops := rendertest.New(t)
 	for line, remedy := range map[string]string{
 		"machineType: m5large":                         `did you mean "m5.large"?`,
 		"mixedInstancesPolicy: {instances: [m5large]}": `did you mean "m5.large"?`,

@@ -2,25 +2,46 @@ package bootfiles
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/topology"
 )
 
 // SomeAccount stands for an account that is not known yet. It is the one of AWS's own examples.
 const SomeAccount = "123456789012"
 
-// Sketch gives a cluster what kops puts on AWS for it, as far as its manifests tell. It makes no call to AWS.
+// Sketch gives a cluster what kops puts on AWS for it, as far as its manifests tell. Its only call to AWS reads which version of
+// kops wrote the state store: another one may reject the manifests.
 func (f Furnisher) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
-	return Sketch(ctx, f.Renderer, c, SomeAccount)
+	request := c.Sketch(SomeAccount)
+	request.Predict, request.Environment, request.Registries = true, f.Environment, f.Registries
+	return renderSketch(ctx, f.Renderer, c, kopsVersion(c, rendering.Request{Store: f.readKopsVersion(ctx, c)}), request)
+}
+
+// readKopsVersion is empty if the store cannot be read, which [Furnisher.Complete] reports.
+func (f Furnisher) readKopsVersion(ctx context.Context, c desired.Cluster) map[string]string {
+	if f.Stores == nil {
+		return nil
+	}
+	store, err := f.Stores.Open(ctx, c.ConfigBase)
+	if err != nil {
+		return nil
+	}
+	text, _ := store.Read(ctx, topology.KopsVersionFile)
+	return map[string]string{topology.KopsVersionFile: string(text)}
 }
 
 // Sketch is [Furnisher.Sketch] where there is neither AWS nor a state store.
 func Sketch(ctx context.Context, r Renderer, c desired.Cluster, account string) (desired.Cluster, error) {
-	made, err := r.Render(ctx, c.Policy.KopsVersion, c.Sketch(account))
+	return renderSketch(ctx, r, c, c.Policy.KopsVersion, c.Sketch(account))
+}
+
+func renderSketch(ctx context.Context, r Renderer, c desired.Cluster, version string, request rendering.Request) (desired.Cluster, error) {
+	made, err := r.Render(ctx, version, request)
 	if err != nil {
 		return c, fmt.Errorf("ask kops what it makes of %s: %w", c.Name, err)
 	}
@@ -54,20 +75,11 @@ func Judge(ctx context.Context, r Renderer, all bool, failed func(error)) desire
 		refusal, is := errors.AsType[RefusalError](err)
 		switch {
 		case err == nil || is || refused:
-		case ctx.Err() != nil || errors.Is(err, rendering.ErrNoProgram):
+		case ctx.Err() != nil || errors.Is(err, kopsbin.ErrNotFound):
 			failed(err)
 		default: // kops ended on these manifests, which says nothing of the other clusters
 			return c, []desired.Problem{c.Problem("", "", err.Error())}
 		}
 		return made, refusal.Problems
 	}
-}
-
-// Terraform is what kops would have Terraform make of a cluster, in Terraform's JSON syntax.
-func Terraform(ctx context.Context, r *rendering.Renderer, c desired.Cluster, account string) (json.RawMessage, error) {
-	made, err := r.Terraform(ctx, c.Sketch(account))
-	if err == nil && len(made.Problems) > 0 {
-		err = sketchRefusal(c, made)
-	}
-	return made.Terraform, err
 }

@@ -1,0 +1,207 @@
+package rendering
+
+import (
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// cacheFormat is part of every key. Change it when the proxy answers differently, or when an entry gets another shape.
+const cacheFormat = 1
+
+const (
+	// cacheLifetime is how long an unused entry is kept: longer than any rollout, and any wait for approval.
+	cacheLifetime = 30 * 24 * time.Hour
+	// maxInMemory bounds the entries of a cache without a directory.
+	maxInMemory = 256
+)
+
+// A cache keeps JSON documents by cluster and name. An entry may disappear at any time, so errors are ignored.
+//
+// A cluster is identified by its configBase. Entries are imported from state stores, and a pull request can name any bucket,
+// so one cluster's entries must never answer for another's.
+type cache struct {
+	dir string
+
+	mu       sync.Mutex
+	inMemory map[string][]byte
+}
+
+func hashOf(values ...any) string {
+	sum := sha256.New()
+	if err := json.NewEncoder(sum).Encode(append(values, cacheFormat)); err != nil {
+		panic("a cache key is plain data: " + err.Error())
+	}
+	return fmt.Sprintf("%x", sum.Sum(nil))
+}
+
+func (c *cache) path(cluster, name string) string {
+	return filepath.Join(c.dir, hashOf(cluster)[:32]+"-"+name+".json")
+}
+
+func (c *cache) read(cluster, name string) []byte {
+	path := c.path(cluster, name)
+	if c.dir == "" {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.inMemory[path]
+	}
+	data, _ := os.ReadFile(path)
+	_ = unix.Utimes(path, nil) // see prune
+	return data
+}
+
+// load reports whether the entry exists and is whole: a power loss can leave half a file.
+func (c *cache) load(cluster, name string, into any) bool {
+	return json.Unmarshal(c.read(cluster, name), into) == nil
+}
+
+func (c *cache) save(cluster, name string, value any) {
+	data, err := json.Marshal(value)
+	if err != nil || bytes.Equal(data, c.read(cluster, name)) {
+		return
+	}
+	if c.dir == "" {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.inMemory == nil || len(c.inMemory) >= maxInMemory {
+			c.inMemory = map[string][]byte{}
+		}
+		c.inMemory[c.path(cluster, name)] = data
+		return
+	}
+	_ = os.MkdirAll(c.dir, 0o700)
+	file, err := os.CreateTemp(c.dir, "new-*.json")
+	if err != nil {
+		return
+	}
+	_, err = file.Write(data)
+	if errors.Join(err, file.Close()) != nil || os.Rename(file.Name(), c.path(cluster, name)) != nil {
+		_ = os.Remove(file.Name())
+	}
+}
+
+// lock waits until no other goroutine or process is producing the entry.
+func (c *cache) lock(cluster, name string) (unlock func()) {
+	if c.dir == "" || os.MkdirAll(c.dir, 0o700) != nil {
+		return func() {}
+	}
+	path := c.path(cluster, name) + ".lock"
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDONLY, 0o600)
+	if err != nil {
+		return func() {}
+	}
+	for errors.Is(unix.Flock(int(file.Fd()), unix.LOCK_EX), unix.EINTR) {
+		continue
+	}
+	return func() {
+		_ = os.Remove(path) // at worst, two run kops at once
+		_ = file.Close()
+	}
+}
+
+// prune removes the entries that have not been used lately.
+func (c *cache) prune() {
+	if c.dir == "" {
+		return
+	}
+	paths, _ := filepath.Glob(filepath.Join(c.dir, "*.json*"))
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil && time.Since(info.ModTime()) > cacheLifetime {
+			_ = os.Remove(path)
+		}
+	}
+}
+
+// loadOrRun returns the cached output of kops for a key, or runs kops and caches the output.
+func loadOrRun[T any](j *job, command string, key any, isCurrent func(T) bool, run func() (T, error)) (T, error) {
+	cluster, name := j.documents.configBase, command+"-"+hashOf(j.kops.Digest, key)
+	j.entries = append(j.entries, name)
+	load := func() (output T, found bool) {
+		found = j.cache.load(cluster, name, &output) && (isCurrent == nil || isCurrent(output))
+		return output, found
+	}
+	if output, found := load(); found {
+		return output, nil
+	}
+	defer j.cache.lock(cluster, name)()
+	if output, found := load(); found {
+		return output, nil
+	}
+	output, err := run()
+	if err == nil {
+		j.cache.save(cluster, name, output)
+		j.cache.prune()
+	}
+	return output, err
+}
+
+// IsCached reports whether the cluster with this configBase has been rendered or imported here.
+func (r *Renderer) IsCached(configBase string) bool {
+	return len(r.cache.read(normalizeURL(configBase), lastFacts)) > 0
+}
+
+// Revision identifies kops's output in what [Renderer.Export] returns. It is empty if there is nothing to export.
+func (r *Renderer) Revision(configBase string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if entries := r.latest[normalizeURL(configBase)]; len(entries) > 0 {
+		return hashOf(entries)
+	}
+	return ""
+}
+
+// Export returns the cache entries of a cluster's latest rendering, as gzipped JSON. With them, another replica or a restarted
+// pod plans the unchanged cluster without running kops. They have no credentials and no private keys.
+func (r *Renderer) Export(configBase string) ([]byte, error) {
+	cluster := normalizeURL(configBase)
+	r.mu.Lock()
+	names := slices.Clone(r.latest[cluster])
+	r.mu.Unlock()
+	entries := map[string]json.RawMessage{}
+	for _, name := range names {
+		if data := r.cache.read(cluster, name); json.Valid(data) {
+			entries[name] = data
+		}
+	}
+	var archive bytes.Buffer
+	writer := gzip.NewWriter(&archive)
+	err := errors.Join(json.NewEncoder(writer).Encode(entries), writer.Close())
+	return archive.Bytes(), err
+}
+
+var entryName = regexp.MustCompile(`^[a-z]+(-[0-9a-f]{64})?$`)
+
+// maxExportedEntries is above what one rendering uses: two for the manifests, one for the update, and two for the facts.
+const maxExportedEntries = 8
+
+// Import adds what [Renderer.Export] returned to the cache of the cluster with this configBase.
+func (r *Renderer) Import(configBase string, archive []byte) error {
+	reader, err := gzip.NewReader(bytes.NewReader(archive))
+	if err != nil {
+		return err
+	}
+	var entries map[string]json.RawMessage
+	if err := json.NewDecoder(io.LimitReader(reader, maxOutputBytes)).Decode(&entries); err != nil {
+		return err
+	}
+	for name, data := range entries {
+		if !entryName.MatchString(name) || len(entries) > maxExportedEntries {
+			return errors.New("it is not an export of kops's output")
+		}
+		r.cache.save(normalizeURL(configBase), name, data)
+	}
+	return nil
+}

@@ -1,0 +1,163 @@
+package rendering
+
+import (
+	"cmp"
+	"crypto/ed25519"
+	"crypto/sha256"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"math/big"
+	"strings"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// A keyset is kops's document of kind Keyset, in v1alpha2.
+type keyset struct {
+	APIVersion string `json:"apiVersion"`
+	Kind       string `json:"kind"`
+	Metadata   struct {
+		Name string `json:"name"`
+	} `json:"metadata"`
+	Spec struct {
+		Type      string    `json:"type"`
+		PrimaryID string    `json:"primaryId"`
+		Keys      []keypair `json:"keys"`
+	} `json:"spec"`
+}
+
+type keypair struct {
+	ID         string `json:"id"`
+	Distrusted string `json:"distrustTimestamp,omitempty"`
+	Public     []byte `json:"publicMaterial"`
+	Private    []byte `json:"privateMaterial,omitempty"`
+}
+
+const serviceAccount = "service-account"
+
+func keysetPath(name string) string { return "pki/private/" + name + "/keyset.yaml" }
+
+// placeholderKey stands for every private key. kops insists on one, renders only certificates, and does not check that they
+// match. It is constant, so that the output can be cached, and it is the key of no certificate.
+var placeholderKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+
+// formatKeyset adds the placeholder key to each key pair.
+func formatKeyset(name, primary string, keys []keypair) (string, error) {
+	der, err := x509.MarshalPKCS8PrivateKey(placeholderKey)
+	if err != nil {
+		return "", err
+	}
+	k := keyset{APIVersion: "kops.k8s.io/v1alpha2", Kind: "Keyset"}
+	k.Metadata.Name, k.Spec.Type, k.Spec.PrimaryID = name, "Keypair", primary
+	for _, key := range keys {
+		key.Private = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
+		k.Spec.Keys = append(k.Spec.Keys, key)
+	}
+	text, err := json.Marshal(k)
+	return string(text), err
+}
+
+func formatSecret(data string) string {
+	text, _ := json.Marshal(struct{ Data []byte }{[]byte(data)}) // it cannot fail
+	return string(text)
+}
+
+// newCertificate wraps a public key in a certificate that kops takes for a CA's.
+func newCertificate(name string, publicKey any) ([]byte, error) {
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: time.Unix(0, 0), NotAfter: time.Unix(0, 0),
+		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+	}
+	der, err := x509.CreateCertificate(nil, template, template, publicKey, placeholderKey)
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), err
+}
+
+// placeholderKeyset stands for one that does not exist yet, which kops would spend time generating. Its certificate has expired, and
+// its public key is a hash, so that no private key is known for it.
+func placeholderKeyset(name string) (string, error) {
+	publicKey := sha256.Sum256([]byte(name))
+	certificate, err := newCertificate(name, ed25519.PublicKey(publicKey[:]))
+	if err != nil {
+		return "", err
+	}
+	return formatKeyset(name, "1", []keypair{{ID: "1", Public: certificate}})
+}
+
+// publicKeysets builds the keysets whose certificates [Request.Store] has, by path. Published ones take precedence over the nodeup
+// configuration, which lags during a rotation.
+func publicKeysets(store map[string]string) (map[string]string, error) {
+	keysets, err := keysetsInNodeupConfig(store)
+	if err != nil {
+		return nil, err
+	}
+	for path, text := range store {
+		name := topology.StoreSecret{Path: path}.Keyset()
+		if name == "" {
+			continue
+		}
+		var published keyset
+		if err = yaml.Unmarshal([]byte(text), &published); err == nil {
+			keysets[path], err = formatKeyset(name, published.Spec.PrimaryID, published.Spec.Keys)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read the certificates of %s: %w", name, err)
+		}
+	}
+	return keysets, nil
+}
+
+// keysetsInNodeupConfig reads that of any control-plane group: all have the same certificates.
+func keysetsInNodeupConfig(store map[string]string) (map[string]string, error) {
+	var config struct {
+		CAs, KeypairIDs map[string]string
+		APIServerConfig struct{ ServiceAccountPublicKeys string }
+	}
+	for path, text := range store {
+		if strings.HasPrefix(path, "igconfig/control-plane/") {
+			if err := yaml.Unmarshal([]byte(text), &config); err != nil {
+				return nil, fmt.Errorf("read %s: %w", path, err)
+			}
+		}
+	}
+	keysets := map[string]string{}
+	for name, primary := range config.KeypairIDs {
+		bundle := config.CAs[name]
+		if name == serviceAccount {
+			bundle = cmp.Or(config.APIServerConfig.ServiceAccountPublicKeys, bundle)
+		}
+		keys, err := parseBundle(bundle, primary)
+		if err == nil && len(keys) > 0 {
+			keysets[keysetPath(name)], err = formatKeyset(name, primary, keys)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read the certificates of %s: %w", name, err)
+		}
+	}
+	return keysets, nil
+}
+
+// parseBundle reads certificates or public keys. kops renders only their order and the primary's id, so the ids count up to that
+// one. Serial numbers would not do: an imported certificate can have another id.
+func parseBundle(bundle, primary string) (keys []keypair, err error) {
+	id, isNumber := new(big.Int).SetString(primary, 10)
+	if !isNumber {
+		return nil, nil
+	}
+	for block, rest := pem.Decode([]byte(bundle)); block != nil; block, rest = pem.Decode(rest) {
+		following := big.NewInt(int64(strings.Count(string(rest), "-----BEGIN")))
+		key := keypair{ID: new(big.Int).Sub(id, following).String(), Public: pem.EncodeToMemory(block)}
+		if publicKey, notOne := x509.ParsePKIXPublicKey(block.Bytes); notOne == nil {
+			if key.Public, err = newCertificate(serviceAccount, publicKey); err != nil {
+				return nil, err
+			}
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
+}

@@ -1,0 +1,143 @@
+package rendering
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/desired/kopsbin"
+)
+
+// maxProblems bounds the runs of kops that look for more mistakes after the first.
+const maxProblems = 20
+
+// explainFailure finds all that kops has against the manifests. kops checks the groups when the cluster is right, stops at the
+// first that is wrong, and does not say which one that is. So each is validated alone, which takes a fifth of a second.
+func (j *job) explainFailure(ctx context.Context, in updateInput, message string) ([]Problem, error) {
+	if alone, err := j.validateGroups(ctx, in); err != nil || alone == message {
+		return parseProblems("", message), err
+	}
+	groups := slices.Clone(j.documents.groups)
+	slices.SortStableFunc(groups, func(a, b object) int { return isWorker(a) - isWorker(b) })
+	var problems []Problem
+	var controlPlane []string // kops validates no other group without one
+	explained := false
+	for _, g := range groups[:min(len(groups), maxProblems)] {
+		own, err := j.validateGroups(ctx, in, append(slices.Clone(controlPlane), g.name())...)
+		switch {
+		case err != nil:
+			return nil, err
+		case own == "" && controlPlane == nil:
+			controlPlane = []string{g.name()}
+		case own != "" && (own == message || !strings.Contains(own, "must configure at least one")):
+			problems, explained = append(problems, parseProblems(g.name(), own)...), explained || own == message
+		}
+	}
+	if !explained {
+		problems = append(parseProblems("", message), problems...)
+	}
+	return problems, nil
+}
+
+func isWorker(group object) int {
+	if role := group.field("spec").text("role"); role == "Master" || role == "ControlPlane" {
+		return 0
+	}
+	return 1
+}
+
+// errValidated stops kops when it has validated the manifests.
+var errValidated = errors.New("kops has validated the manifests")
+
+// validateGroups returns kops's error for the cluster with only these groups, or "" if it is valid.
+func (j *job) validateGroups(ctx context.Context, in updateInput, groups ...string) (string, error) {
+	files := maps.Clone(in.Files)
+	maps.DeleteFunc(files, func(path, _ string) bool {
+		name, isGroup := strings.CutPrefix(path, groupsFolder)
+		return isGroup && !slices.Contains(groups, name)
+	})
+	p := j.newProxy(in.Facts, files)
+	p.validatesOnly = true
+	_, err := j.runUpdate(ctx, p)
+	if exit, is := errors.AsType[kopsbin.ExitError](err); is {
+		if strings.Contains(exit.Message, "could not find") && strings.HasSuffix(exit.Message, " secret") { // it comes after the validation
+			return "", nil
+		}
+		return exit.Message, nil
+	}
+	if errors.Is(err, errValidated) {
+		return "", nil
+	}
+	return "", err
+}
+
+// fieldError matches the beginning of one of Kubernetes's field errors: PATH: TYPE.
+var fieldError = regexp.MustCompile(`(?:^\[?|: \[?|, )((?:[\w.-]|\[[^]]*\])+): (Invalid value|Required value|Forbidden|Unsupported value|Duplicate value|Not found|Too long|Too many)(?:: )?`)
+
+// rewordings turn the errors of the proxy, which kops passes on, into what they mean.
+var rewordings = []struct {
+	pattern     *regexp.Regexp
+	replacement string
+}{
+	{regexp.MustCompile(`(instance type "[^"]*") not found in region "[^"]*"`), "$1 is not known"},
+	{regexp.MustCompile(`could not find Image for ("[^"]*")`), "image $1 was not found"},
+	{regexp.MustCompile(`operation error [^,]*, https response error [^,]*, RequestID: [^,]*, (api error )?\w+: `), ""},
+	{regexp.MustCompile(`^(error (creating (cluster|instanceGroup)|populating configuration)|error parsing file "manifests.yaml"): `), ""},
+	{regexp.MustCompile(natInstanceAlias), ""},
+}
+
+// missingSecrets are the problems for which kops prints a remedy of its own.
+var missingSecrets = map[string]Problem{
+	"could not find ciliumpassword secret": {
+		Path: "spec.networking.cilium.enableEncryption", Message: "IPsec has no keys; make them: quorate secret ciliumpassword --from FILE MANIFEST",
+	},
+	"could not find encryptionconfig secret": {
+		Path: "spec.encryptionConfig", Message: "there is no secret to encrypt with; make it: quorate secret encryptionconfig --from FILE MANIFEST",
+	},
+}
+
+// parseProblems splits kops's error message, which is prose around a field error or a list of them: [PATH: TYPE: …, PATH: TYPE: …].
+func parseProblems(group, message string) (problems []Problem) {
+	if p, is := missingSecrets[message]; is {
+		return []Problem{p}
+	}
+	for _, r := range rewordings {
+		message = r.pattern.ReplaceAllString(message, r.replacement)
+	}
+	found := fieldError.FindAllStringSubmatchIndex(message, -1)
+	if len(found) == 0 && message != "" {
+		return []Problem{{Group: group, Message: message}}
+	}
+	if len(found) > 1 {
+		message = strings.TrimSuffix(message, "]")
+	}
+	for i, at := range found {
+		end := len(message)
+		if i+1 < len(found) {
+			end = found[i+1][0]
+		}
+		p := Problem{Group: group, Path: message[at[2]:at[3]], Message: describeFieldError(message[at[4]:at[5]], message[min(at[1], end):end])}
+		if p.Path = strings.TrimPrefix(p.Path, group+"."); !slices.Contains(problems, p) {
+			problems = append(problems, p)
+		}
+	}
+	return problems
+}
+
+// describeFieldError says what is wrong with a field, in words that do not depend on how kops checks it.
+func describeFieldError(kind, detail string) string {
+	switch kind {
+	case "Required value":
+		return strings.TrimSuffix("it is missing: "+detail, ": ")
+	case "Unsupported value":
+		return strings.Replace(detail, ": supported values: ", " is not known here; use ", 1)
+	case "Duplicate value":
+		return detail + " is there twice; keep one"
+	case "Not found":
+		return detail + " is not there"
+	}
+	return detail
+}

@@ -1,0 +1,100 @@
+package rendering
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httputil"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// serveS3 is a state store in memory. The path is BUCKET or BUCKET/KEY.
+func (p *proxy) serveS3(w http.ResponseWriter, r *http.Request, path string) {
+	url, query := "s3://"+path, r.URL.Query()
+	switch {
+	case query.Has("location"), r.Method == http.MethodHead && !strings.Contains(path, "/"):
+		region := cmp.Or(p.DiscoveryRegion, p.Account.Region) // only the issuer's URL depends on a bucket's region
+		w.Header().Set("X-Amz-Bucket-Region", region)
+		writeXML(w, http.StatusOK, element("LocationConstraint", region))
+	case query.Has("list-type"):
+		writeXML(w, http.StatusOK, p.listObjects(url+"/", query.Get("prefix"), query.Get("delimiter")))
+	case query.Has("encryption"):
+		writeS3Error(w, "ServerSideEncryptionConfigurationNotFoundError")
+	case query.Has("policyStatus"): // so that kops marks the files that need an ACL in a private bucket
+		writeXML(w, http.StatusOK, element("PolicyStatus", element("IsPublic", false)))
+	case r.Method == http.MethodPut:
+		if err := p.putObject(url, r); err != nil {
+			p.fail(w, err)
+		}
+	case r.Method == http.MethodGet || r.Method == http.MethodHead:
+		if text, found, err := p.getObject(url); err != nil {
+			p.fail(w, err)
+		} else if !found {
+			writeS3Error(w, "NoSuchKey")
+		} else {
+			fmt.Fprint(w, text)
+		}
+	default:
+		p.fail(w, p.unknownCall("S3 "+r.Method))
+	}
+}
+
+func writeS3Error(w http.ResponseWriter, code string) {
+	writeXML(w, http.StatusNotFound, element("Error", element("Code", code)))
+}
+
+func (p *proxy) getObject(url string) (text string, found bool, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	text, found = p.objects[url]
+	path := p.job.documents.pathOf(url)
+	if name := (topology.StoreSecret{Path: path}).Keyset(); name != "" && p.inventsKeysets {
+		if !slices.Contains(p.output.Secrets, path) {
+			p.output.Secrets = append(p.output.Secrets, path)
+		}
+		if !found {
+			text, err = placeholderKeyset(name)
+			return text, true, err
+		}
+	}
+	return text, found, nil
+}
+
+func (p *proxy) putObject(url string, r *http.Request) error {
+	var body io.Reader = r.Body
+	if strings.Contains(r.Header.Get("Content-Encoding"), "aws-chunked") {
+		body = httputil.NewChunkedReader(body)
+	}
+	data, err := io.ReadAll(body)
+	if err != nil {
+		return fmt.Errorf("read what kops writes to %s: %w", url, err)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	size := len(data)
+	for path, text := range p.written {
+		size += len(path) + len(text)
+	}
+	if size > maxOutputBytes {
+		return fmt.Errorf("kops writes more than %d MiB to the state store", maxOutputBytes>>20)
+	}
+	p.objects[url], p.written[p.job.documents.pathOf(url)] = string(data), string(data)
+	return nil
+}
+
+func (p *proxy) listObjects(bucket, prefix, delimiter string) markup {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var contents markup
+	for _, url := range slices.Sorted(maps.Keys(p.objects)) {
+		if rest, is := strings.CutPrefix(url, bucket+prefix); is && (delimiter == "" || !strings.Contains(rest, delimiter)) {
+			contents += element("Contents", element("Key", prefix+rest))
+		}
+	}
+	return element("ListBucketResult", contents)
+}

@@ -1,0 +1,209 @@
+package rendering
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/topology"
+)
+
+// An updateInput is all that `kops update cluster` is shown. It leaves out what does not affect the output, because it is the cache key.
+type updateInput struct {
+	Facts facts
+	// Files are the state store, by path below the cluster's folder.
+	Files map[string]string
+}
+
+// An updateOutput is what one run of `kops update cluster --target=terraform` wrote and asked for.
+type updateOutput struct {
+	// Files are by their path below --out.
+	Files map[string]string `json:"files,omitempty"`
+	// Secrets are the paths of the keysets that kops read and of the secrets that it created.
+	Secrets []string `json:"secrets,omitempty"`
+	// Images are the names of the images that kops resolved, by AMI id.
+	Images map[string]string `json:"images,omitempty"`
+	// NeedsAddresses is set if kops asked for the addresses of the API load balancer.
+	NeedsAddresses bool      `json:"needsAddresses,omitempty"`
+	Downloads      downloads `json:"downloads,omitzero"`
+	Problems       []Problem `json:"problems,omitempty"`
+}
+
+func (j *job) newUpdateInput(c created, channelImages string) (updateInput, []Problem, error) {
+	r := j.request
+	in := updateInput{Files: maps.Clone(c.Files), Facts: facts{
+		Account: r.Account, Network: r.Network, LoadBalancer: r.LoadBalancer, HostedZone: r.HostedZone, DiscoveryRegion: r.DiscoveryRegion,
+		Images: j.usedImages(), InstanceTypes: r.InstanceTypes, Profiles: r.Profiles, Environment: j.environment(), Channel: channelImages, Sketch: r.Sketch,
+	}}
+	for _, text := range c.Files {
+		if strings.Contains(text, secretPlaceholder) {
+			return in, []Problem{{Message: fmt.Sprintf("%q is reserved; write another value", secretPlaceholder)}}, nil
+		}
+	}
+	in.Files[clusterFile] = natInstance.ReplaceAllString(in.Files[clusterFile], "${1}"+natInstanceAlias+"${2}")
+	for path, text := range r.Store { // as after `kops replace -f`, these stay if the manifests have none
+		if in.Files[path] == "" && (path == addonsFile || strings.HasPrefix(path, sshFolder)) {
+			in.Files[path] = text
+		}
+	}
+	for path, text := range in.Files {
+		if strings.HasPrefix(path, sshFolder) {
+			in.Files[path] = cmp.Or(r.Store[path], text)
+		}
+	}
+	if _, exists := r.Store[topology.CiliumPassword]; exists || r.Sketch {
+		in.Files[topology.CiliumPassword] = formatSecret(topology.IPsecStandIn)
+	}
+	if _, exists := r.Store[topology.EncryptionConfig]; exists || r.Sketch {
+		in.Files[topology.EncryptionConfig] = formatSecret(secretPlaceholder)
+	}
+	keysets, err := publicKeysets(r.Store)
+	maps.Copy(in.Files, keysets)
+	return in, nil, err
+}
+
+// usedImages hides the AMI ids from kops, which writes them only into launch templates and Karpenter's node classes. The topology has
+// an image's name instead, so a new AMI needs no new rendering.
+func (j *job) usedImages() map[string]Image {
+	images := map[string]Image{}
+	for _, g := range j.documents.groups {
+		spec := g.field("spec")
+		for name, image := range j.request.Images {
+			switch {
+			case spec.text("manager") == "Karpenter" && name == spec.text("image"):
+				images[name] = image
+			case images[name].ID == "" && (name == spec.text("image") || spec.text("image") == ""):
+				images[name] = placeholderImage(name, image.Architecture)
+			}
+		}
+	}
+	return images
+}
+
+func placeholderImage(name, architecture string) Image {
+	image := Image{ID: "ami-" + hashOf(name)[:17], Architecture: architecture, RootDevice: UsualDevice}
+	if strings.HasPrefix(name, "ami-") {
+		image.ID = name
+	}
+	return image
+}
+
+func (j *job) updateCluster(ctx context.Context, in updateInput) (updateOutput, error) {
+	isCurrent := func(o updateOutput) bool { return j.isCurrent(ctx, o.Downloads) }
+	output, err := loadOrRun(j, "update", in, isCurrent, func() (updateOutput, error) {
+		output, err := j.renderTerraform(ctx, in)
+		if _, is := errors.AsType[taskError](err); is { // two tasks that read one keyset at the same moment can fail once
+			output, err = j.renderTerraform(ctx, in)
+		}
+		if exit, is := errors.AsType[kopsbin.ExitError](err); is {
+			output.Problems, err = j.explainFailure(ctx, in, exit.Message)
+		}
+		return output, err
+	})
+	if task, is := errors.AsType[taskError](err); is {
+		return updateOutput{Problems: parseProblems("", task.Error())}, nil
+	}
+	return output, err
+}
+
+const outDir = "out"
+
+func (j *job) renderTerraform(ctx context.Context, in updateInput) (updateOutput, error) {
+	p := j.newProxy(in.Facts, in.Files)
+	p.inventsKeysets = true
+	files, err := j.runUpdate(ctx, p)
+	output := p.recorded()
+	if err != nil {
+		return updateOutput{Downloads: output.Downloads}, err
+	}
+	for path := range p.writtenFiles() {
+		if !strings.HasPrefix(path, "secrets/") {
+			return output, fmt.Errorf("kops %s wants to rewrite %s, which Quorate does not do; run kops update cluster --yes once", j.kops.Version, path)
+		}
+		output.Secrets = append(output.Secrets, path)
+	}
+	slices.Sort(output.Secrets)
+	output.Files, output.Secrets = files, slices.Compact(output.Secrets)
+	return output, nil
+}
+
+// runUpdate returns the files that kops wrote.
+func (j *job) runUpdate(ctx context.Context, p *proxy, flags ...string) (map[string]string, error) {
+	w, err := j.newWorkspace(p)
+	if err != nil {
+		return nil, err
+	}
+	defer w.Close()
+	args := []string{"update", "cluster", "--name=" + j.documents.cluster.name(), "--target=terraform", "--out=" + outDir, "--create-kube-config=false"}
+	if err := p.run(ctx, w, append(args, flags...)...); err != nil {
+		return nil, err
+	}
+	files, err := readOutput(w.FS())
+	if err != nil {
+		return nil, fmt.Errorf("read the output of kops %s: %w", j.kops.Version, err)
+	}
+	return files, nil
+}
+
+// maxOutputBytes is some hundred times the output for a cluster with ten groups.
+const maxOutputBytes = 64 << 20
+
+// readOutput reads only regular files: kops could have left a pipe, or a sparse file of any size.
+func readOutput(workspace fs.FS) (map[string]string, error) {
+	files, room := map[string]string{}, int64(maxOutputBytes)
+	if info, err := fs.Lstat(workspace, outDir); err != nil || !info.IsDir() {
+		return nil, errors.New("there is none")
+	}
+	return files, fs.WalkDir(workspace, outDir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		file, err := workspace.Open(path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		data, err := io.ReadAll(io.LimitReader(file, room))
+		if room -= int64(len(data)); room == 0 {
+			return fmt.Errorf("it is larger than %d MiB", maxOutputBytes>>20)
+		}
+		files[strings.TrimPrefix(path, outDir+"/")] = string(data)
+		return err
+	})
+}
+
+// A taskError is a failed task of kops's, which kops would retry for ten minutes.
+type taskError string
+
+func (e taskError) Error() string { return string(e) }
+
+var taskFailure = regexp.MustCompile(`error running task ("[^"]*") \([^)]*\): (.*)`)
+
+// A retryWatcher reads kops's log, and stops kops when it begins to wait for a task that failed: nothing changes meanwhile.
+type retryWatcher struct {
+	stop    context.CancelCauseFunc
+	partial string
+	failure taskError
+}
+
+func (w *retryWatcher) Write(data []byte) (int, error) {
+	w.partial += string(data)
+	end := strings.LastIndexByte(w.partial, '\n') + 1
+	for line := range strings.Lines(w.partial[:end]) {
+		if found := taskFailure.FindStringSubmatch(line); found != nil {
+			w.failure = taskError(found[2] + " (task " + found[1] + ")")
+		} else if strings.Contains(line, "No progress made, sleeping") && w.failure != "" {
+			w.stop(w.failure)
+		}
+	}
+	w.partial = w.partial[end:]
+	return len(data), nil
+}

@@ -1,0 +1,174 @@
+package terraform
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// ConfigFile is the name of the configuration among the files that kops writes.
+const ConfigFile = "kubernetes.tf"
+
+// Input is one run of kops.
+type Input struct {
+	// Files are what kops wrote, by their path below --out: [ConfigFile] and data/….
+	Files     map[string]string
+	Manifests Manifests
+	// Account is the id of the AWS account.
+	Account string
+	// Images are the names of images by their AMI id, for groups whose manifest names none.
+	Images map[string]string
+}
+
+// Output is all that kops would create.
+type Output struct {
+	// Topology has the AWS resources. Its launch templates have no user data.
+	Topology topology.Topology
+	// UserData is by the name of the launch template.
+	UserData map[string]string
+	Objects  []Object
+}
+
+// An Object is a file in S3.
+type Object struct {
+	// URL is s3://BUCKET/KEY.
+	URL     string
+	Content string
+	Public  bool
+}
+
+// converters are by Terraform resource type. Types that are part of another resource, such as aws_route, are read with it.
+var converters = map[string]func(*block) topology.Resource{
+	"aws_autoscaling_group":               convertAutoScalingGroup,
+	"aws_autoscaling_lifecycle_hook":      convertLifecycleHook,
+	"aws_cloudwatch_event_rule":           convertEventRule,
+	"aws_ebs_volume":                      convertVolume,
+	"aws_egress_only_internet_gateway":    convertEgressOnlyGateway,
+	"aws_eip":                             convertElasticIP,
+	"aws_elb":                             convertClassicELB,
+	"aws_iam_instance_profile":            convertInstanceProfile,
+	"aws_iam_openid_connect_provider":     convertOIDCProvider,
+	"aws_iam_role":                        convertIAMRole,
+	"aws_internet_gateway":                convertInternetGateway,
+	"aws_key_pair":                        convertKeyPair,
+	"aws_launch_template":                 convertLaunchTemplate,
+	"aws_lb":                              convertLoadBalancer,
+	"aws_lb_listener":                     convertListener,
+	"aws_lb_target_group":                 convertTargetGroup,
+	"aws_nat_gateway":                     convertNATGateway,
+	"aws_route_table":                     convertRouteTable,
+	"aws_security_group":                  convertSecurityGroup,
+	"aws_security_group_rule":             convertSecurityGroupRule,
+	"aws_sqs_queue":                       convertQueue,
+	"aws_subnet":                          convertSubnet,
+	"aws_vpc":                             convertVPC,
+	"aws_vpc_dhcp_options":                convertDHCPOptions,
+	"aws_vpc_ipv4_cidr_block_association": convertVPCCIDR,
+}
+
+// A config is a parsed configuration and what has been converted of it.
+type config struct {
+	Input
+	resources []*block
+	byAddress map[string]*block
+	converted map[topology.Ref]topology.Resource
+	userData  map[string]string
+	problems  []string
+}
+
+// Convert reads what kops wrote. The error names every resource type and attribute that this package does not know.
+func Convert(in Input) (Output, error) {
+	c := &config{Input: in, byAddress: map[string]*block{}, converted: map[topology.Ref]topology.Resource{}, userData: map[string]string{}}
+	if err := c.parse(); err != nil {
+		return Output{}, err
+	}
+	out := Output{UserData: c.userData}
+	c.addSharedVPC()
+	c.addSharedSubnets()
+	for _, b := range c.resources {
+		switch b.kind {
+		case "aws_s3_object":
+			out.Objects = append(out.Objects, convertObject(b))
+		case "aws_route53_record", "aws_route53_zone_association":
+			checkDNS(b)
+		default:
+			if convert := converters[b.kind]; convert != nil {
+				c.add(convert(b))
+			}
+		}
+	}
+	for _, b := range c.resources {
+		b.reportUnread()
+	}
+	if slices.Sort(c.problems); len(c.problems) > 0 {
+		return Output{}, fmt.Errorf("this version of Quorate cannot apply %s; update Quorate, or use an older kops", strings.Join(slices.Compact(c.problems), ", "))
+	}
+	var resources []topology.Resource
+	for _, r := range c.converted {
+		resources = append(resources, r)
+	}
+	var err error
+	out.Topology, err = topology.New(resources...)
+	return out, err
+}
+
+// add keeps the first resource of a name: a shared resource is added wherever something refers to it.
+func (c *config) add(r topology.Resource) topology.Ref {
+	if _, exists := c.converted[r.Ref()]; !exists {
+		c.converted[r.Ref()] = r
+	}
+	return r.Ref()
+}
+
+// escapeTemplates makes every string literal: kops does not escape ${ in a tag, and uses it itself only for path.module.
+var escapeTemplates = strings.NewReplacer("${", "$${", "%{", "%%{")
+
+func (c *config) parse() error {
+	text, found := c.Files[ConfigFile]
+	if !found {
+		return errors.New("kops wrote no " + ConfigFile)
+	}
+	if value, found := c.Manifests.findUnescaped(text); found {
+		return fmt.Errorf("the value %.60q cannot be passed to AWS; remove its quotation marks", value)
+	}
+	file, diagnostics := hclsyntax.ParseConfig([]byte(escapeTemplates.Replace(text)), ConfigFile, hcl.InitialPos)
+	if diagnostics.HasErrors() {
+		return fmt.Errorf("parse kops's Terraform output: %w; check tags and ARNs for line breaks and backslashes", diagnostics)
+	}
+	for _, b := range file.Body.(*hclsyntax.Body).Blocks {
+		switch {
+		case b.Type == "resource" && len(b.Labels) == 2:
+			resource := &block{config: c, kind: b.Labels[0], label: b.Labels[1], path: b.Labels[0], body: b.Body}
+			c.resources, c.byAddress[resource.address()] = append(c.resources, resource), resource
+		case !slices.Contains([]string{"data", "locals", "output", "provider", "terraform"}, b.Type): // these create nothing
+			c.problems = append(c.problems, "the Terraform block "+b.Type)
+		}
+	}
+	return nil
+}
+
+// referrers are the resources of a type whose attribute refers to target.
+func (c *config) referrers(kind, attribute string, target *block) (found []*block) {
+	for _, b := range c.resources {
+		if b.kind == kind && b.target(b.expression(attribute)) == target {
+			found = append(found, b)
+		}
+	}
+	return found
+}
+
+// labelOf is the label that kops gives the resource of a task.
+func labelOf(task string) string {
+	if task != "" && task[0] >= '0' && task[0] <= '9' {
+		task = "prefix_" + task
+	}
+	return strings.NewReplacer(".", "-", "/", "--", ":", "_").Replace(task)
+}
+
+func sorted(list []string) []string { return slices.Sorted(slices.Values(list)) }

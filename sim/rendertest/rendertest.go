@@ -1,0 +1,46 @@
+// Package rendertest answers one question: how does a test run the kops that make has built?
+//
+// [Config] configures a renderer. All tests share one cache, also from one run to the next.
+package rendertest
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/sim/kopsnode"
+	"github.com/quorate/quorate/sim/testprocess"
+)
+
+const program = "kops/kops"
+
+// Require returns the path of the default kops. A test without it is skipped, and fails under CI.
+func Require(t testing.TB) string {
+	t.Helper()
+	return testprocess.Built(t, program, "build")
+}
+
+// CacheDir is $QUORATE_TEST_CACHE, or else a directory that outlives the test.
+func CacheDir() string {
+	return cmp.Or(os.Getenv("QUORATE_TEST_CACHE"), filepath.Join(os.TempDir(), "quorate-test-cache"))
+}
+
+// Config finds the kops binaries in bin/kops, and needs no internet: checksums and the channel are the simulated region's.
+func Config() rendering.Config {
+	return rendering.Config{
+		Kops:  kopsbin.NewFinder(kopsbin.Config{Dirs: []string{filepath.Dir(testprocess.Find(program))}, Cache: CacheDir()}),
+		Cache: CacheDir(), Checksum: kopsnode.Checksum,
+		Channel: func(context.Context, string) (string, error) { return kopsnode.StableChannel, nil },
+	}
+}
+
+// New is a renderer with [Config].
+func New(t testing.TB) *rendering.Renderer {
+	t.Helper()
+	Require(t)
+	return rendering.New(Config())
+}
