@@ -107,7 +107,7 @@ func (w *Workspace) run(ctx context.Context, limits sandbox.Limits, args ...stri
 			return sandbox.Output{}, err
 		}
 		command.Env = append(command.Env, "SSL_CERT_FILE="+filepath.Join(w.Name(), caFile), "SSL_CERT_DIR="+filepath.Join(w.Name(), "none"))
-		command.Proxy = ca.proxy(w.Network)
+		command.Proxy, command.Resolver = ca.proxy(w.Network), answerDNS
 	}
 	out, err := sandbox.Run(ctx, command)
 	if err != nil {

@@ -126,7 +126,7 @@ func (c *cache) prune() {
 }
 
 // loadOrRun returns the cached output of kops for a key, or runs kops and caches the output.
-func loadOrRun[T any](j *job, command string, key any, isCurrent func(T) bool, run func() (T, error)) (T, error) {
+func loadOrRun[T interface{ problems() []Problem }](j *job, command string, key any, isCurrent func(T) bool, run func() (T, error)) (T, error) {
 	cluster, name := j.documents.configBase, command+"-"+hashOf(j.kops.Digest, key)
 	j.entries = append(j.entries, name)
 	load := func() (output T, found bool) {
@@ -141,7 +141,8 @@ func loadOrRun[T any](j *job, command string, key any, isCurrent func(T) bool, r
 		return output, nil
 	}
 	output, err := run()
-	if err == nil {
+	// An error that names no field may be one of this host, such as a lack of memory.
+	if err == nil && !slices.ContainsFunc(output.problems(), func(p Problem) bool { return p.Path == "" }) {
 		j.cache.save(cluster, name, output)
 		j.cache.prune()
 	}

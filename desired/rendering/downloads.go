@@ -98,7 +98,8 @@ func (j *job) lookUpPins(ctx context.Context, images []string) map[string]Pin {
 }
 
 // fetchChecksum caches for ever.
-func (r *Renderer) fetchChecksum(ctx context.Context, url string) (string, error) {
+func (j *job) fetchChecksum(ctx context.Context, url string) (string, error) {
+	r, url := j.Renderer, strings.Replace(url, mirrorPlaceholder, j.loopbackMirror(), 1)
 	r.mu.Lock()
 	text, known := r.checksums[url]
 	r.mu.Unlock()

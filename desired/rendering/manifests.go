@@ -145,6 +145,8 @@ type created struct {
 	Problems []Problem         `json:"problems,omitempty"`
 }
 
+func (c created) problems() []Problem { return c.Problems }
+
 func (j *job) createManifests(ctx context.Context, d documents) (created, error) {
 	account := j.request.Account
 	facts := facts{Account: Account{Region: account.Region, Zones: account.Zones}, Network: j.request.Network, Environment: j.environment()}

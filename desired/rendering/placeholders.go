@@ -23,6 +23,8 @@ const (
 	secretPlaceholder = placeholder + "-secret"
 	// s3EndpointHost stands for an S3 that is not AWS's.
 	s3EndpointHost = "s3." + secretPlaceholder + ".invalid"
+	// mirrorPlaceholder stands for [job.loopbackMirror].
+	mirrorPlaceholder = "https://mirror." + placeholder + ".invalid"
 )
 
 // placeholders stand for the variables that kops copies into what instances boot from, and that it must not see.
@@ -30,9 +32,16 @@ var placeholders = map[string]string{
 	"S3_ENDPOINT": "https://" + s3EndpointHost, "S3_ACCESS_KEY_ID": secretPlaceholder + "-id", "S3_SECRET_ACCESS_KEY": secretPlaceholder + "-key",
 }
 
+var loopbackOrigin = regexp.MustCompile(`^https?://(localhost|127(\.\d+){3}|\[::1\])(:\d+)?`)
+
+// loopbackMirror is the scheme and host of a KOPS_BASE_URL on this host, for which kops would bypass its proxy.
+func (j *job) loopbackMirror() string {
+	return loopbackOrigin.FindString(j.request.Environment["KOPS_BASE_URL"])
+}
+
 // substitutions are pairs of a placeholder and its value.
 func (j *job) substitutions() []string {
-	pairs := []string{natInstanceAlias, ""}
+	pairs := []string{natInstanceAlias, "", mirrorPlaceholder, j.loopbackMirror()}
 	for name, placeholder := range placeholders {
 		if value := j.request.Environment[name]; value != "" {
 			pairs = append(pairs, placeholder, value)

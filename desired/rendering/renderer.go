@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/mod/semver"
 
@@ -44,10 +45,13 @@ type rendered struct {
 	result    Result
 	downloads downloads
 	entries   []string
+	expires   time.Time // of a refusal, which may have a cause other than the manifests
 }
 
 // maxRecent bounds the results in memory, of some hundred kilobytes each. A cluster in a rollout is rendered every few seconds.
 const maxRecent = 64
+
+const refusalLifetime = 10 * time.Minute
 
 // New does no I/O.
 func New(config Config) *Renderer {
@@ -105,7 +109,7 @@ func (j *job) renderCached(ctx context.Context) (Result, error) {
 	j.mu.Lock()
 	known, found := j.recent[key]
 	j.mu.Unlock()
-	if !found || !j.isCurrent(ctx, known.downloads) {
+	if !found || !known.expires.IsZero() && time.Now().After(known.expires) || !j.isCurrent(ctx, known.downloads) {
 		if known, err = j.render(ctx, images); err != nil {
 			return Result{}, err
 		}
@@ -122,7 +126,7 @@ func (j *job) renderCached(ctx context.Context) (Result, error) {
 
 func (j *job) render(ctx context.Context, channelImages string) (rendered, error) {
 	refuse := func(problems []Problem) rendered {
-		return rendered{result: Result{KopsVersion: j.kops.Version, Problems: problems}}
+		return rendered{result: Result{KopsVersion: j.kops.Version, Problems: problems}, expires: time.Now().Add(refusalLifetime)}
 	}
 	created, err := j.createManifests(ctx, j.documents)
 	if err != nil || len(created.Problems) > 0 {
@@ -137,7 +141,7 @@ func (j *job) render(ctx context.Context, channelImages string) (rendered, error
 		return refuse(output.Problems), err
 	}
 	result, err := j.collectResult(ctx, created, output)
-	return rendered{result, output.Downloads, j.entries}, err
+	return rendered{result: result, downloads: output.Downloads, entries: j.entries}, err
 }
 
 // lastFacts is the cache entry with the facts of a cluster's latest full rendering.
@@ -211,6 +215,8 @@ func (j *job) environment() map[string]string {
 		case j.request.Sketch:
 		case value != "" && placeholders[name] != "":
 			env[name] = placeholders[name]
+		case j.loopbackMirror() != "":
+			env[name] = strings.Replace(value, j.loopbackMirror(), mirrorPlaceholder, 1)
 		default:
 			env[name] = value
 		}

@@ -37,6 +37,8 @@ type updateOutput struct {
 	Problems       []Problem `json:"problems,omitempty"`
 }
 
+func (o updateOutput) problems() []Problem { return o.Problems }
+
 func (j *job) newUpdateInput(c created, channelImages string) (updateInput, []Problem, error) {
 	r := j.request
 	in := updateInput{Files: maps.Clone(c.Files), Facts: facts{

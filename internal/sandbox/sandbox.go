@@ -30,6 +30,8 @@ type Command struct {
 	Dir string
 	// Proxy serves the program's connections until the listener is closed. Nil means no network.
 	Proxy func(net.Listener)
+	// Resolver answers a DNS query, both in wire format. Nil means that lookups fail.
+	Resolver func(query []byte) []byte
 	// Log, if set, gets a copy of standard error as it is written.
 	Log io.Writer
 	// Limits that are zero are taken from [DefaultLimits].

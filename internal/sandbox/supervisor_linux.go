@@ -214,14 +214,18 @@ func (s *supervisor) setRlimits() error {
 	return nil
 }
 
-// openSocket gives the program one end of a socket pair in place of a TCP socket, and the proxy the other.
+// openSocket gives the program one end of a socket pair in place of a TCP or UDP socket, and the proxy or the resolver the other.
 // So the program never holds a socket that could reach a network.
 func (s *supervisor) openSocket(n *notification) response {
 	kind := int(uint32(n.args[1]))
-	if s.Proxy == nil || kind&^(unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC) != unix.SOCK_STREAM {
+	flags, serve := kind&(unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC), s.proxy.add
+	switch kind &^= flags; {
+	case kind == unix.SOCK_DGRAM && s.Resolver != nil:
+		kind, serve = unix.SOCK_SEQPACKET, s.answerQuery // which keeps messages apart too, and reports that the program has gone
+	case kind != unix.SOCK_STREAM || s.Proxy == nil:
 		return refuse(unix.EACCES)
 	}
-	pair, err := unix.Socketpair(unix.AF_UNIX, kind|unix.SOCK_CLOEXEC, 0)
+	pair, err := unix.Socketpair(unix.AF_UNIX, kind|flags|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return refuse(unix.EMFILE)
 	}
@@ -229,7 +233,7 @@ func (s *supervisor) openSocket(n *notification) response {
 	file := os.NewFile(uintptr(pair[1]), "proxy")
 	defer file.Close()
 	conn, err := net.FileConn(file)
-	if err != nil || !s.proxy.add(conn) {
+	if err != nil || !serve(conn) {
 		return refuse(unix.EMFILE)
 	}
 	fd, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_ADDFD, unsafe.Pointer(&addFD{id: n.id, source: uint32(pair[0]), openFlags: unix.O_CLOEXEC}))
@@ -237,6 +241,18 @@ func (s *supervisor) openSocket(n *notification) response {
 		return refuse(errno)
 	}
 	return response{value: fd}
+}
+
+// answerQuery answers one DNS query. Go opens a socket for each.
+func (s *supervisor) answerQuery(conn net.Conn) bool {
+	go func() {
+		defer conn.Close()
+		query := make([]byte, blockSize)
+		if n, err := conn.Read(query); err == nil {
+			_, _ = conn.Write(s.Resolver(query[:n])) // the program has gone
+		}
+	}()
+	return true
 }
 
 // proxySockaddr is the proxy's address as a struct sockaddr_in.
@@ -248,10 +264,13 @@ func proxySockaddr() []byte {
 	return address
 }
 
-// connect never reaches the kernel: every socket leads to the proxy already. The address only decides whether the program is told so.
+// connect never reaches the kernel: every socket leads to the proxy or the resolver already. The address only decides whether the program is told so.
 func (s *supervisor) connect(n *notification) response {
 	address := make([]byte, 8) // family, port and IP
-	if _, err := s.openMemory(n).ReadAt(address, int64(n.args[1])); err == nil && !bytes.HasPrefix(proxySockaddr(), address) {
+	const dnsPort = 53         // on the proxy's IP, where a program without /etc/resolv.conf looks
+	resolver := proxySockaddr()
+	binary.BigEndian.PutUint16(resolver[2:], dnsPort)
+	if _, err := s.openMemory(n).ReadAt(address, int64(n.args[1])); err == nil && !bytes.HasPrefix(proxySockaddr(), address) && !bytes.HasPrefix(resolver, address) {
 		return refuse(unix.EACCES)
 	}
 	return response{}
