@@ -13,9 +13,6 @@ HELM := bin/helm/helm
 PROMETHEUS := bin/prometheus/firing
 AXE := bin/axe/axe.min.js
 KOPS := bin/kops/kops
-RENDERER := bin/quorate-kops
-OLDER := $(RENDERER)-1.35.1
-OLDER_FLAGS := -modfile=kops-1.35.1.mod -tags kops_1_35
 IMAGE := dist/image
 MACHINES := bin/machines
 
@@ -61,33 +58,27 @@ help: ## List the targets
 ##@ Build
 
 .PHONY: build
-build: bin/quorate ## Build bin/quorate, bin/quorate-kops (the kops that it runs) and bin/quorate-sim (simulator and demo)
+build: bin/quorate ## Build bin/quorate, bin/kops/kops (the default kops) and bin/quorate-sim (simulator and demo)
 
 .PHONY: bin/quorate
-bin/quorate: $(RENDERER) # go knows what changed
+bin/quorate: $(KOPS) # go knows what changed
 	go build -ldflags '$(QUORATE_LDFLAGS)' -o bin/ ./cmd/quorate $(if $(filter Linux,$(shell uname)),./sim/cmd/quorate-sim)
 
-$(RENDERER): $(wildcard desired/kops/* desired/rendering/*.go)
-	@echo "building kops (once: 3 to 8 minutes on 2 cores), then quorate (1 to 3)"
+# kops is built unmodified. Its module has the versions of the product's libraries, so that what both use is compiled once.
+$(KOPS): tools/kops/go.mod tools/kops/go.sum
+	@echo "building kops (once: 4 to 10 minutes on 2 cores), then quorate (1 to 3)"
 	@# The first time, the largest packages are compiled while the other modules come.
-	($(ALONE) list -C desired/kops -deps . && go list -deps ./cmd/quorate) >/dev/null & \
-	$(ALONE) build -C desired/kops net/http && $(ALONE) build -C desired/kops github.com/aws/aws-sdk-go-v2/service/ec2 k8s.io/client-go/kubernetes/scheme; wait $$!
-	@# Its answers are kept by its digest, which a commit must not change.
-	$(ALONE) build -C desired/kops -buildvcs=false -ldflags '-s -w' -o $(CURDIR)/$@ .
-	touch $@
+	($(ALONE) list -C $(<D) -deps tool && go list -deps ./cmd/quorate) >/dev/null & \
+	$(ALONE) build -C $(<D) net/http && $(ALONE) build -C $(<D) github.com/aws/aws-sdk-go-v2/service/ec2 k8s.io/client-go/kubernetes/scheme; wait $$!
+	$(call tool,$(<D)) k8s.io/kops/cmd/kops
+
+# Any other version, such as bin/kops-1.35.1. quorate finds it there.
+bin/kops-%:
+	hack/build-kops.sh $* $@
 
 .PHONY: demo
 demo: build ## Run the demo: a simulated AWS region, real etcd members and a Git repository
 	bin/quorate demo
-
-# Another version of kops has a go.mod beside the first, and a build tag for what is otherwise in it. The service asks
-# the one that a cluster was last written by.
-.PHONY: kops-older
-kops-older: $(OLDER) ## Build bin/quorate-kops-1.35.1, for clusters that stay with that version of kops
-
-$(OLDER): $(wildcard desired/kops/* desired/rendering/*.go)
-	$(ALONE) build -C desired/kops $(OLDER_FLAGS) -o $(CURDIR)/$@ .
-	touch $@
 
 .PHONY: clean
 clean: ## Remove what was built
@@ -112,7 +103,7 @@ WHOLE_CLUSTER = $(if $(CAN_BOOT),$(MAKE) --no-print-directory --old-file=machine
 
 .PHONY: test
 test: deps ## Everything that CI runs. Installs and builds what it needs first
-	$(MAKE) --no-print-directory lint archtest build $(KOPS) $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE) $(if $(CAN_BOOT),machines)
+	$(MAKE) --no-print-directory lint archtest build $(KUBERNETES) $(GITEA) $(HELM) $(PROMETHEUS) $(AXE) $(if $(CAN_BOOT),machines)
 	@# The whole cluster and the three after the & run etcd in real time and mostly wait. Tests that only compute use that time.
 	$(WHOLE_CLUSTER) & cluster=$$!; \
 	nice $(MAKE) --no-print-directory --jobs 2 --output-sync=line test-scenarios contract test-crash & $(MAKE) --no-print-directory test-demo test-chaos random-user; wait $$!; \
@@ -133,7 +124,7 @@ deps: ## Install the programs that tests need and this host lacks (apt-get, pip)
 lint: export GOGC := 100
 lint: $(TOOLS)/golangci-lint ## Run the linters in .golangci.yml
 	$(TOOLS)/golangci-lint run ./... ./sim/...
-	for module in internal/image sim/alerttest/firing desired/kops; do (cd $$module && GOWORK=off $(CURDIR)/$(TOOLS)/golangci-lint run ./...); done
+	for module in internal/image sim/alerttest/firing; do (cd $$module && GOWORK=off $(CURDIR)/$(TOOLS)/golangci-lint run ./...); done
 
 .PHONY: archtest
 archtest: ## Check imports between packages, and that generated documentation is current
@@ -165,43 +156,43 @@ RACE_SCENARIOS := ^Test(AfterItsEnd|ChangesAre|NoLostAnswer)
 CHAOS_PACKAGES := ./sim/chaos ./sim/resizing
 
 .PHONY: test-unit
-test-unit: $(RENDERER) ## Run the unit tests
+test-unit: $(KOPS) ## Run the unit tests
 	go test -timeout 20m -skip '$(OWN_TARGET)' $$(go list ./... ./sim/... | grep -vxF "$$(go list $(CHAOS_PACKAGES) $(RACE_PACKAGES) $(SCENARIOS))")
 	go test -timeout 20m -skip '$(OWN_TARGET)' -run '$(NO_RACE)' $(filter $(RACE_PACKAGES),$(call with,'$(subst ^,^func ,$(NO_RACE))'))
 
 .PHONY: test-scenarios
-test-scenarios: $(RENDERER) ## Run the reconciler against the simulated region, in simulated time
+test-scenarios: $(KOPS) ## Run the reconciler against the simulated region, in simulated time
 	go test -timeout 20m -skip '$(OWN_TARGET)' $(SCENARIOS)
 
 .PHONY: test-race
-test-race: $(RENDERER) ## Run the tests of concurrent code under the race detector
+test-race: $(KOPS) ## Run the tests of concurrent code under the race detector
 	CGO_ENABLED=1 go test -race -timeout 20m -run '$(RACE_SCENARIOS)' $(SCENARIOS)
 	CGO_ENABLED=1 go test -race -timeout 20m -skip '$(OWN_TARGET)|$(NO_RACE)' $(RACE_PACKAGES)
 
 .PHONY: stale-reads
-stale-reads: $(RENDERER) ## Create 20 clusters while AWS's reads lag by up to five minutes; make test creates two
+stale-reads: $(KOPS) ## Create 20 clusters while AWS's reads lag by up to five minutes; make test creates two
 	go test -count=1 -timeout 20m -run '^TestStaleReadsCreateNothingTwice$$' $(SCENARIOS) -stale-seeds 20
 
 DEATHS ?= 3
 
 .PHONY: test-crash
-test-crash: $(RENDERER) $(PROMETHEUS) ## Kill the service at DEATHS (3) AWS calls of each scenario, and run scenarios that last a simulated day
+test-crash: $(KOPS) $(PROMETHEUS) ## Kill the service at DEATHS (3) AWS calls of each scenario, and run scenarios that last a simulated day
 	CI=true go test -count=1 -timeout 15m -run '^Test(Killed|ADay)' $(call with,'^func Test(Killed|ADay)') -deaths $(DEATHS)
 
 # Scripts wait more than they compute, so more of them run at once than there are processors.
 E2E := CI=true go test -count=1 -timeout 30m -parallel $$((3 * $$(nproc)))
 
 .PHONY: test-e2e
-test-e2e: build $(KOPS) $(GITEA) $(PROMETHEUS) ## Run the end-to-end scripts on bin/quorate; SCRIPT=name runs one script
+test-e2e: build $(GITEA) $(PROMETHEUS) ## Run the end-to-end scripts on bin/quorate; SCRIPT=name runs one script
 ifdef SCRIPT
 	$(E2E) -run '^Test(Script|KopsScript|GiteaScript)$$/$(SCRIPT)' ./cmd/quorate
 else
-	$(E2E) -run '^Test(Kops|Script|GiteaScript)' -skip '^TestKops(Older|Slow|Stops)' ./cmd/quorate
+	$(E2E) -run '^Test(Kops|Script|GiteaScript)' -skip '^TestKops(Slow|Stops)' ./cmd/quorate
 endif
 
 .PHONY: test-kops
-test-kops: $(RENDERER) $(KOPS) ## Compare what Quorate and kops make of the same manifests
-	CI=true go test -count=1 -timeout 30m -run '^TestKops' -skip '^TestKopsOlder' $(filter-out ./cmd/quorate,$(call with,'^func TestKops'))
+test-kops: $(KOPS) ## Compare what Quorate and kops make of the same manifests
+	CI=true go test -count=1 -timeout 30m -run '^TestKops' $(filter-out ./cmd/quorate,$(call with,'^func TestKops'))
 
 .PHONY: test-demo
 test-demo: build ## Run the demo to its end
@@ -212,11 +203,11 @@ test-chaos: $(KUBERNETES) ## Run a few seeds of the chaos suite
 	CI=true go test -count=1 -timeout 15m $(CHAOS_PACKAGES)
 
 .PHONY: random-user
-random-user: build $(KOPS) ## Let a randomized operator use bin/quorate: SEEDS (3) seeds from FIRST (1), on WORLDS (1) clusters at once
+random-user: build ## Let a randomized operator use bin/quorate: SEEDS (3) seeds from FIRST (1), on WORLDS (1) clusters at once
 	CI=true go test -C sim/randomuser -count=1 -timeout 12h -v -run '^TestRandomUser$$' -seeds $(or $(SEEDS),3) -first $(or $(FIRST),1) -worlds $(or $(WORLDS),1)
 
 .PHONY: contract
-contract: $(RENDERER) ## Run the same scenarios against the simulator and against moto, an independent emulator of AWS
+contract: $(KOPS) ## Run the same scenarios against the simulator and against moto, an independent emulator of AWS
 	CI=true go test -count=1 -timeout 10m -v -run '^TestContract' $(call with,'^func TestContract')
 
 .PHONY: image-test
@@ -245,14 +236,9 @@ $(GITEA): sim/giteatest/server/go.mod sim/giteatest/server/go.sum
 gitea: $(GITEA) ## Build Gitea, and run the tests that use it
 	CI=true go test -count=1 -run '^TestGitea' $(call with,'^func TestGitea')
 
-# The tests called TestKops… run the real thing. It is built as our own program is, from the module of the program
-# that renders with it, so that what they share is compiled once.
-$(KOPS): desired/kops/go.mod desired/kops/go.sum
-	$(call tool,$(<D)) k8s.io/kops/cmd/kops
-
 .PHONY: kops
-kops: build $(KOPS) ## Build kops, and run the tests that use it
-	$(E2E) -run '^TestKops' -skip '^TestKops(Older|Slow)' $(call with,'^func TestKops')
+kops: build ## Run the tests that also run kops by hand
+	$(E2E) -run '^TestKops' -skip '^TestKopsSlow' $(call with,'^func TestKops')
 
 # The tests called TestHelm… run the real one on the chart.
 $(HELM): sim/helmtest/cli/go.mod sim/helmtest/cli/go.sum
@@ -267,7 +253,7 @@ $(PROMETHEUS): sim/alerttest/firing/main.go sim/alerttest/firing/go.mod sim/aler
 	$(ALONE) build -C sim/alerttest/firing -ldflags '-s -w' -o $(CURDIR)/$@ .
 
 .PHONY: alerts
-alerts: $(PROMETHEUS) $(RENDERER) ## Build Prometheus's rule engine, and test the chart's alerts
+alerts: $(PROMETHEUS) $(KOPS) ## Build Prometheus's rule engine, and test the chart's alerts
 	CI=true go test -count=1 -timeout 15m -run '^TestADay.*Alerts' ./sync/reconcile
 
 # axe-core checks the accessibility of the web pages.
@@ -284,7 +270,7 @@ $(TOOLS)/golangci-lint: tools/go.mod tools/go.sum
 ##@ Longer tests (not part of make test)
 
 .PHONY: chaos
-chaos: $(RENDERER) chaos-member ## Run the chaos suite: SEEDS (200) seeds from FIRST (1); SEED=n replays one and prints what happened
+chaos: $(KOPS) chaos-member ## Run the chaos suite: SEEDS (200) seeds from FIRST (1); SEED=n replays one and prints what happened
 	go test -C sim/chaos -count=1 -timeout 12h -run '^Test(Chaos|Scenes)$$' -seeds $(or $(SEEDS),200) $(if $(FIRST),-first $(FIRST)) $(if $(SEED),-seed $(SEED) -v)
 
 # What runs as a member of etcd; without it the tests run themselves, which start three times as slowly.
@@ -293,47 +279,50 @@ chaos-member:
 	go build -o bin/$@ ./sim/chaos/member
 
 .PHONY: chaos-mutants
-chaos-mutants: $(RENDERER) $(GITEA) $(PROMETHEUS) chaos-member ## Disable each safety rule and feature in turn, and check that a test fails
+chaos-mutants: $(KOPS) $(GITEA) $(PROMETHEUS) chaos-member ## Disable each safety rule and feature in turn, and check that a test fails
 	go run ./sim/chaos/mutate
 
 .PHONY: e2e-mutants
-e2e-mutants: $(RENDERER) $(GITEA) $(PROMETHEUS) ## The same for the features only: each must make an end-to-end script fail
+e2e-mutants: $(KOPS) $(GITEA) $(PROMETHEUS) ## The same for the features only: each must make an end-to-end script fail
 	go run ./sim/chaos/mutate -only '^feature: ' -parallel 3
 
 # The only test with a bound in real time, and so no part of make test: run it on a computer that has time.
 .PHONY: takeover
-takeover: $(RENDERER) ## Kill leaders, and fail if a standby needs over 30 s to take over
+takeover: $(KOPS) ## Kill leaders, and fail if a standby needs over 30 s to take over
 	CI=true go test -C cmd/quorate -count=1 -timeout 20m -run '^TestScript$$/^(a-leader-is-killed-ten-times|one-service-leads-and-others-stand-by)$$' -lease 0 -longest-gap 30s
 
 .PHONY: race-all
-race-all: $(RENDERER) ## Run the tests of all concurrent packages under the race detector
+race-all: $(KOPS) ## Run the tests of all concurrent packages under the race detector
 	CGO_ENABLED=1 go test -race -timeout 1h -skip '$(OWN_TARGET)' $(CONCURRENT_PACKAGES)
 
 .PHONY: crash-all
-crash-all: $(RENDERER) ## Kill the service at every mutating AWS call of each scenario, and simulate three days instead of one
+crash-all: $(KOPS) ## Kill the service at every mutating AWS call of each scenario, and simulate three days instead of one
 	go test -count=1 -timeout 2h -run '^Test(Killed|ADayOfAutoscalers)' $(SCENARIOS) -days 3
 
 .PHONY: no-false-halts
-no-false-halts: $(RENDERER) ## Run ROLLOUTS (100) simulated rollouts with an autoscaler, spot interruptions and unrelated failing pods
+no-false-halts: $(KOPS) ## Run ROLLOUTS (100) simulated rollouts with an autoscaler, spot interruptions and unrelated failing pods
 	go test -count=1 -timeout 1h -v -run '^TestChurn' ./sync/reconcile -rollouts $(or $(ROLLOUTS),100)
 
 MANIFESTS ?= 60
 
 .PHONY: kops-many
-kops-many: $(KOPS) $(RENDERER) ## Compare kops and Quorate on MANIFESTS (60) generated manifests, from SEED on
+kops-many: $(KOPS) ## Compare kops and Quorate on MANIFESTS (60) generated manifests, from SEED on
 	CI=true go test -count=1 -timeout 2h -v -run '^TestKopsAndQuorate' ./sim/kopstest -manifests $(MANIFESTS) $(if $(SEED),-seed $(SEED))
 
 .PHONY: kops-foreign
-kops-foreign: $(KOPS) $(RENDERER) ## Make over 60 foreign changes one by one, and compare what kops and Quorate keep (make test makes all at once)
+kops-foreign: $(KOPS) ## Make over 60 foreign changes one by one, and compare what kops and Quorate keep (make test makes all at once)
 	CI=true go test -count=1 -timeout 1h -v -run '^TestKopsKeepsNothing' ./sim/kopstest -one-by-one
 
 .PHONY: kops-faults
-kops-faults: build $(KOPS) ## Give kops and Quorate the same ten faults, and compare how many nodes each replaces before it stops
+kops-faults: build ## Give kops and Quorate the same ten faults, and compare how many nodes each replaces before it stops
 	$(E2E) -v -run '^TestKopsStops' ./cmd/quorate
 
-.PHONY: kops-upgrade
-kops-upgrade: $(KOPS) $(RENDERER) $(OLDER) ## Create a cluster with kops 1.35.1, and upgrade it to the current kops
-	CI=true go test -count=1 -timeout 10m -run '^TestKopsOlderScript$$' ./cmd/quorate
+KOPS_VERSIONS ?= 1.32.1 1.33.1 1.35.0 1.36.2 1.37.0
+KOPS_UPGRADES ?= 1.35.0:1.35.1 1.36.2:1.37.0
+
+.PHONY: kops-versions
+kops-versions: build $(addprefix bin/kops-,$(filter-out 1.36.2,$(KOPS_VERSIONS) $(subst :, ,$(KOPS_UPGRADES)))) ## Adopt and roll a cluster of each of KOPS_VERSIONS, and upgrade kops by KOPS_UPGRADES
+	$(E2E) -v -run '^TestKops(Versions|Upgrades)$$' ./cmd/quorate -kops-versions '$(KOPS_VERSIONS)' -kops-upgrades '$(KOPS_UPGRADES)'
 
 TERRAFORM_PROVIDER_VERSION := 6.46.0
 TERRAFORM := bin/terraform-aws-$(TERRAFORM_PROVIDER_VERSION)
@@ -343,18 +332,18 @@ upgrade-prs: build $(KOPS) $(GITEA) ## Take a patch release from dev to prod by 
 	$(E2E) -run '^TestUpgradePullRequests$$' ./cmd/quorate
 
 .PHONY: terraform
-terraform: build $(KOPS) $(TERRAFORM) ## Adopt a cluster that the real kops and Terraform made; needs terraform and micromamba
+terraform: build $(TERRAFORM) ## Adopt a cluster that the real kops and Terraform made; needs terraform and micromamba
 	TERRAFORM_PROVIDER=$$(dirname "$$(find $(CURDIR)/$(TERRAFORM)/plugins -name 'terraform-provider-aws_*')") $(E2E) -run '^TestKopsSlowScript$$/terraform' ./cmd/quorate
 
 $(TERRAFORM):
 	micromamba create --quiet --yes --prefix $(CURDIR)/$@ --channel conda-forge terraform-provider-aws=$(TERRAFORM_PROVIDER_VERSION) || { rm -rf $@; exit 1; }
 
 .PHONY: e2e-aws
-e2e-aws: build $(KOPS) ## In a real AWS account, for about a dollar: create, roll and delete a cluster; ACCOUNT=123456789012 STATE_STORE=s3://bucket
+e2e-aws: build ## In a real AWS account, for about a dollar: create, roll and delete a cluster; ACCOUNT=123456789012 STATE_STORE=s3://bucket
 	@PATH="$(CURDIR)/bin:$(CURDIR)/$(dir $(KOPS)):$$PATH" exec hack/e2e-aws.sh
 
 .PHONY: e2e-aws-sim
-e2e-aws-sim: build $(KOPS) ## Run e2e-aws against the simulated region, also with Ctrl-C and with a step that fails
+e2e-aws-sim: build ## Run e2e-aws against the simulated region, also with Ctrl-C and with a step that fails
 	$(E2E) -run '^TestKopsSlowScript$$/e2e-aws' ./cmd/quorate
 
 # Whole clusters: each instance is a container that boots with nodeup. See sim/realmachines/doc.go.
@@ -365,7 +354,7 @@ real-machines: machines ## As root: upgrade a whole cluster, and roll back two b
 		$(if $(ZONES),-zones $(ZONES)) $(if $(KEEP),-keep) $(if $(ETCD_MANAGER),-etcd-manager)
 
 .PHONY: machines
-machines: build $(KOPS) $(addprefix $(MACHINES)/,nodeup debian kubernetes-v1.33.4 kubernetes-v1.34.3)
+machines: build $(addprefix $(MACHINES)/,nodeup debian kubernetes-v1.33.4 kubernetes-v1.34.3)
 	go build -ldflags '-s -w' -o $(MACHINES)/ ./sim/realmachines/standin ./sim/realmachines/shop
 
 $(MACHINES)/nodeup: sim/realmachines/programs/go.mod sim/realmachines/programs/go.sum
@@ -394,11 +383,11 @@ bench: ## Run all benchmarks
 	go test -run '^$$' -bench . -benchmem $(call with,'^func Benchmark')
 
 .PHONY: bench-takeover
-bench-takeover: $(RENDERER) ## Measure how long a standby needs after kill -9 of the leader, with 10,000 past statuses
+bench-takeover: $(KOPS) ## Measure how long a standby needs after kill -9 of the leader, with 10,000 past statuses
 	go test -run '^$$' -bench Takeover -benchtime 1x ./cmd/quorate
 
 .PHONY: bench-calls
-bench-calls: $(RENDERER) ## Count the AWS calls of quorate apply and quorate run during a rollout, in real time (70 minutes)
+bench-calls: $(KOPS) ## Count the AWS calls of quorate apply and quorate run during a rollout, in real time (70 minutes)
 	go test -run '^$$' -bench AWSCalls -benchtime 1x -timeout 2h -v ./cmd/quorate -real-time
 
 .PHONY: vet
@@ -429,7 +418,7 @@ docs/node_modules: docs/package.json docs/package-lock.json
 	touch $@
 
 .PHONY: pictures
-pictures: $(RENDERER) ## Take the screenshots in docs/pages.md again
+pictures: $(KOPS) ## Take the screenshots in docs/pages.md again
 	QUORATE_SCREENSHOTS=$(CURDIR)/docs/pictures go test -count=1 -v -run '^TestPictures$$' ./cmd/quorate
 
 ##@ Release
@@ -444,8 +433,7 @@ $(PROGRAMS): dist/programs/%:
 	rm -rf $@
 	export GOOS=$(*D) GOARCH=$(*F) GOAMD64=v1 GOARM64=v8.0; \
 	go build -buildvcs=false -ldflags '-s -w -buildid= -X main.version=$(VERSION)' -o $@/ ./cmd/quorate $(if $(filter linux,$(*D)),./sim/cmd/quorate-sim); \
-	$(ALONE) build -C desired/kops -buildvcs=false -ldflags '-s -w -buildid=' -o $(CURDIR)/$@/$(notdir $(RENDERER)) .; \
-	$(ALONE) build -C desired/kops $(OLDER_FLAGS) -buildvcs=false -ldflags '-s -w -buildid=' -o $(CURDIR)/$@/$(notdir $(OLDER)) .
+	$(ALONE) build -C tools/kops -buildvcs=false -ldflags '-s -w -buildid=' -o $(CURDIR)/$@/kops k8s.io/kops/cmd/kops
 
 # The image is of the commit: its time is on every file, so that the same commit makes the same digest.
 .PHONY: image

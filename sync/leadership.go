@@ -46,7 +46,7 @@ func (s *Service) awaitLeadership(ctx context.Context, repos []*repository) *lea
 func (s *Service) selfCheck(repos []*repository, poll func(context.Context, *repository) ([]desired.Cluster, error)) leader.Check {
 	return func(ctx context.Context) map[string]error {
 		results := map[string]error{"the state directory": durable.WriteCache(s.cfg.StateDir, filepath.Join(s.cfg.StateDir, "writable"), []byte("ok\n"))}
-		_, results["quorate-kops"] = s.access.Renderer()
+		_, results["kops"] = s.access.Renderer()
 		var all []desired.Cluster
 		for _, r := range repos {
 			clusters, err := poll(ctx, r)

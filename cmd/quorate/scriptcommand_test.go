@@ -232,7 +232,7 @@ func pageCommand(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	script := `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 set -E; trap 'echo "exit $?: $BASH_COMMAND" >&2; exit 1' ERR
-make() { command make -n -C ` + root + ` "$@" >/dev/null && mkdir -p bin && ln -s "$(command -v quorate)" "$(command -v quorate-kops)" bin && ln -s ` + root + `/examples .; }
+make() { command make -n -C ` + root + ` "$@" >/dev/null && mkdir -p bin && ln -s "$(command -v quorate)" "$(command -v kops)" bin && ln -s ` + root + `/examples .; }
 unset GIT_{AUTHOR,COMMITTER}_{NAME,EMAIL} # a reader may have no Git identity
 quorate() {
 	[ "$*" != "demo --exit" ] || set -- "$@" --help # make test-demo runs this very command

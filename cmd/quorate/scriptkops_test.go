@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -24,6 +25,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"golang.org/x/mod/semver"
 	"golang.org/x/net/proxy"
 	"google.golang.org/grpc"
 
@@ -37,30 +39,64 @@ import (
 	"github.com/quorate/quorate/sync/access"
 )
 
-// TestKopsScript runs the conversations in testdata/kops: there kops is the real one, and quorate has its own kops
-// beside it, as it is installed.
+// TestKopsScript runs the conversations in testdata/kops, in which the user also runs kops by hand.
 func TestKopsScript(t *testing.T) { converseOfKops(t, "testdata/kops", nil) }
 
-// TestKopsOlderScript runs those in testdata/kopsolder, where quorate has an older kops as well.
-func TestKopsOlderScript(t *testing.T) {
-	const older = "quorate-kops-1.35.1"
-	converseOfKops(t, "testdata/kopsolder", map[string]string{older: testprocess.Built(t, older, "kops-older")})
+var (
+	kopsVersions = flag.String("kops-versions", kopsbin.DefaultVersion, "the versions of kops that TestKopsVersions runs, separated by spaces")
+	kopsUpgrades = flag.String("kops-upgrades", "", "the upgrades that TestKopsUpgrades runs, as FROM:TO, separated by spaces")
+)
+
+// TestKopsVersions runs testdata/kopsversions with each version of kops, and the same quorate.
+func TestKopsVersions(t *testing.T) {
+	t.Parallel()
+	for version := range strings.FieldsSeq(*kopsVersions) {
+		kubernetes := strings.TrimPrefix(semver.MajorMinor("v"+version), "v") + ".0"
+		t.Run(version, func(t *testing.T) {
+			converseOfKops(t, "testdata/kopsversions", map[string]string{"KOPS": version}, "KUBERNETES="+kubernetes)
+		})
+	}
 }
 
-func converseOfKops(t *testing.T, dir string, others map[string]string) {
+// TestKopsUpgrades runs testdata/kopsupgrade with each pair of versions.
+func TestKopsUpgrades(t *testing.T) {
+	t.Parallel()
+	for upgrade := range strings.FieldsSeq(*kopsUpgrades) {
+		from, to, _ := strings.Cut(upgrade, ":")
+		t.Run(upgrade, func(t *testing.T) {
+			converseOfKops(t, "testdata/kopsupgrade", map[string]string{"FROM": from, "TO": to})
+		})
+	}
+}
+
+// converseOfKops installs kops-VERSION for each of the versions, which are by the name of the variable that scripts find them in.
+func converseOfKops(t *testing.T, dir string, versions map[string]string, variables ...string) {
 	t.Helper()
 	t.Parallel()
-	testscript.Run(t, conversations(dir, installWithKops(t, others)))
+	programs := map[string]string{}
+	for name, version := range versions {
+		program := "kops-" + version
+		if programs[program] = rendertest.Require(t); version != kopsbin.DefaultVersion {
+			programs[program] = testprocess.Built(t, program, "bin/"+program)
+		}
+		variables = append(variables, name+"="+version)
+	}
+	setup := installWithKops(t, programs)
+	testscript.Run(t, conversations(dir, func(env *testscript.Env) error {
+		env.Vars = append(env.Vars, variables...)
+		return setup(env)
+	}))
 }
 
-// installWithKops is [install] with the real kops, and the environment that it needs.
+// installWithKops is [install] with the environment that kops needs when a script runs it.
 func installWithKops(t *testing.T, others map[string]string) func(*testscript.Env) error {
 	t.Helper()
 	setup, downloads := install(t, others), kopstest.Downloads()
 	return func(env *testscript.Env) error {
 		for key, value := range map[string]string{
 			"AWS_REGION": "us-east-1", "S3_REGION": "us-east-1", "S3_ACCESS_KEY_ID": "script", "S3_SECRET_ACCESS_KEY": "script",
-			"KOPS_STATE_STORE": "s3://kops-state", "KOPS_BASE_URL": "http://" + downloads + "/1.36.2", "QUORATE_CHECKSUM_HOSTS": downloads,
+			"KOPS_STATE_STORE": "s3://kops-state", "MIRROR": "http://" + downloads, "KOPS_BASE_URL": "http://" + downloads + "/" + kopsbin.DefaultVersion,
+			"QUORATE_CHECKSUM_HOSTS": downloads,
 		} {
 			env.Setenv(key, value)
 		}

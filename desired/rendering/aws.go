@@ -117,7 +117,7 @@ func (p *proxy) describeInstanceTypes(form url.Values) markup {
 	return element("instanceTypeSet", element("item", info))
 }
 
-// findImage looks an image up as the manifest names it, or without the owner, whose alias kops has resolved.
+// findImage finds an image as the manifest names it, or without the owner, whose alias kops has resolved.
 func (p *proxy) findImage(name string) (image Image, found bool) {
 	_, withoutOwner, hasOwner := strings.Cut(name, "/")
 	for _, known := range slices.Sorted(maps.Keys(p.Images)) {
@@ -217,7 +217,7 @@ func (p *proxy) describeNetworkInterfaces(url.Values) markup {
 func (p *proxy) serveRoute53(w http.ResponseWriter, r *http.Request) {
 	cluster := p.job.documents.cluster
 	spec, id := parseObject(cluster.String()).field("spec"), cmp.Or(p.HostedZone.ID, topology.UnknownZone)
-	// kops looks up the zone's NS records. Without a sandbox that reaches real DNS, where a top-level domain has some.
+	// kops resolves the zone's NS records. Without a sandbox that reaches real DNS, where a top-level domain has some.
 	name := strings.TrimPrefix(path.Ext(cluster.name()), ".")
 	if given := strings.TrimSuffix(spec.text("dnsZone"), "."); strings.Contains(given, ".") {
 		name = given

@@ -30,7 +30,7 @@ func (j *job) isCurrent(ctx context.Context, d downloads) bool {
 			return false
 		}
 	}
-	for image, pin := range j.lookUpPins(ctx, slices.Collect(maps.Keys(d.Digests))) {
+	for image, pin := range j.resolvePins(ctx, slices.Collect(maps.Keys(d.Digests))) {
 		if pin.Digest != d.Digests[image] {
 			return false
 		}
@@ -70,7 +70,7 @@ func (p *proxy) serveDownload(w http.ResponseWriter, r *http.Request) {
 
 // serveDigest speaks as much of a registry as the lookup of a digest needs.
 func (p *proxy) serveDigest(w http.ResponseWriter, r *http.Request, image string) {
-	digest := p.job.lookUpPins(r.Context(), []string{image})[image].Digest
+	digest := p.job.resolvePins(r.Context(), []string{image})[image].Digest
 	p.record(func(o *updateOutput) { o.Downloads.Digests[image] = digest })
 	if digest == "" || r.Method != http.MethodHead {
 		w.WriteHeader(http.StatusNotFound)
@@ -81,8 +81,8 @@ func (p *proxy) serveDigest(w http.ResponseWriter, r *http.Request, image string
 	w.Header().Set("Content-Length", "1")
 }
 
-// lookUpPins asks the registries only for images that the request does not know.
-func (j *job) lookUpPins(ctx context.Context, images []string) map[string]Pin {
+// resolvePins asks the registries only for images that the request does not know.
+func (j *job) resolvePins(ctx context.Context, images []string) map[string]Pin {
 	pins := map[string]Pin{}
 	var unknown []string
 	for _, image := range images {

@@ -195,7 +195,7 @@ func (j *job) runCreate(ctx context.Context, facts facts, objects []object) (fil
 	for path, text := range files {
 		if path == clusterFile || strings.HasPrefix(path, groupsFolder) {
 			o := parseObject(text)
-			o.field("metadata")["creationTimestamp"] = nil
+			delete(o.field("metadata"), "creationTimestamp")
 			delete(o.field("metadata"), "generation")
 			files[path] = o.String()
 		}
@@ -260,7 +260,7 @@ func isSubset(part, whole any) bool {
 	return part == whole
 }
 
-// annotationPrefix begins Quorate's annotations. A store has them if somebody gave kops the whole manifest; that is no difference.
+// annotationPrefix begins Quorate's annotations. A store has them if a user gave kops the whole manifest; that is no difference.
 const annotationPrefix = "quorate.dev/"
 
 // nextRevision gives a document what only the store knows: its creation time and generation, and whether it names its cluster,
@@ -268,6 +268,9 @@ const annotationPrefix = "quorate.dev/"
 func nextRevision(wanted, stored object, sameSpec bool) object {
 	metadata, old := wanted.field("metadata"), stored.field("metadata")
 	copyHistory(metadata, old)
+	if created, has := old["creationTimestamp"]; has { // it may be null
+		metadata["creationTimestamp"] = created
+	}
 	if sameSpec {
 		wanted["spec"] = stored["spec"]
 	} else {
@@ -287,12 +290,9 @@ func nextRevision(wanted, stored object, sameSpec bool) object {
 // copyHistory copies the metadata that kops was not shown, so that its output does not depend on them.
 func copyHistory(to, from object) {
 	for _, name := range []string{"creationTimestamp", "generation"} {
-		if delete(to, name); from[name] != nil {
+		if from[name] != nil {
 			to[name] = from[name]
 		}
-	}
-	if value, has := from["creationTimestamp"]; has {
-		to["creationTimestamp"] = value
 	}
 	annotations, _ := from["annotations"].(map[string]any)
 	for name, value := range annotations {

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 )
 
-// maxProblems bounds the runs of kops that look for more mistakes after the first.
+// maxProblems bounds the runs of kops that search for more mistakes after the first.
 const maxProblems = 20
 
 // explainFailure finds all that kops has against the manifests. kops checks the groups when the cluster is right, stops at the
@@ -77,7 +77,7 @@ func (j *job) validateGroups(ctx context.Context, in updateInput, groups ...stri
 // fieldError matches the beginning of one of Kubernetes's field errors: PATH: TYPE.
 var fieldError = regexp.MustCompile(`(?:^\[?|: \[?|, )((?:[\w.-]|\[[^]]*\])+): (Invalid value|Required value|Forbidden|Unsupported value|Duplicate value|Not found|Too long|Too many)(?:: )?`)
 
-// rewordings turn the errors of the proxy, which kops passes on, into what they mean.
+// rewordings turn the errors of the proxy, which kops repeats, into what they mean.
 var rewordings = []struct {
 	pattern     *regexp.Regexp
 	replacement string

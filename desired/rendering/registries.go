@@ -54,7 +54,7 @@ func NewRegistries(transport http.RoundTripper, others ...string) Registries {
 				pin, found := known[image]
 				mu.Unlock()
 				if !found {
-					pin = lookUpDigest(ctx, transport, hosts, image)
+					pin = fetchDigest(ctx, transport, hosts, image)
 				}
 				mu.Lock()
 				defer mu.Unlock()
@@ -72,7 +72,7 @@ func NewRegistries(transport http.RoundTripper, others ...string) Registries {
 // registryLimit bounds one lookup. kops asks for one image after the other, within the sandbox's time limit.
 const registryLimit = 5 * time.Second
 
-func lookUpDigest(ctx context.Context, transport http.RoundTripper, hosts []string, image string) Pin {
+func fetchDigest(ctx context.Context, transport http.RoundTripper, hosts []string, image string) Pin {
 	ref, err := name.NewTag(image)
 	if err != nil {
 		return Pin{Failure: err.Error()}

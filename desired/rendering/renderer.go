@@ -120,7 +120,7 @@ func (j *job) renderCached(ctx context.Context) (Result, error) {
 		j.recent[key] = known
 		j.mu.Unlock()
 	}
-	j.entries, known.result.Pins = known.entries, j.lookUpPins(ctx, slices.Collect(maps.Keys(known.downloads.Digests)))
+	j.entries, known.result.Pins = known.entries, j.resolvePins(ctx, slices.Collect(maps.Keys(known.downloads.Digests)))
 	return known.result, nil
 }
 

@@ -3,20 +3,37 @@ package rendering_test
 import (
 	"context"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/topology"
 )
 
-func programs(t testing.TB) string {
-	return filepath.Dir(testprocess.Built(t, "quorate-kops", "build"))
+// newRenderer has a cache of its own.
+func newRenderer(t testing.TB, cache string, checksum rendering.Fetch) *rendering.Renderer {
+	t.Helper()
+	rendertest.Require(t)
+	config := rendertest.Config()
+	config.Cache, config.Checksum = cache, checksum
+	return rendering.New(config)
+}
+
+func render(t testing.TB, r *rendering.Renderer, request rendering.Request) rendering.Result {
+	t.Helper()
+	result, err := r.Render(t.Context(), "", request)
+	if err != nil || len(result.Problems) > 0 {
+		t.Fatalf("%v %v", err, result.Problems)
+	}
+	return result
 }
 
 // image is the one that the example names.
@@ -38,62 +55,113 @@ func published(context.Context, string) (string, error) {
 	return strings.Repeat("0123456789abcdef", 4), nil
 }
 
-func TestKopsIsAskedTheSameOnlyOnce(t *testing.T) {
-	cache := t.TempDir()
-	first, err := rendering.New(programs(t), cache, published).Render(t.Context(), "", example())
+// updates counts the runs of kops update cluster whose output is in a cache.
+func updates(t *testing.T, cache string) int {
+	t.Helper()
+	paths, err := filepath.Glob(filepath.Join(cache, "*-update-*.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(first.Groups) != 4 || len(first.Problems) > 0 {
-		t.Fatalf("%d groups, want 4; problems: %v", len(first.Groups), first.Problems)
+	return len(paths)
+}
+
+func TestAChangeCostsOneRunOfKops(t *testing.T) {
+	cache, request := t.TempDir(), example()
+	r := newRenderer(t, cache, published)
+	first := render(t, r, request)
+
+	// The manifests are applied, and the image's name resolves to another AMI.
+	request.Store = map[string]string{"config": first.Files["config"], "kops-version.txt": first.KopsVersion}
+	request.Images = map[string]rendering.Image{image: {ID: "ami-2", Architecture: "x86_64", RootDevice: "/dev/sda1"}}
+	if again := render(t, r, request); updates(t, cache) != 1 || !maps.Equal(again.Files, first.Files) {
+		t.Fatalf("%d runs for an unchanged cluster, or other files", updates(t, cache))
 	}
-	// What the next one finds on disk is another answer than kops would give.
-	kept, err := filepath.Glob(filepath.Join(cache, "*.json"))
-	if err != nil {
-		t.Fatal(err)
+
+	request.Manifests[0] = strings.Replace(request.Manifests[0], "\nspec:\n", "\nspec:\n  cloudLabels: {team: '${shop}'}\n", 1)
+	sketch := rendering.Request{Sketch: true, Predict: true, Manifests: request.Manifests, Account: request.Account}
+	if render(t, r, sketch).Files != nil {
+		t.Error("a sketch has files")
 	}
-	for _, path := range kept {
-		if strings.HasPrefix(filepath.Base(path), "checksums-") {
-			continue
+	changed := render(t, r, request)
+	if updates(t, cache) != 2 {
+		t.Errorf("%d runs for the sketch and the plan of a change, want 1", updates(t, cache)-1)
+	}
+	if tags := topology.Of[topology.VPC](changed.Topology)[0].Tags; tags["team"] != "${shop}" {
+		t.Errorf("the VPC has the tags %v", tags)
+	}
+	for _, path := range []string{"config", "cluster-completed.spec"} {
+		if !strings.Contains(changed.Files[path], "\n  generation: 1\n") {
+			t.Errorf("%s is not of the next generation", path)
 		}
-		if err := os.WriteFile(path, []byte(`{"kopsVersion": "from disk"}`), 0o600); err != nil {
-			t.Fatal(err)
-		}
 	}
-	restarted := rendering.New(programs(t), cache, published)
-	if again, err := restarted.Render(t.Context(), "", example()); err != nil || again.KopsVersion != "from disk" {
-		t.Errorf("the same request is rendered again: %v", err)
-	}
-	for _, path := range kept {
+
+	paths, _ := filepath.Glob(filepath.Join(cache, "*.json"))
+	for _, path := range paths {
 		if err := os.Truncate(path, 10); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if again, err := rendering.New(programs(t), cache, published).Render(t.Context(), "", example()); err != nil || len(again.Groups) != 4 {
-		t.Errorf("a damaged answer is not rendered again: %v", err)
-	}
-	other := example()
-	other.Account.ID = "210987654321"
-	if again, err := restarted.Render(t.Context(), "", other); err != nil || again.KopsVersion == "from disk" {
-		t.Errorf("another request is answered from disk: %v", err)
+	if again := render(t, newRenderer(t, cache, published), request); !maps.Equal(again.Files, changed.Files) {
+		t.Error("a damaged cache changes the result")
 	}
 }
 
-func TestKopsSaysWhatItHasAgainstManifests(t *testing.T) {
-	broken := example()
-	broken.Manifests[0] = strings.Replace(broken.Manifests[0], "kubernetesVersion: ", "kubernetesVersion: not-", 1)
-	result, err := rendering.New(programs(t), "", published).Render(t.Context(), "", broken)
-	if err != nil || len(result.Problems) == 0 {
-		t.Errorf("no problem with a Kubernetes version that is none: %v", err)
+// A pull request can name a state store of its author's.
+func TestAnExportCannotBeImportedForAnotherCluster(t *testing.T) {
+	const configBase = "s3://state.example.com/ha.example.com"
+	r := rendertest.New(t)
+	render(t, r, example())
+	archive, err := r.Export(configBase)
+	if err != nil {
+		t.Fatal(err)
 	}
-}
-
-func BenchmarkRender(b *testing.B) {
-	r := rendering.New(programs(b), "", published)
-	for b.Loop() {
-		if _, err := r.Render(b.Context(), "", example()); err != nil {
-			b.Fatal(err)
+	other := newRenderer(t, t.TempDir(), published)
+	for _, base := range []string{"s3://attacker/ha.example.com", configBase} {
+		if err := other.Import(base, archive); err != nil || other.IsCached(configBase) != (base == configBase) {
+			t.Errorf("after an import for %s, the cluster is cached: %t, %v", base, other.IsCached(configBase), err)
 		}
+	}
+}
+
+func TestCredentialsReachInstancesButNeitherKopsNorTheCache(t *testing.T) {
+	const secret = "hunter2"
+	cache, request := t.TempDir(), example()
+	request.Environment = map[string]string{"S3_ENDPOINT": "https://minio.example.com", "S3_REGION": "us-east-1", "S3_ACCESS_KEY_ID": "id", "S3_SECRET_ACCESS_KEY": secret}
+	result := render(t, newRenderer(t, cache, published), request)
+	if data := result.Groups["master-us-east-1a"].UserData; !strings.Contains(data, "S3_SECRET_ACCESS_KEY="+secret) {
+		t.Errorf("the user data lacks the key:\n%s", data)
+	}
+	paths, _ := filepath.Glob(filepath.Join(cache, "*"))
+	for _, path := range paths {
+		if data, _ := os.ReadFile(path); strings.Contains(string(data), secret) {
+			t.Errorf("%s has the key", path)
+		}
+	}
+}
+
+func TestAManifestCannotInjectTerraform(t *testing.T) {
+	request := example()
+	const injection = `x\"\n}\nresource \"aws_sqs_queue\" \"mine\" {\n  name = \"mine`
+	request.Sketch = true
+	request.Manifests[0] = strings.Replace(request.Manifests[0], "\n  iam:\n", "\n  iam:\n    permissionsBoundary: \""+injection+"\"\n", 1)
+	if _, err := rendertest.New(t).Render(t.Context(), "", request); err == nil || !strings.Contains(err.Error(), "remove its quotation marks") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestRouteToANATInstance(t *testing.T) {
+	request := example()
+	request.Manifests[0] = strings.Replace(request.Manifests[0], "\n  subnets:\n", `
+  subnets:
+  - {name: private, zone: us-east-1a, cidr: 172.20.0.0/24, type: Private, egress: i-0123456789abcdef0}
+  - {name: utility, zone: us-east-1a, cidr: 172.20.1.0/24, type: Utility}
+`, 1)
+	result := render(t, rendertest.New(t), request)
+	toInstance := func(table topology.RouteTable) bool {
+		return slices.ContainsFunc(table.Routes, func(r topology.Route) bool { return r.Target == topology.Given("i-0123456789abcdef0") })
+	}
+	if !slices.ContainsFunc(topology.Of[topology.RouteTable](result.Topology), toInstance) || !strings.Contains(result.Files["cluster-completed.spec"], " egress: i-0123") {
+		t.Errorf("the route tables are %v", topology.Of[topology.RouteTable](result.Topology))
 	}
 }
 
@@ -124,25 +192,10 @@ func TestWhatIsNoChecksumIsNeitherKeptNorBelieved(t *testing.T) {
 	cache := t.TempDir()
 	for _, body := range []string{page, ""} {
 		proxy := func(context.Context, string) (string, error) { return body, nil }
-		result, err := rendering.New(programs(t), cache, proxy).Render(t.Context(), "", example())
+		result, err := newRenderer(t, cache, proxy).Render(t.Context(), "", example())
 		if err == nil || !strings.Contains(err.Error(), "the answer is no checksum") {
 			t.Errorf("%q: the error is %v, and the author is told %v", body, err, result.Problems)
 		}
 	}
-	render := func(when string) {
-		if result, err := rendering.New(programs(t), cache, published).Render(t.Context(), "", example()); err != nil || len(result.Problems) > 0 {
-			t.Fatalf("%s: %v, %v", when, err, result.Problems)
-		}
-	}
-	render("without the proxy")
-	kept, _ := filepath.Glob(filepath.Join(cache, "checksums-*"))
-	data, err := os.ReadFile(kept[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	sum, _ := published(t.Context(), "")
-	if err := os.WriteFile(kept[0], []byte(strings.ReplaceAll(string(data), sum, page)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	render("with the page on disk")
+	render(t, newRenderer(t, cache, published), example())
 }

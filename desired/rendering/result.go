@@ -25,7 +25,7 @@ type Result struct {
 	// Pending says why the bytes of groups and files cannot be final yet: keys that are not made, a load
 	// balancer without addresses. What is rendered then must not be written. Empty means that all is final.
 	Pending string `json:"pending,omitempty"`
-	// Pins are those of the container images that kops looked up, by [ImageName].
+	// Pins are those of the container images that kops resolved, by [ImageName].
 	Pins map[string]Pin `json:"pins,omitempty"`
 	// Problems are what kops has against the manifests; nothing else is set then.
 	Problems []Problem `json:"problems,omitempty"`

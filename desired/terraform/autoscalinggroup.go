@@ -78,7 +78,7 @@ type instanceRequirements struct {
 
 type quantityRange struct{ Min, Max resource.Quantity }
 
-// scale converts to whole units. kops passes megabytes where AWS expects MiB.
+// scale converts to whole units. kops sends megabytes where AWS expects MiB.
 func (r quantityRange) scale(unit resource.Scale) topology.Bounds {
 	return topology.Bounds{Min: int(r.Min.ScaledValue(unit)), Max: int(r.Max.ScaledValue(unit))}
 }

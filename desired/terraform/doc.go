@@ -1,4 +1,4 @@
-// Package terraform converts the output of `kops update cluster --target=terraform` to a topology.
+// Package terraform answers one question: which topology is in the output of `kops update cluster --target=terraform`?
 //
 // Terraform itself is never run. [Convert] reads every resource and attribute, with one file for each kind, and fails on
 // any that it does not know: a newer kops must not be applied in part. What kops applies directly but leaves out of this

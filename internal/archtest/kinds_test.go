@@ -17,7 +17,7 @@ var stages = []struct {
 	table bool
 }{
 	{"topology", false},
-	{"desired/kops", false},
+	{"desired/terraform", false},
 	{"actual", true},
 	{"diff", true},
 	{"sim/awssim", false},
@@ -84,9 +84,9 @@ func TestEveryKindHasItsFileAndItsRowInEveryStage(t *testing.T) {
 			switch {
 			case stage.dir == "sim/awssim" && strings.HasPrefix(kind, "Store"):
 				file = stage.dir + "/object.go" // AWS knows them as nothing else
-			case stage.dir == "desired/kops" && strings.HasPrefix(kind, "Store"):
-				file = stage.dir + "/render.go" // they are what kops writes, and no resources of AWS's
-			case stage.dir == "desired/kops" && notOfKops[kind]:
+			case stage.dir == "desired/terraform" && strings.HasPrefix(kind, "Store"):
+				file = stage.dir + "/storefile.go" // they are what kops writes, and no resources of AWS's
+			case stage.dir == "desired/terraform" && notOfKops[kind]:
 				file = "desired/" + strings.ToLower(kind) + ".go"
 			}
 			if _, err := os.Stat(filepath.Join(root, file)); err != nil {

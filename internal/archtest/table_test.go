@@ -24,7 +24,8 @@ var table = map[string]row{
 	"desired/kopsspec":     {[]string{"internal/printable"}, "it is the manifest format and knows nothing of what we make of it"},
 	"desired/kopsbin":      {[]string{"internal/sandbox"}, "it finds and runs kops, and knows nothing of manifests"},
 	"desired/templates":    {[]string{"desired/kopsbin", "desired/kopsspec", "internal/durable"}, "it has kops expand files, and does not know where they come from"},
-	"desired/rendering":    {[]string{"desired/instancetype", "topology"}, "it is the question to kops and its answer, which a program of another module shares"},
+	"desired/rendering":    {[]string{"desired/channel", "desired/instancetype", "desired/kopsbin", "desired/terraform", "topology"}, "it runs kops on a request, and knows neither Git nor AWS"},
+	"desired/terraform":    {[]string{"topology"}, "it converts text to values"},
 
 	"actual":         {[]string{"condition", "desired/instancetype", "internal/awsapi", "internal/kopsstore", "topology"}, noSibling},
 	"actual/history": {[]string{"internal/awsapi"}, "it tells who did something, and knows neither kinds nor plans"},
@@ -84,7 +85,7 @@ var table = map[string]row{
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
 	},
 	"sync/reconcile/bootfiles": {
-		[]string{"actual", "desired", "desired/rendering", "internal/kopskeys", "internal/kopsstore", "topology"},
+		[]string{"actual", "desired", "desired/kopsbin", "desired/rendering", "internal/kopskeys", "internal/kopsstore", "topology"},
 		"it joins what kops says of a cluster with what is there; planning and applying take both as any other topology",
 	},
 	"sync/reconcile/drift":    {[]string{"condition", "desired", "diff", "internal/durable", "sync/hosts/commitstatus", "sync/state", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
@@ -195,7 +196,8 @@ var table = map[string]row{
 	"sim/doctest":             {nil, "it only knows Markdown"},
 	"sim/giteatest":           {[]string{"sim/testprocess"}, "it is somebody else's Git host and knows nothing of ours"},
 	"sim/kubetest":            {[]string{"sim/testprocess"}, "it is somebody else's Kubernetes and knows nothing of ours"},
-	"sim/sketchtest":          {[]string{"actual", "desired", "desired/rendering", "sim/testprocess", "sync/reconcile/bootfiles"}, "it asks kops for tests, as a planner does"},
+	"sim/rendertest":          {[]string{"desired/kopsbin", "desired/rendering", "sim/kopsnode", "sim/testprocess"}, "it configures the renderer for tests"},
+	"sim/sketchtest":          {[]string{"actual", "desired", "desired/rendering", "sim/rendertest", "sync/reconcile/bootfiles"}, "it asks kops for tests, as a planner does"},
 	"sim/testprocess":         {nil, "it runs whatever program it is given"},
 	"sim/mototest":            {nil, "it is somebody else's AWS and knows nothing of ours"},
 	"sim/browsertest":         {nil, "it is somebody else's browser and knows nothing of ours"},
@@ -280,7 +282,7 @@ var outsiders = []struct {
 	},
 	{
 		"k8s.io/",
-		[]string{"apply/kube", "internal/cli", "sync/access", "sim/kopsnode", "sim/standalone", "internal/kopskeys", "sim/kubetest"},
+		[]string{"apply/kube", "internal/cli", "sync/access", "sim/kopsnode", "sim/standalone", "internal/kopskeys", "sim/kubetest", "desired/terraform"},
 		"Kubernetes types stay at the edge: an instance is ready or not, empty or not, with a sentence",
 	},
 	{

@@ -11,17 +11,21 @@ import (
 // TestWhatBothProgramsUseIsCompiledOnce holds the versions of shared modules equal: one that differs makes the compiler
 // do Kubernetes' client a second time, which is minutes of somebody's first build.
 func TestWhatBothProgramsUseIsCompiledOnce(t *testing.T) {
-	renderers, err := filepath.Glob(filepath.Join(root, "desired/kops/*.mod"))
-	if err != nil || len(renderers) < 2 {
-		t.Fatalf("found %v, %v", renderers, err)
-	}
-	renderers = append(renderers, filepath.Join(root, "sim/go.mod"))
 	service := versionsIn(t, filepath.Join(root, "go.mod"))
-	for _, file := range renderers {
+	for _, file := range []string{filepath.Join(root, "tools/kops/go.mod"), filepath.Join(root, "sim/go.mod")} {
 		for module, version := range versionsIn(t, file) {
 			if other, shared := service[module]; shared && other != version {
 				t.Errorf("go.mod has %s %s, and %s has %s; go get the newer one in both", module, other, file, version)
 			}
+		}
+	}
+}
+
+// The product runs the user's kops. Linking one version of it is what tied Quorate to that version.
+func TestNoModuleOfTheProductRequiresKops(t *testing.T) {
+	for _, file := range []string{"go.mod", "sim/go.mod"} {
+		if version, found := versionsIn(t, filepath.Join(root, file))["k8s.io/kops"]; found {
+			t.Errorf("%s requires kops %s", file, version)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 // wordExceptions are the legitimate uses of words that the glossary rejects: a text, in the files whose paths match.
 var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	// Names that kops, Kubernetes, Git and AWS chose.
-	{anyPath, regexp.MustCompile("[mM]achineType|[mM]asterPublicName|RoleMaster|role:.*Master|[\"`][mM]asters?[\"`]|[.:]masters|master-us-|kops/master/|HopLimit|PassRole|LookPath")},
+	{anyPath, regexp.MustCompile("[mM]achineType|[mM]asterPublicName|RoleMaster|role:.*Master|[\"`][mM]asters?[\"`]|[.:]masters|master-us-|kops/master/|HopLimit|hop_limit|PassRole|LookPath")},
 	// Ordinary English, and the field's own expressions.
 	{anyPath, regexp.MustCompile(`\blooks? (like|up)\b|(tests?|checks?) (that )?pass(es)?\b|virtual machine|standing by`)},
 	{anyPath, regexp.MustCompile(`\bback (within|after)\b`)}, // rejected only as a name

@@ -267,7 +267,7 @@ func proxySockaddr() []byte {
 // connect never reaches the kernel: every socket leads to the proxy or the resolver already. The address only decides whether the program is told so.
 func (s *supervisor) connect(n *notification) response {
 	address := make([]byte, 8) // family, port and IP
-	const dnsPort = 53         // on the proxy's IP, where a program without /etc/resolv.conf looks
+	const dnsPort = 53         // on the proxy's IP, which is the default without /etc/resolv.conf
 	resolver := proxySockaddr()
 	binary.BigEndian.PutUint16(resolver[2:], dnsPort)
 	if _, err := s.openMemory(n).ReadAt(address, int64(n.args[1])); err == nil && !bytes.HasPrefix(proxySockaddr(), address) && !bytes.HasPrefix(resolver, address) {

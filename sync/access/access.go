@@ -73,7 +73,7 @@ type Environment struct {
 	Kubernetes func() apply.Nodes
 	// Channel replaces the hosts of kops's channels.
 	Channel channel.Fetch
-	// Renderer replaces the quorate-kops program beside this binary. Kops also replaces kops's files in the state store,
+	// Renderer replaces the one that runs the installed kops. Kops also replaces kops's files in the state store,
 	// for instances that do not boot from them.
 	Renderer bootfiles.Renderer
 	Kops     reconcile.Kops

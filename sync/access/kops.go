@@ -13,7 +13,6 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/channel"
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"

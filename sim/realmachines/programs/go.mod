@@ -240,7 +240,7 @@ require (
 	sigs.k8s.io/yaml v1.6.0 // indirect
 )
 
-// Stay with the versions of desired/kops/go.mod, so that client-go and kops are compiled only once.
+// Stay with the versions of tools/kops/go.mod, so that client-go and kops are compiled only once.
 exclude (
 	golang.org/x/net v0.62.0
 	golang.org/x/oauth2 v0.37.0
