@@ -39,8 +39,7 @@ func (r *Renderer) Keys(ctx context.Context, version string, request Request) (m
 	maps.DeleteFunc(in.Files, func(path, _ string) bool { return slices.Contains(request.Make, path) })
 	// kops generates what the store lacks whenever it updates a cluster. Most of that time goes to the groups, so it is given one.
 	p := j.newProxy(in.Facts, in.Files)
-	first := slices.MinFunc(j.documents.groups, func(a, b object) int { return isWorker(a) - isWorker(b) })
-	if _, err := j.runUpdate(ctx, p, "--instance-group="+first.name()); err != nil {
+	if _, err := j.runUpdate(ctx, p, "--instance-group="+j.documents.firstControlPlane().name()); err != nil {
 		return nil, fmt.Errorf("generate keys: %w", err)
 	}
 	made := p.writtenFiles()

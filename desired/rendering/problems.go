@@ -11,28 +11,33 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 )
 
-// maxProblems bounds the runs of kops that search for more mistakes after the first.
-const maxProblems = 20
+// These bound the runs of kops that search for more mistakes after the first.
+const (
+	maxProblems        = 20
+	maxValidatedGroups = 100
+)
 
 // explainFailure finds all that kops has against the manifests. kops checks the groups when the cluster is right, stops at the
-// first that is wrong, and does not say which one that is. So each is validated alone, which takes a fifth of a second.
+// first that is wrong, and does not say which one that is. So each is validated on its own, which takes a fifth of a second.
 func (j *job) explainFailure(ctx context.Context, in updateInput, message string) ([]Problem, error) {
-	if alone, err := j.validateGroups(ctx, in); err != nil || alone == message {
+	if alone, err := j.validateGroups(ctx, in, nil); err != nil || alone == message || len(j.documents.groups) == 0 {
 		return parseProblems("", message), err
 	}
-	groups := slices.Clone(j.documents.groups)
-	slices.SortStableFunc(groups, func(a, b object) int { return isWorker(a) - isWorker(b) })
+	companions := j.plainGroups()
+	in.Facts.Images = merge(in.Facts.Images, map[string]Image{plainImage: placeholderImage(plainImage, "x86_64")})
+	baseline, err := j.validateGroups(ctx, in, companions)
+	if err != nil {
+		return nil, err
+	}
 	var problems []Problem
-	var controlPlane []string // kops validates no other group without one
 	explained := false
-	for _, g := range groups[:min(len(groups), maxProblems)] {
-		own, err := j.validateGroups(ctx, in, append(slices.Clone(controlPlane), g.name())...)
-		switch {
-		case err != nil:
+	for _, g := range j.documents.groups[:min(len(j.documents.groups), maxValidatedGroups)] {
+		path := groupsFolder + g.name()
+		own, err := j.validateGroups(ctx, in, merge(companions, map[string]string{path: in.Files[path]}))
+		if err != nil {
 			return nil, err
-		case own == "" && controlPlane == nil:
-			controlPlane = []string{g.name()}
-		case own != "" && (own == message || !strings.Contains(own, "must configure at least one")):
+		}
+		if own != baseline || companions[path] != "" {
 			problems, explained = append(problems, parseProblems(g.name(), own)...), explained || own == message
 		}
 	}
@@ -42,23 +47,44 @@ func (j *job) explainFailure(ctx context.Context, in updateInput, message string
 	return problems, nil
 }
 
-func isWorker(group object) int {
-	if role := group.field("spec").text("role"); role == "Master" || role == "ControlPlane" {
-		return 0
+const plainImage = placeholder
+
+// plainGroups are a control-plane group and a worker group with nothing wrong, by their paths: kops validates no group without
+// one of each. The first has the name of a real one, because it must have etcd members.
+func (j *job) plainGroups() map[string]string {
+	first, groups := j.documents.firstControlPlane(), map[string]string{}
+	for name, role := range map[string]string{first.name(): "Master", placeholder: "Node"} {
+		groups[groupsFolder+name] = object{
+			"apiVersion": first["apiVersion"], "kind": first["kind"], "metadata": object{"name": name},
+			"spec": object{"role": role, "image": plainImage, "machineType": "t3.medium", "minSize": 1, "maxSize": 1, "subnets": j.documents.firstSubnet()},
+		}.String()
 	}
-	return 1
+	return groups
+}
+
+func (d documents) firstSubnet() []any {
+	subnets, _ := d.cluster.field("spec")["subnets"].([]any)
+	for _, subnet := range subnets {
+		if fields, is := subnet.(map[string]any); is {
+			return []any{fields["name"]}
+		}
+	}
+	return nil
+}
+
+// firstControlPlane is any group if there is no control plane. There must be one.
+func (d documents) firstControlPlane() object {
+	return d.groups[max(0, slices.IndexFunc(d.groups, func(g object) bool { return g.field("spec").text("role") == "Master" }))]
 }
 
 // errValidated stops kops when it has validated the manifests.
 var errValidated = errors.New("kops has validated the manifests")
 
 // validateGroups returns kops's error for the cluster with only these groups, or "" if it is valid.
-func (j *job) validateGroups(ctx context.Context, in updateInput, groups ...string) (string, error) {
+func (j *job) validateGroups(ctx context.Context, in updateInput, groups map[string]string) (string, error) {
 	files := maps.Clone(in.Files)
-	maps.DeleteFunc(files, func(path, _ string) bool {
-		name, isGroup := strings.CutPrefix(path, groupsFolder)
-		return isGroup && !slices.Contains(groups, name)
-	})
+	maps.DeleteFunc(files, func(path, _ string) bool { return strings.HasPrefix(path, groupsFolder) })
+	maps.Copy(files, groups)
 	p := j.newProxy(in.Facts, files)
 	p.validatesOnly = true
 	_, err := j.runUpdate(ctx, p)

@@ -20,11 +20,11 @@ type Manifests struct {
 type clusterManifest struct {
 	Metadata struct{ Name string }
 	Spec     struct {
-		NetworkID, NetworkCIDR, NonMasqueradeCIDR string
-		DisableSubnetTags                         bool
-		CloudLabels                               map[string]string
-		Subnets                                   []subnetSpec
-		API                                       struct {
+		NetworkID, NetworkCIDR, NonMasqueradeCIDR, SSHKeyName string
+		DisableSubnetTags                                     bool
+		CloudLabels                                           map[string]string
+		Subnets                                               []subnetSpec
+		API                                                   struct {
 			LoadBalancer struct{ SecurityGroupOverride string }
 		}
 	}
