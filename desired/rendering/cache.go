@@ -149,30 +149,32 @@ func loadOrRun[T interface{ problems() []Problem }](j *job, command string, key 
 	return output, err
 }
 
-// IsCached reports whether the cluster with this configBase has been rendered or imported here.
-func (r *Renderer) IsCached(configBase string) bool {
-	return len(r.cache.read(normalizeURL(configBase), lastFacts)) > 0
+// IsCached reports whether these manifests have been rendered or imported here for the cluster with this configBase.
+func (r *Renderer) IsCached(configBase string, manifests []string) bool {
+	return len(r.cache.read(normalizeURL(configBase), factsEntry(manifests))) > 0
+}
+
+// usedEntries names the cache entries of the latest rendering of these manifests.
+func (r *Renderer) usedEntries(configBase string, manifests []string) []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.used[hashOf(normalizeURL(configBase), manifests)]
 }
 
 // Revision identifies kops's output in what [Renderer.Export] returns. It is empty if there is nothing to export.
-func (r *Renderer) Revision(configBase string) string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if entries := r.latest[normalizeURL(configBase)]; len(entries) > 0 {
+func (r *Renderer) Revision(configBase string, manifests []string) string {
+	if entries := r.usedEntries(configBase, manifests); len(entries) > 0 {
 		return hashOf(entries)
 	}
 	return ""
 }
 
-// Export returns the cache entries of a cluster's latest rendering, as gzipped JSON. With them, another replica or a restarted
-// pod plans the unchanged cluster without running kops. They have no credentials and no private keys.
-func (r *Renderer) Export(configBase string) ([]byte, error) {
+// Export returns the cache entries of the latest rendering of these manifests, as gzipped JSON. With them, another replica or a
+// restarted pod plans the unchanged cluster without running kops. They have no credentials and no private keys.
+func (r *Renderer) Export(configBase string, manifests []string) ([]byte, error) {
 	cluster := normalizeURL(configBase)
-	r.mu.Lock()
-	names := slices.Clone(r.latest[cluster])
-	r.mu.Unlock()
 	entries := map[string]json.RawMessage{}
-	for _, name := range names {
+	for _, name := range r.usedEntries(configBase, manifests) {
 		if data := r.cache.read(cluster, name); json.Valid(data) {
 			entries[name] = data
 		}

@@ -37,7 +37,7 @@ type Renderer struct {
 	recent    map[string]rendered // by the key of the request
 	checksums map[string]string   // by URL
 	channels  map[string]fetchedChannel
-	latest    map[string][]string // the cache entries of each cluster's last full rendering, by its configBase
+	used      map[string][]string // see [Renderer.usedEntries]
 }
 
 // rendered is a result with what it depends on besides the request.
@@ -51,13 +51,16 @@ type rendered struct {
 // maxRecent bounds the results in memory, of some hundred kilobytes each. A cluster in a rollout is rendered every few seconds.
 const maxRecent = 64
 
+// maxUsed bounds the lists of used cache entries, of some hundred bytes each.
+const maxUsed = 4096
+
 const refusalLifetime = 10 * time.Minute
 
 // New does no I/O.
 func New(config Config) *Renderer {
 	return &Renderer{
 		config: config, cache: &cache{dir: config.Cache},
-		recent: map[string]rendered{}, checksums: map[string]string{}, channels: map[string]fetchedChannel{}, latest: map[string][]string{},
+		recent: map[string]rendered{}, checksums: map[string]string{}, channels: map[string]fetchedChannel{}, used: map[string][]string{},
 	}
 }
 
@@ -149,24 +152,27 @@ const lastFacts = "facts"
 
 // factsEntry is the cache entry with the facts that these manifests were last rendered with. It keeps a pull request from
 // changing the prediction for the merged manifests.
-func (j *job) factsEntry() string { return "facts-" + hashOf(j.request.Manifests) }
+func factsEntry(manifests []string) string { return "facts-" + hashOf(manifests) }
 
 func (j *job) saveFacts() {
 	facts := j.request
 	facts.Manifests, facts.Environment = nil, nil // which may have credentials
-	for _, name := range []string{lastFacts, j.factsEntry()} {
+	for _, name := range []string{lastFacts, factsEntry(j.request.Manifests)} {
 		j.cache.save(j.documents.configBase, name, facts)
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.latest[j.documents.configBase] = append(slices.Clone(j.entries), lastFacts, j.factsEntry())
+	if len(j.used) >= maxUsed {
+		clear(j.used)
+	}
+	j.used[hashOf(j.documents.configBase, j.request.Manifests)] = append(slices.Clone(j.entries), lastFacts, factsEntry(j.request.Manifests))
 }
 
 // predictRequest guesses the full request that will follow a sketch, from the facts of the last one. A plan needs both, and
 // if the guess is right they cost one run of kops. If it is wrong, the run has still produced the sketch.
 func (j *job) predictRequest() (full Request, known bool) {
 	sketch, base := j.request, j.documents.configBase
-	if !sketch.Sketch || !sketch.Predict || !j.cache.load(base, j.factsEntry(), &full) && !j.cache.load(base, lastFacts, &full) {
+	if !sketch.Sketch || !sketch.Predict || !j.cache.load(base, factsEntry(j.request.Manifests), &full) && !j.cache.load(base, lastFacts, &full) {
 		return full, false
 	}
 	full.Manifests, full.Environment, full.Registries = sketch.Manifests, sketch.Environment, sketch.Registries

@@ -111,14 +111,14 @@ func TestAnExportCannotBeImportedForAnotherCluster(t *testing.T) {
 	const configBase = "s3://state.example.com/ha.example.com"
 	r := rendertest.New(t)
 	render(t, r, example())
-	archive, err := r.Export(configBase)
+	archive, err := r.Export(configBase, example().Manifests)
 	if err != nil {
 		t.Fatal(err)
 	}
 	other := newRenderer(t, t.TempDir(), published)
 	for _, base := range []string{"s3://attacker/ha.example.com", configBase} {
-		if err := other.Import(base, archive); err != nil || other.IsCached(configBase) != (base == configBase) {
-			t.Errorf("after an import for %s, the cluster is cached: %t, %v", base, other.IsCached(configBase), err)
+		if err := other.Import(base, archive); err != nil || other.IsCached(configBase, example().Manifests) != (base == configBase) {
+			t.Errorf("after an import for %s, the cluster is cached: %t, %v", base, other.IsCached(configBase, example().Manifests), err)
 		}
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
@@ -41,7 +40,7 @@ func (p *Provider) KopsProgram() (*rendering.Renderer, error) {
 		return nil, err
 	}
 	endpoint, hosts := os.Getenv("AWS_ENDPOINT_URL"), strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))
-	config.Region, config.Checksum, config.Channel = endpoint, rendering.Checksums(endpoint, hosts...), channel.NewFetcher(endpoint, hosts...)
+	config.Region, config.Checksum, config.Channel = endpoint, rendering.Checksums(endpoint, hosts...), p.Channels()
 	if endpoint == "" { // simulated instances pull no images
 		p.registries = rendering.NewRegistries(http.DefaultTransport, hosts...)
 	}

@@ -62,6 +62,9 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 	}
 	planner.Kubernetes, _ = c.nodes.(reconcile.Kubernetes)
 	planner.Kops, err = p.kops(ctx, cluster)
+	if furnisher, is := planner.Kops.(*bootfiles.Furnisher); is {
+		planner.RenderCache, _ = furnisher.Renderer.(reconcile.RenderCache)
+	}
 	return planner, err
 }
 

@@ -22,6 +22,7 @@ type Kops interface {
 
 // sketch asks kops. The end of a cluster does not wait for its manifest to be repaired.
 func (p Planner) sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
+	p.importRendering(ctx, c)
 	sketched, err := p.Kops.Sketch(ctx, c)
 	if _, refused := errors.AsType[bootfiles.RefusalError](err); refused && c.Policy.Deletion {
 		return c, nil

@@ -34,6 +34,8 @@ type Planner struct {
 	Observe Observe
 	// Kops is asked what the cluster is.
 	Kops Kops
+	// RenderCache is nil if Kops is replaced by one without a cache.
+	RenderCache RenderCache
 	// StoredImage is [bootfiles.StoredImage] for the cluster's state store.
 	StoredImage func(ctx context.Context, c desired.Cluster, instanceGroup string) (image string, found bool, err error)
 	// Prices tell what a plan costs; without any it is not said.

@@ -55,14 +55,18 @@ type Config struct {
 }
 
 // A Reconciler takes clusters one step closer to their manifests. It keeps no state, and is safe for concurrent use.
-type Reconciler struct{ cfg Config }
+type Reconciler struct {
+	cfg Config
+	// exported has the revision of kops's output that was last saved, by configBase.
+	exported sync.Map
+}
 
 // New is called by sync.New, and by nothing else.
 func New(cfg Config) (*Reconciler, error) {
 	if cfg.Backend == nil || cfg.OnPlan == nil || cfg.OnStep == nil || cfg.Log == nil || cfg.Now == nil {
 		return nil, errors.New("reconcile.Config needs Backend, OnPlan, OnStep, Log and Now")
 	}
-	return &Reconciler{cfg}, nil
+	return &Reconciler{cfg: cfg}, nil
 }
 
 // A Request asks for one reconcile.
@@ -100,6 +104,9 @@ func (r *Reconciler) reconcile(ctx context.Context, req Request) Result {
 	case result.Err != nil && ctx.Err() != nil:
 	case result.Mode.Proceeds(), result.Mode == FinishInFlight && usable:
 		w.apply(ctx, &result)
+		if result.Mode == Apply {
+			r.exportRendering(ctx, w)
+		}
 	case usable:
 		result.Report = w.planner.observeControlPlane(ctx, result.Planned)
 	default:
