@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/sandbox"
 )
@@ -109,6 +110,9 @@ func (w *Workspace) run(ctx context.Context, limits sandbox.Limits, args ...stri
 		command.Env = append(command.Env, "SSL_CERT_FILE="+filepath.Join(w.Name(), caFile), "SSL_CERT_DIR="+filepath.Join(w.Name(), "none"))
 		command.Proxy, command.Resolver = ca.proxy(w.Network), answerDNS
 	}
+	if len(args) > 0 && runs[args[0]] != nil {
+		runs[args[0]].Add(1)
+	}
 	out, err := sandbox.Run(ctx, command)
 	if err != nil {
 		return out, fmt.Errorf("run %s: %w", strings.TrimSpace("kops "+w.binary.Version), err)
@@ -117,6 +121,18 @@ func (w *Workspace) run(ctx context.Context, limits sandbox.Limits, args ...stri
 		return out, ExitError{errorMessage(string(out.Stderr))}
 	}
 	return out, nil
+}
+
+// runs counts the processes by the first word of their command.
+var runs = map[string]*atomic.Int64{"create": {}, "distrust": {}, "get": {}, "promote": {}, "toolbox": {}, "update": {}, "version": {}}
+
+// Runs returns how often this process has started kops, by the first word of the command, such as "update".
+func Runs() map[string]int64 {
+	counts := map[string]int64{}
+	for command, count := range runs {
+		counts[command] = count.Load()
+	}
+	return counts
 }
 
 const caFile = "proxy-ca.pem"

@@ -117,7 +117,7 @@ var table = map[string]row{
 
 	"sync/view/audit": {[]string{"apply", "internal/printable", "sync/state"}, "it writes down what it is told; what it needs of a repository is an interface beside it"},
 	"sync/view/metrics": {
-		[]string{"apply", "diff", "sync/reconcile", "sync/reconcile/lease", "sync/view/notify"},
+		[]string{"apply", "desired/kopsbin", "diff", "sync/reconcile", "sync/reconcile/lease", "sync/view/notify"},
 		"it counts what reconciles come to; requests to AWS are told to it by whoever made the clients",
 	},
 	"sync/view/notify": {

@@ -51,7 +51,7 @@ var renderer *rendering.Renderer
 var registries http.RoundTripper
 
 // furnisher renders in the environment of the kops that the test runs by hand.
-func furnisher(t *testing.T, w *kopstest.World) bootfiles.Furnisher {
+func furnisher(t testing.TB, w *kopstest.World) bootfiles.Furnisher {
 	t.Helper()
 	environment := map[string]string{}
 	for _, set := range w.Env {
@@ -77,7 +77,7 @@ func furnisher(t *testing.T, w *kopstest.World) bootfiles.Furnisher {
 }
 
 // imported is a cluster as the store has it.
-func imported(t *testing.T, w *kopstest.World, name string) desired.Cluster {
+func imported(t testing.TB, w *kopstest.World, name string) desired.Cluster {
 	t.Helper()
 	store, err := kopsstore.NewBuckets("us-east-1", func(context.Context, string) (awsapi.Clients, error) { return w.Clients, nil }).Open(t.Context(), "s3://"+kopstest.Bucket)
 	if err != nil {

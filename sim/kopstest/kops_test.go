@@ -70,7 +70,7 @@ var clusters = []struct {
 }
 
 // created is the manifest that kops writes for flags. All is said that it would otherwise ask of the internet.
-func created(t *testing.T, w *kopstest.World, flags string) string {
+func created(t testing.TB, w *kopstest.World, flags string) string {
 	t.Helper()
 	return w.Run(t, append(strings.Fields(flags), "create", "cluster", "--name="+w.Cluster, "--cloud=aws", "--channel=none", "--kubernetes-version=1.35.5",
 		"--image="+image, "--control-plane-size=t3.medium", "--node-size=t3.large", "--dry-run", "-o=yaml")...)
@@ -87,7 +87,7 @@ func (c hasty) AfterFunc(d time.Duration, f func()) {
 	c.ScaledClock.AfterFunc(d, f)
 }
 
-func start(t *testing.T) *kopstest.World {
+func start(t testing.TB) *kopstest.World {
 	t.Helper()
 	w := kopstest.Start(t, awssim.Config{
 		Clock: hasty{awssim.NewScaledClock(1000)}, Seed: 1, // the same ids each time
@@ -101,7 +101,7 @@ func start(t *testing.T) *kopstest.World {
 
 // makeZone makes a private hosted zone: kops asks the internet whether a public one is delegated. Route 53 wants a
 // VPC for it, in which nothing is.
-func makeZone(t *testing.T, w *kopstest.World) {
+func makeZone(t testing.TB, w *kopstest.World) {
 	t.Helper()
 	vpc, err := w.Clients.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("10.99.0.0/16")})
 	if err != nil {
@@ -117,7 +117,7 @@ func makeZone(t *testing.T, w *kopstest.World) {
 const discovery = "discovery-made"
 
 // openBucket makes the bucket in which everybody can read how to verify tokens.
-func openBucket(t *testing.T, w *kopstest.World) {
+func openBucket(t testing.TB, w *kopstest.World) {
 	t.Helper()
 	bucket := discovery
 	policy := `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::` + bucket + `/*"}]}`

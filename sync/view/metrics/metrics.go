@@ -12,6 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/quorate/quorate/desired/kopsbin"
 )
 
 // Metrics are those of one service. The methods may be called from many goroutines at once.
@@ -82,6 +84,12 @@ func New(version string) *Metrics {
 	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.trouble, m.steps, m.waits, m.healthKnown, m.healthy, m.margin, m.unhealthy, m.backup, m.certificate,
 		m.calls, m.throttles, m.drift, m.images, m.stopped, m.notices, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	for command := range kopsbin.Runs() {
+		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "quorate_kops_runs_total", Help: "kops processes that were started. A changed cluster costs one create and one update.",
+			ConstLabels: prometheus.Labels{"command": command},
+		}, func() float64 { return float64(kopsbin.Runs()[command]) }))
+	}
 	m.of = []*prometheus.MetricVec{
 		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.trouble.MetricVec, m.healthKnown.MetricVec, m.healthy.MetricVec, m.margin.MetricVec,
 		m.unhealthy.MetricVec, m.backup.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
