@@ -1,11 +1,9 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -140,15 +138,12 @@ func (l launchTemplates) makeVersion(ctx context.Context, t task[topology.Launch
 func number(n *int64) string { return strconv.FormatInt(aws.ToInt64(n), 10) }
 
 // imageOf finds the AMI id and the name of the root device that the wanted image
-// stands for.
+// stands for. It guesses neither: with the wrong root device, instances boot from a disk of the image's size.
 func imageOf(want topology.LaunchTemplate, ids topology.Bindings, region string) (ami, root string, err error) {
 	ami, found := ids.ID(topology.Ref{Kind: topology.KindImage, Name: want.Image})
-	if !found && strings.HasPrefix(want.Image, "ami-") {
-		ami, found = want.Image, true
-	}
-	if !found {
+	root = ids[topology.Ref{Kind: topology.KindRootDevice, Name: want.Image}]
+	if !found || root == "" {
 		return "", "", fmt.Errorf("image %q was not found in %s; correct the image of the instance group", want.Image, region)
 	}
-	root = ids[topology.Ref{Kind: topology.KindRootDevice, Name: want.Image}]
-	return ami, cmp.Or(root, "/dev/xvda"), nil // what Amazon's and most other images of today use
+	return ami, root, nil
 }

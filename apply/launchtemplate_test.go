@@ -118,9 +118,8 @@ func TestMissingImageIsReported(t *testing.T) {
 		t.Error("a template was made without an image")
 	}
 	template.Image = "ami-0123456789abcdef0"
-	ami, root, err := imageOf(template, topology.Bindings{}, testRegion)
-	if ami != template.Image || root != "/dev/xvda" || err != nil {
-		t.Errorf("got %s, %s, %v", ami, root, err)
+	if _, root, err := imageOf(template, topology.Bindings{}, testRegion); err == nil {
+		t.Errorf("the root device of an image that AWS does not describe was guessed: %s", root)
 	}
 }
 

@@ -19,15 +19,15 @@ var autoScalingGroupFields = []field{
 	// The desired capacity within them never is: it is no field.
 	on(InPlace, "min", "max"),
 	by(subnetChange),
-	judged("targetGroups", detachments),
+	judged("targetGroups", classifyDetachments),
 	by(classicChange),
 	on(InPlace, "metrics", "protectFromScaleIn", "suspendedProcesses", "maxInstanceLifetime", "capacityRebalance", "balancerHealth"),
 	by(warmPoolChange),
 	exactTags,
 }
 
-// detachments gives a reason to a change that takes a group's instances out of a load balancer.
-func detachments(want, have []topology.Ref) (Effect, condition.Condition) {
+// classifyDetachments gives a reason to a change that takes a group's instances out of a load balancer.
+func classifyDetachments(want, have []topology.Ref) (Effect, condition.Condition) {
 	var names []string
 	for _, ref := range have {
 		if !slices.ContainsFunc(want, func(w topology.Ref) bool { return w.Name == ref.Name }) {

@@ -152,7 +152,7 @@ func (p Policy) planDeletions(plan *Plan, have topology.Topology) {
 func (p Policy) remove(plan *Plan, have topology.Resource) {
 	c := Change{Ref: have.Ref(), Effect: Delete, Have: have, Reason: condition.Of(condition.NoLongerWanted)}
 	refusal, why := oneWay(have, p.want), p.keeps(p.want, have)
-	foreign, keep := p.unmanaged(Item{Ref: c.Ref})
+	foreign, keep := p.classifyItem(Item{Ref: c.Ref})
 	switch {
 	case topology.Owner(have) == topology.Shared:
 		return

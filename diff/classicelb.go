@@ -45,7 +45,7 @@ func classicChange(want, have topology.AutoScalingGroup) []FieldChange {
 	have.ClassicLoadBalancers = slices.DeleteFunc(slices.Clone(have.ClassicLoadBalancers), func(ref topology.Ref) bool {
 		return ref.Kind == topology.KindClassicELB && !slices.Contains(want.ClassicLoadBalancers, ref)
 	})
-	return judged("classicLoadBalancers", detachments)(want, have)
+	return judged("classicLoadBalancers", classifyDetachments)(want, have)
 }
 
 // oneWay refuses to take a load balancer away where its successor could not be reached by the same name, or

@@ -24,8 +24,8 @@ var sensitive = []sensitivePorts{
 	{"etcd", 4001, 4005, []string{"masters"}}, // clients
 }
 
-// exposure names the services that a resource opens to a source which the wanted rules do not allow, as in "SSH, etcd".
-func exposure(r topology.Resource, want topology.Topology) string {
+// describeExposure names the services that a resource opens to a source which the wanted rules do not allow, as in "SSH, etcd".
+func describeExposure(r topology.Resource, want topology.Topology) string {
 	rule, _ := r.(topology.SecurityGroupRule)
 	// The cloud controller allows all traffic from the security group of each Service's load balancer.
 	if rule.Direction != topology.Ingress || rule.Protocol == "-1" && rule.Peer.Kind == topology.KindGiven {

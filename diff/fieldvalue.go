@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// rewrite returns a copy of a resource after edit has seen each of its fields, with its JSON name.
-func rewrite(r topology.Resource, edit func(name string, field reflect.Value)) topology.Resource {
+// rewriteFields returns a copy of a resource after edit has seen each of its fields, with its JSON name.
+func rewriteFields(r topology.Resource, edit func(name string, field reflect.Value)) topology.Resource {
 	copied := reflect.New(reflect.TypeOf(r)).Elem()
 	copied.Set(reflect.ValueOf(r))
 	for field, value := range copied.Fields() {

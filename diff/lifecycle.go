@@ -28,7 +28,7 @@ func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (_ top
 			continue
 		}
 		found := p.asFound(want, have, task)
-		if fields := differences(want, found); len(fields) > 0 && plan.reportOverridden(Change{Ref: ref, Want: want, Have: have, Fields: fields}, o) {
+		if fields := listDifferences(want, found); len(fields) > 0 && plan.reportOverridden(Change{Ref: ref, Want: want, Have: have, Fields: fields}, o) {
 			return nil, false
 		}
 		want = found
@@ -38,7 +38,7 @@ func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (_ top
 
 // asFound replaces the fields of one task by those of have, or by zero values if have is nil.
 func (p Policy) asFound(want, have topology.Resource, task topology.Task) topology.Resource {
-	return rewrite(want, func(name string, field reflect.Value) {
+	return rewriteFields(want, func(name string, field reflect.Value) {
 		switch {
 		case name == "ownership" || p.Lifecycles.Of(want.Ref(), name).Task != task.Name:
 		case have == nil:
@@ -49,7 +49,7 @@ func (p Policy) asFound(want, have topology.Resource, task topology.Task) topolo
 	})
 }
 
-func differences(want, have topology.Resource) []FieldChange {
+func listDifferences(want, have topology.Resource) []FieldChange {
 	if topology.Owner(want) == topology.Shared {
 		c, _ := sharedChange(Change{Ref: want.Ref(), Want: want, Have: have}, true)
 		return c.Fields

@@ -179,7 +179,7 @@ func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []s
 			if inventory.has(i.String()) {
 				continue
 			}
-			u := Unmanaged{Item: i, Exposes: exposure(h, want)}
+			u := Unmanaged{Item: i, Exposes: describeExposure(h, want)}
 			u.Remove = slices.ContainsFunc(remove, func(pattern string) bool {
 				return pattern == "exposed" && u.Exposes != "" || topology.MatchName(pattern, i.String())
 			})
@@ -204,8 +204,8 @@ func removeWithGroups(found []Unmanaged, have topology.Topology) {
 	}
 }
 
-// unmanaged reports whether an item is someone else's, and whether it is to be kept.
-func (p Policy) unmanaged(i Item) (foreign, keep bool) {
+// classifyItem reports whether an item is someone else's, and whether it is to be kept.
+func (p Policy) classifyItem(i Item) (foreign, keep bool) {
 	at := slices.IndexFunc(p.Unmanaged, func(u Unmanaged) bool { return u.Item == i })
 	return at >= 0, at >= 0 && !p.Unmanaged[at].Remove
 }
@@ -216,10 +216,10 @@ func (p Policy) keepUnmanagedEntries(want, have topology.Resource) topology.Reso
 	if !slices.ContainsFunc(p.Unmanaged, func(u Unmanaged) bool { return u.Ref == ref }) {
 		return want
 	}
-	return rewrite(want, func(name string, field reflect.Value) {
+	return rewriteFields(want, func(name string, field reflect.Value) {
 		if slices.Contains(additive[ref.Kind], name) {
 			field.Set(mergeEntries(field, reflect.ValueOf(valueOf(have, name)), func(key string) bool {
-				_, keep := p.unmanaged(Item{ref, name, key})
+				_, keep := p.classifyItem(Item{ref, name, key})
 				return keep
 			}))
 		}

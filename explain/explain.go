@@ -41,7 +41,7 @@ type Drain struct {
 // Of lists what the cluster waits for: first what users have ordered or must decide, then what is down, then
 // what is in progress, then what is only to be done.
 func Of(f Facts) Report {
-	waiting := append([]condition.Condition{}, slices.Concat(f.paused(), f.unheld(), f.forbidden(), f.unconfirmed(), f.inTheWay(), f.withoutQuorum(), f.broken(), f.Deregistered, f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest())...) // JSON has a list, also of none
+	waiting := append([]condition.Condition{}, slices.Concat(f.paused(), f.unheld(), f.forbidden(), f.explainUnconfirmed(), f.inTheWay(), f.withoutQuorum(), f.broken(), f.Deregistered, f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest())...) // JSON has a list, also of none
 	return Report{Cluster: f.Cluster.Name, At: f.At, Waiting: waiting}
 }
 
@@ -71,7 +71,7 @@ func (f Facts) forbidden() []condition.Condition {
 	return all
 }
 
-func (f Facts) unconfirmed() []condition.Condition {
+func (f Facts) explainUnconfirmed() []condition.Condition {
 	if f.Unconfirmed.Code == "" || len(f.Plan.Forbidden()) > 0 {
 		return nil
 	}

@@ -57,7 +57,7 @@ func Steps(plan diff.Plan, now Status) []Step {
 		return ending(changes)
 	}
 	if plan.Stops() {
-		return stopping(plan, changes)
+		return orderStop(plan, changes)
 	}
 	in := sorted(changes)
 	steps := append(behind(in.detached, nil, ""), byNeed(in.surroundings, nil)...)

@@ -7,9 +7,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// stopping orders a plan that stops the cluster: alarms and schedules are turned off, the workers go while the API is up,
+// orderStop orders a plan that stops the cluster: alarms and schedules are turned off, the workers go while the API is up,
 // and then all other groups at once. The remaining changes are made on the stopped cluster.
-func stopping(plan diff.Plan, changes []diff.Change) []Step {
+func orderStop(plan diff.Plan, changes []diff.Change) []Step {
 	var first, workers, others []diff.Change
 	plan.Changes = nil
 	for _, c := range changes {

@@ -15,7 +15,7 @@ import (
 )
 
 // Keys has kops generate the keysets and secrets that request.Make names, and returns their content by path. They reach neither
-// the disk nor the cache. The request may be a sketch.
+// the disk nor the cache. The request is a sketch, whose store has none of them.
 func (r *Renderer) Keys(ctx context.Context, version string, request Request) (map[string]string, error) {
 	j, err := r.newJob(ctx, version, request)
 	if err != nil {
@@ -36,7 +36,6 @@ func (r *Renderer) Keys(ctx context.Context, version string, request Request) (m
 	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(in.Files, func(path, _ string) bool { return slices.Contains(request.Make, path) })
 	// kops generates what the store lacks whenever it updates a cluster. Most of that time goes to the groups, so it is given one.
 	p := j.newProxy(in.Facts, in.Files)
 	if _, err := j.runUpdate(ctx, p, "--instance-group="+j.documents.firstControlPlane().name()); err != nil {

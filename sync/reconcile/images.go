@@ -84,8 +84,8 @@ func (p Planner) adoptPin(ctx context.Context, c desired.Cluster, pins pinning, 
 	return nil
 }
 
-// pins are what is recorded before the plan is carried out.
-func (p Planned) pins() map[topology.Ref]desired.ImagePin {
+// imagePins are what is recorded before the plan is carried out.
+func (p Planned) imagePins() map[topology.Ref]desired.ImagePin {
 	pins := map[topology.Ref]desired.ImagePin{}
 	for _, g := range p.Images {
 		if g.Pin.AMI != "" {

@@ -14,9 +14,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// inventory returns the record of what the cluster owns. A cluster that Quorate has not applied yet has none: it owns what
+// loadInventory returns the record of what the cluster owns. A cluster that Quorate has not applied yet has none: it owns what
 // the manifests in its state store ask for, which are the ones that kops was last given.
-func (p Planner) inventory(ctx context.Context, c desired.Cluster, have topology.Topology, recorded diff.Inventory) (diff.Inventory, error) {
+func (p Planner) loadInventory(ctx context.Context, c desired.Cluster, have topology.Topology, recorded diff.Inventory) (diff.Inventory, error) {
 	stored := manifestFiles(have)
 	if len(recorded) > 0 || len(stored) == 0 || slices.Equal(stored, manifestFiles(c.Topology)) {
 		return recorded, nil
@@ -62,8 +62,8 @@ func (p Planned) nextInventory() diff.Inventory {
 	return inventory.With(p.Cluster.Topology, p.Cluster.Policy.Lifecycles)
 }
 
-// lifecycles are the cluster's overrides, with Ignore for the kinds that AWS did not let Quorate read.
-func lifecycles(c desired.Cluster, facts actual.Facts) (overrides topology.LifecycleOverrides, warnings []string) {
+// effectiveLifecycles are the cluster's overrides, with Ignore for the kinds that AWS did not let Quorate read.
+func effectiveLifecycles(c desired.Cluster, facts actual.Facts) (overrides topology.LifecycleOverrides, warnings []string) {
 	overrides = slices.Clone(c.Policy.Lifecycles)
 	for _, kind := range facts.Unreadable {
 		for _, task := range topology.TasksOf(kind) {

@@ -250,7 +250,7 @@ func gaps(c desired.Cluster, state actual.State) (n int) {
 // compare plans the end of the cluster, or the next upgrade step, or all of the way.
 func (p Planner) compare(ctx context.Context, planned Planned, marked map[string]bool, recorded diff.Inventory) (Planned, error) {
 	c, state, at := planned.Cluster, planned.State, planned.At
-	overrides, warnings := lifecycles(c, state.Facts)
+	overrides, warnings := effectiveLifecycles(c, state.Facts)
 	if c.Policy.Deletion {
 		planned.Plan = diff.Teardown(state.Topology, state.Instances)
 		planned.Plan.KeepOverridden(overrides)
@@ -265,7 +265,7 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 			return planned.refuseMissingKops(err)
 		}
 		policy := diff.Policy{KeepUnwanted: !c.Policy.Prune, Now: at, Rolling: next.cluster.Rolling, Marked: marked, Deferred: next.deferred, Network: c.Policy.Network}
-		if planned.inventory, err = p.inventory(ctx, next.cluster, next.state.Topology, recorded); err != nil {
+		if planned.inventory, err = p.loadInventory(ctx, next.cluster, next.state.Topology, recorded); err != nil {
 			return planned, err
 		}
 		policy.Lifecycles, policy.Unmanaged = overrides, diff.FindUnmanaged(next.cluster.Topology, next.state.Topology, planned.inventory, c.Policy.RemoveUnmanaged)

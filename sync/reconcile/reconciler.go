@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/apply"
@@ -58,7 +59,7 @@ type Config struct {
 type Reconciler struct {
 	cfg Config
 	// exported has the revision of kops's output that was last saved, by configBase.
-	exported sync.Map
+	exported *sync.Map
 }
 
 // New is called by sync.New, and by nothing else.
@@ -66,7 +67,7 @@ func New(cfg Config) (*Reconciler, error) {
 	if cfg.Backend == nil || cfg.OnPlan == nil || cfg.OnStep == nil || cfg.Log == nil || cfg.Now == nil {
 		return nil, errors.New("reconcile.Config needs Backend, OnPlan, OnStep, Log and Now")
 	}
-	return &Reconciler{cfg: cfg}, nil
+	return &Reconciler{cfg, new(sync.Map)}, nil
 }
 
 // A Request asks for one reconcile.

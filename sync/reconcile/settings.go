@@ -61,7 +61,7 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 	case mode == Apply:
 		next = c.Settings()
 		next.Inventory = planned.nextInventory()
-		next.Images = planned.pins()
+		next.Images = planned.imagePins()
 		next.KopsVersion = kopsVersionIn(planned.Cluster.Topology)
 	case next.Name == "":
 		next = c.Settings()

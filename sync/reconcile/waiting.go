@@ -105,7 +105,7 @@ func (r *Reconciler) reconcileAt(ctx context.Context, req Request, freshness aws
 	if freshness == awsapi.FreshAll {
 		return r.reconcile(ctx, req), attempt, true
 	}
-	silent := Reconciler{r.cfg}
+	silent := *r
 	silent.cfg.OnPlan, silent.cfg.OnStep = func(Planned) {}, func(string, apply.Outcome) {}
 	memo := *req.Memo
 	memo.checked, req.Memo = new(*memo.checked), &memo // a check of a plan from cached responses must not count
