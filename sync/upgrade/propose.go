@@ -36,6 +36,8 @@ type Proposer struct {
 	Head func() (commit string, r rules.Rules)
 	// Order says whether the environments before that of a manifest have applied the head, and have soaked.
 	Order func(path string) rules.Verdict
+	// IsSettled reports that a cluster has applied the head, and has been healthy with it.
+	IsSettled func(cluster string) bool
 	// Leads is called before each write to the Git host.
 	Leads func(context.Context) bool
 	Log   *slog.Logger
@@ -44,12 +46,16 @@ type Proposer struct {
 // runTimeout bounds one run over all environments.
 const runTimeout = 15 * time.Minute
 
-var errDeposed = errors.New("this service is no longer the leader")
+var (
+	errDeposed = errors.New("this service is no longer the leader")
+	errBehind  = errors.New("the branch has a commit that the service has not read yet")
+)
 
 // Run follows upgrades.schedule until ctx ends. What fails is tried again at the next scheduled time.
 func (p *Proposer) Run(ctx context.Context) {
 	tick := time.Tick(time.Second) // the schedule can change with any commit
-	for checked, schedule := time.Now(), ""; ; {
+	var schedule, behind string
+	for checked := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -64,10 +70,13 @@ func (p *Proposer) Run(ctx context.Context) {
 		if due || book.Upgrades.Text != schedule { // a new schedule does not make up for its past
 			checked, schedule = now, book.Upgrades.Text
 		}
-		if !due || !p.Leads(ctx) {
+		if retry := behind != "" && behind != commit && schedule != ""; !due && !retry || !p.Leads(ctx) {
 			continue
 		}
-		if err := p.ProposeAll(ctx, commit, book); err != nil && ctx.Err() == nil {
+		behind = ""
+		if err := p.ProposeAll(ctx, commit, book); errors.Is(err, errBehind) {
+			behind = commit
+		} else if err != nil && ctx.Err() == nil {
 			p.Log.Error("cannot propose upgrades", "error", err)
 		}
 	}
@@ -78,8 +87,8 @@ type run struct {
 	*Proposer
 	author host.Author
 	editor Editor
-	// commit is the parent of new commits. tip is the branch on the remote, which may be ahead of it.
-	commit, tip string
+	// commit is the tip of the branch that is applied.
+	commit string
 }
 
 // ProposeAll gives a pull request to each environment whose earlier ones need no upgrade and are healthy.
@@ -91,8 +100,9 @@ func (p *Proposer) ProposeAll(ctx context.Context, commit string, book rules.Rul
 	if r.author, _ = p.Host.(host.Author); r.author == nil {
 		return errors.New("quorate.yaml has upgrades, and plain Git has no pull requests; give --host and a token, or run quorate upgrade yourself")
 	}
-	if r.tip, err = p.Mirror.Fetch(ctx, "refs/heads/"+p.Branch); err != nil {
-		return err
+	// After a merge that the service has not read, it would propose the merged upgrade again.
+	if tip, err := p.Mirror.Fetch(ctx, "refs/heads/"+p.Branch); err != nil || tip != commit {
+		return cmp.Or(err, errBehind)
 	}
 	if r.editor.Listing, err = p.Mirror.Units(commit, p.Reader.Path); err != nil {
 		return err
@@ -126,7 +136,7 @@ func (r run) proposeInOrder(ctx context.Context, all []desired.Cluster, book rul
 		case r.Order(clusters[0].File).Answer != rules.Proceed:
 			r.Log.Info("upgrade waits", "environment", env.Name, "reason", r.Order(clusters[0].File).Reason.String())
 		default:
-			err = errors.Join(err, r.propose(ctx, env.Name, recommended.Changes))
+			err = errors.Join(err, r.propose(ctx, env.Name, clusters, recommended.Changes))
 		}
 	}
 	return err
@@ -147,7 +157,7 @@ func (r run) branchOf(environment string) string {
 	return name
 }
 
-func (r run) propose(ctx context.Context, environment string, changes []Change) error {
+func (r run) propose(ctx context.Context, environment string, clusters []desired.Cluster, changes []Change) error {
 	name := r.branchOf(environment)
 	log := r.Log.With("environment", environment, "branch", name)
 	edits := r.editor.Edit(changes)
@@ -165,17 +175,24 @@ func (r run) propose(ctx context.Context, environment string, changes []Change) 
 		log.Info("upgrade was already proposed", "pull", pr.Number, "merged", pr.Merged)
 		return nil
 	}
+	// Gitea reports the tip of the branch as the head of a merged pull request, so reusing the branch would make its approvals stale.
+	if pr.Merged && slices.ContainsFunc(clusters, func(c desired.Cluster) bool { return !c.Policy.Stopped && !c.Policy.Deletion && !r.IsSettled(c.Name) }) {
+		log.Info("upgrade waits", "reason", "the clusters of this environment have not applied their last change yet, or are not healthy")
+		return nil
+	}
 	if pr.Open && r.Approvals.UpgradePullRequest(pr.Number).Number == 0 { // the service stopped before it could record it
 		if err := r.Approvals.SaveUpgradePullRequest(approval.UpgradePullRequest{Number: pr.Number}); err != nil {
 			return err
 		}
 	}
-	branch, err := r.Mirror.FetchBranch(ctx, name, r.tip)
+	branch, err := r.Mirror.FetchBranch(ctx, name, r.commit)
 	if err != nil {
 		return err
 	}
 	text := describe(environment, name, edits)
 	switch {
+	case pr.Open && branch.Merged: // the host is in the middle of the merge
+		return nil
 	case !branch.Replaceable && !r.wasMerged(ctx, pr, branch):
 		log.Warn("upgrade branch has commits of a user, and is left alone; merge or delete it", "pull", pr.Number)
 		return r.reportUserCommits(ctx, pr, name, edits.Made)
@@ -261,8 +278,8 @@ func (r run) closeObsolete(ctx context.Context, environment string) error {
 	if err != nil || !pr.Open {
 		return err
 	}
-	branch, err := r.Mirror.FetchBranch(ctx, name, r.tip)
-	if err != nil || !branch.Replaceable || !r.Leads(ctx) {
+	branch, err := r.Mirror.FetchBranch(ctx, name, r.commit)
+	if err != nil || !branch.Replaceable || branch.Merged || !r.Leads(ctx) {
 		return err
 	}
 	r.Log.Info("upgrade is obsolete", "environment", environment, "pull", pr.Number)

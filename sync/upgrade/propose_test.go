@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -35,9 +36,11 @@ type fixture struct {
 	robot      giteatest.Person
 	url, clone string
 	// state has what a service keeps in the state store.
-	state            string
-	patch            int
-	soaking, deposed bool
+	state                     string
+	patch                     int
+	soaking, rolling, deposed bool
+	// stale, if set, is the commit that the service has last read.
+	stale string
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -144,9 +147,10 @@ func (f *fixture) expect(want ...string) {
 			}
 			return rules.Verdict{Answer: rules.Proceed}
 		},
-		Leads: func(context.Context) bool { return !f.deposed },
+		IsSettled: func(string) bool { return !f.rolling },
+		Leads:     func(context.Context) bool { return !f.deposed },
 	}
-	if err := p.ProposeAll(f.Context(), f.tip("main"), book); (err != nil) != f.deposed {
+	if err := p.ProposeAll(f.Context(), cmp.Or(f.stale, f.tip("main")), book); (err != nil) != (f.deposed || f.stale != "") {
 		f.Fatalf("ProposeAll: %v", err)
 	}
 	var all []struct{ State, Title string }
@@ -204,8 +208,10 @@ func TestPullRequestsFollowTheChannelAndRespectUsers(t *testing.T) {
 	}
 
 	t.Log("prod follows when dev has soaked.")
+	f.stale = f.tip("main")
 	f.merge(2, dev)
-	f.soaking = true
+	f.expect("closed dev 1.34.6", "closed dev 1.34.5")
+	f.stale, f.soaking = "", true
 	f.expect("closed dev 1.34.6", "closed dev 1.34.5")
 	f.soaking = false
 	f.expect("open prod 1.34.7", "closed dev 1.34.6", "closed dev 1.34.5")
@@ -221,8 +227,10 @@ func TestPullRequestsFollowTheChannelAndRespectUsers(t *testing.T) {
 	earlier := []string{"closed prod 1.34.7", "closed dev 1.34.6", "closed dev 1.34.5"}
 	f.expect(earlier...)
 
-	t.Log("The squashed branch is reused, and a revert stands.")
-	f.patch = 8
+	t.Log("The squashed branch is reused after its rollout, and a revert stands.")
+	f.patch, f.rolling = 8, true
+	f.expect(earlier...)
+	f.rolling = false
 	f.expect(append([]string{"open dev 1.34.8"}, earlier...)...)
 	f.merge(4, dev)
 	f.checkout("main")

@@ -147,3 +147,11 @@ func (p *Promotion) DecideOrder(path string) rules.Verdict {
 	defer p.mu.Unlock()
 	return p.book.Rules.DecideOrder(rules.Question{Now: time.Now(), Path: path, Others: p.others("")})
 }
+
+// IsSettled reports that a cluster has applied its manifests of the head, and has been healthy with them.
+func (p *Promotion) IsSettled(cluster string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c, progress := p.cluster(cluster), p.state.Progress[cluster]
+	return c.Digest == "" || progress.Digest == c.Digest && !progress.Healthy.IsZero() // one that follows another ref is not known here
+}

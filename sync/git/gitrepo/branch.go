@@ -27,6 +27,8 @@ type Branch struct {
 	// Replaceable says that a force-push would lose no user's work: the base contains the branch, or all but one commit that
 	// Quorate made.
 	Replaceable bool
+	// Merged says that the base contains all of it.
+	Merged bool
 }
 
 // FetchBranch brings a branch into the mirror, which must have the commit base. It needs permission to push.
@@ -49,6 +51,9 @@ func (r *Repo) FetchBranch(ctx context.Context, name, base string) (Branch, erro
 	if err != nil {
 		return Branch{}, err
 	}
+	if merged, err := r.Holds(base, tip); merged || err != nil {
+		return Branch{tip, merged, merged}, err
+	}
 	lastOfUsers, err := reading(r, "read branch "+name, func() (string, error) {
 		c, err := r.commitOf(plumbing.NewHash(tip))
 		if err == nil && c.NumParents() == 1 && c.Author.Email == committerEmail && c.Committer.Email == committerEmail {
@@ -60,7 +65,7 @@ func (r *Repo) FetchBranch(ctx context.Context, name, base string) (Branch, erro
 		return Branch{}, err
 	}
 	contained, err := r.Holds(base, lastOfUsers)
-	return Branch{tip, contained}, err
+	return Branch{tip, contained, false}, err
 }
 
 // A NewCommit replaces files of its parent.
