@@ -119,9 +119,15 @@ func Build(files []File) ([]Cluster, []Problem) { return BuildIn("", files, nil)
 // configBase has its folder there. The problems are also those of the judge, if there is one, but for places that have
 // an error already. The judge never sees a cluster with a location that is not allowed.
 func BuildIn(store string, files []File, judge Judge) ([]Cluster, []Problem) {
+	return BuildChecked(store, files, nil, judge)
+}
+
+// BuildChecked is [BuildIn], and also finds the fields that kops does not know or that have the wrong type for it. schemaOf may
+// be nil.
+func BuildChecked(store string, files []File, schemaOf SchemaFunc, judge Judge) ([]Cluster, []Problem) {
 	var r report
 	var clusters []Cluster
-	for _, m := range assemble(store, files, &r) {
+	for _, m := range assemble(store, files, schemaOf, &r) {
 		before := len(r.problems)
 		for _, rule := range rules {
 			rule.check(m, &r)
@@ -206,8 +212,14 @@ func (r *report) warnf(s kopsspec.Source, path, format string, args ...any) {
 
 // addElsewhere leaves out what is at a place that has an error already: one mistake is one problem.
 func (r *report) addElsewhere(ps []Problem) {
+	place := func(p Problem) Problem { p.Message = ""; return p }
+	taken := map[Problem]bool{}
+	for _, p := range r.problems {
+		taken[place(p)] = true
+	}
 	for _, p := range ps {
-		if !slices.ContainsFunc(r.problems, func(other Problem) bool { other.Message = p.Message; return other == p }) {
+		if !taken[place(p)] {
+			taken[place(p)] = true
 			r.add(p)
 		}
 	}

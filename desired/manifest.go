@@ -28,7 +28,7 @@ type manifest struct {
 
 // assemble decodes the files and puts together the documents of each cluster. Documents that belong to
 // no cluster are problems.
-func assemble(store string, files []File, r *report) []manifest {
+func assemble(store string, files []File, schemaOf SchemaFunc, r *report) []manifest {
 	var docs kopsspec.Documents
 	broken := map[string]bool{}
 	for _, f := range files {
@@ -39,6 +39,13 @@ func assemble(store string, files []File, r *report) []manifest {
 		docs.InstanceGroups = append(docs.InstanceGroups, d.InstanceGroups...)
 		docs.SSHCredentials = append(docs.SSHCredentials, d.SSHCredentials...)
 		docs.Objects = append(docs.Objects, d.Objects...)
+	}
+	if schemaOf != nil {
+		problems := checkFields(docs, schemaOf)
+		for _, p := range problems {
+			broken[p.File] = broken[p.File] || isError(p)
+		}
+		r.addElsewhere(problems)
 	}
 	checkOwners(docs, r)
 	var manifests []manifest

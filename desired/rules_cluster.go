@@ -8,14 +8,12 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/ssh"
-
-	"github.com/quorate/quorate/topology"
 )
 
 var clusterRules = []rule{
 	{"the cluster's name is a DNS name", clusterNameRule},
 	{"the cloud is AWS", cloudRule},
-	{"the Kubernetes version is supported", versionRule},
+	{"the Kubernetes version is a version", versionRule},
 	{"the state store is a bucket", stateStoreRule},
 	{"locations are remote", locationRule},
 	{"there is a network plugin", pluginRule},
@@ -44,7 +42,7 @@ func clusterNameRule(m manifest, r *report) {
 	case len(name) > maxClusterName:
 		r.errorf(m.Source, path, "the name has %d characters, and the tag kubernetes.io/cluster/NAME, by which everything of the cluster is found again, has room for %d; shorten it", len(name), maxClusterName)
 	case m.gossips():
-		r.warnf(m.Source, path, "a name ending in .k8s.local means gossip DNS, which kops drops for new clusters in 1.37 and for all in 1.38; once the cluster runs kops 1.36 with a network load balancer, set topology.dns.type to None")
+		r.warnf(m.Source, path, "a name ending in .k8s.local means gossip DNS, which kops 1.37 refuses; once the cluster runs kops 1.36 with a network load balancer, set topology.dns.type to None")
 	}
 }
 
@@ -56,24 +54,10 @@ func cloudRule(m manifest, r *report) {
 	}
 }
 
-// The minor versions of Kubernetes 1 that kops 1.36 and 1.37 run: each supports its own minor version and the five
-// before it (kops documentation, "Compatibility"), and knows the flags of no other. Which of them the kops of a cluster
-// takes, it says itself.
-const (
-	oldestKubernetes = 31
-	newestKubernetes = 37
-)
-
+// versionRule leaves to kops which versions it runs.
 func versionRule(m manifest, r *report) {
-	const path = "spec.kubernetesVersion"
-	minor, _ := topology.Minor(m.Spec.KubernetesVersion)
-	switch {
-	case !version.MatchString(m.Spec.KubernetesVersion):
-		r.errorf(m.Source, path, "%q is not a Kubernetes version, so the order of an upgrade cannot be told; write one such as v1.34.2", m.Spec.KubernetesVersion)
-	case minor > newestKubernetes:
-		r.errorf(m.Source, path, "Kubernetes 1.%d is younger than this version knows; use 1.%d to 1.%d", minor, oldestKubernetes, newestKubernetes)
-	case minor < oldestKubernetes:
-		r.errorf(m.Source, path, "Kubernetes 1.%d is no longer supported; use 1.%d to 1.%d, and from an older cluster go one minor version at a time", minor, oldestKubernetes, newestKubernetes)
+	if !version.MatchString(m.Spec.KubernetesVersion) {
+		r.errorf(m.Source, "spec.kubernetesVersion", "%q is not a Kubernetes version, so the order of an upgrade cannot be told; write one such as v1.34.2", m.Spec.KubernetesVersion)
 	}
 }
 

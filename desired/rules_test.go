@@ -69,10 +69,8 @@ var cases = map[string][]ruleCase{
 		one("cloudProvider: aws", "cloudProvider: gce", `spec.cloudProvider: the cloud is "gce", and only aws is supported`),
 		one("  cloudProvider: aws\n", "", `spec.cloudProvider: the cloud is "", and only aws is supported`),
 	},
-	"the Kubernetes version is supported": {
+	"the Kubernetes version is a version": {
 		one("kubernetesVersion: v1.34.2", "kubernetesVersion: latest", `spec.kubernetesVersion: "latest" is not a Kubernetes version`),
-		one("kubernetesVersion: v1.34.2", "kubernetesVersion: v1.30.9", `spec.kubernetesVersion: Kubernetes 1.30 is no longer supported; use 1.31 to 1.37`),
-		one("kubernetesVersion: v1.34.2", "kubernetesVersion: 1.38.0", `spec.kubernetesVersion: Kubernetes 1.38 is younger than this version knows; use 1.31 to 1.37`),
 	},
 	"the state store is a bucket": {
 		one("s3://state", "gs://state", `spec.configBase: "gs://state.example.com/k.example.com" is not a state store; write s3://BUCKET/k.example.com`),
@@ -382,14 +380,6 @@ func TestASyntaxErrorIsToldBeforeWhatFollowsFromIt(t *testing.T) {
 	const cluster = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\n"
 	_, problems := Build([]File{{Name: "cluster.yaml", Data: []byte(cluster)}, {Name: "groups.yaml", Data: []byte("kind: [")}})
 	if got := Brief(problems).Whole; len(problems) < 2 || !strings.Contains(got, "not valid YAML") {
-		t.Errorf("%q stands for %v", got, problems)
-	}
-}
-
-func TestAMisspeltFieldIsToldBeforeWhatFollowsFromIt(t *testing.T) {
-	const cluster = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\nspec:\n  subnest: []\n"
-	_, problems := Build([]File{{Name: "cluster.yaml", Data: []byte(cluster)}})
-	if got := Brief(problems).Whole; len(problems) < 2 || !strings.Contains(got, `did you mean "subnets"`) {
 		t.Errorf("%q stands for %v", got, problems)
 	}
 }

@@ -41,7 +41,7 @@ func stopRule(m manifest, r *report) {
 
 // StopsWithoutConsent reports whether the files have a cluster whose control plane is at zero, and that lacks [AllowDowntime].
 func StopsWithoutConsent(files []File) bool {
-	return slices.ContainsFunc(assemble("", files, &report{}), func(m manifest) bool {
+	return slices.ContainsFunc(assemble("", files, nil, &report{}), func(m manifest) bool {
 		return m.isStopped() && slices.ContainsFunc(m.controlPlane(), func(g kopsspec.InstanceGroup) bool { return !m.allowsDowntime(g) })
 	})
 }

@@ -41,7 +41,7 @@ func TestAnUpgradeStepIsTheManifestAtAnotherVersion(t *testing.T) {
 }
 
 func TestAnUnknownUpgradeStepIsNoCluster(t *testing.T) {
-	if _, problems := buildOne(t).At("1.30.14"); len(problems) == 0 || !strings.Contains(problems[0].Message, "Kubernetes 1.30 is no longer supported") {
+	if _, problems := buildOne(t).At("latest"); len(problems) == 0 || !strings.Contains(problems[0].Message, "is not a Kubernetes version") {
 		t.Errorf("got %v", problems)
 	}
 }

@@ -636,6 +636,7 @@ type pretendedAWS struct {
 func (b *pretendedAWS) Planner(_ context.Context, c desired.Cluster) (reconcile.Planner, error) {
 	return reconcile.Planner{
 		Now: time.Now, Kops: sketchtest.New(b.t), Store: b.ClusterStore,
+		StoredImage: func(context.Context, desired.Cluster, string) (string, bool, error) { return "", false, nil },
 		Observe: func(context.Context, actual.Scope) (actual.State, error) {
 			state, err := b.cluster(c.Name).observe()
 			state.Bindings = topology.Bindings{}

@@ -58,6 +58,8 @@ type controllerConfig struct {
 	Judge desired.Judge
 	// Expand expands the templates of clusters.
 	Expand templates.ExpandFunc
+	// Schema, if set, finds the fields of manifests that kops does not know.
+	Schema desired.SchemaFunc
 	// Plan plans for a cluster without changing anything; [reconcile.Planner.Plan] does.
 	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
 	// Slots bound the clusters at work at once, and may be shared.
@@ -141,7 +143,7 @@ type member struct {
 }
 
 func newController(cfg controllerConfig) *controller {
-	s := &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge, Expand: cfg.Expand}, clusters: map[string]*member{}, inventory: map[string]inventoryEntry{}}
+	s := &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema}, clusters: map[string]*member{}, inventory: map[string]inventoryEntry{}}
 	s.loadInventory()
 	return s
 }

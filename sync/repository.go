@@ -257,7 +257,7 @@ func (r *repository) runController(ctx context.Context) {
 	c := newController(controllerConfig{
 		Repository: r.git, Path: r.Path, Own: r.owns, Claimant: r.claimant, Pending: r.spool.Pending, Auditor: r.auditor(), Signatures: r.signatures, Promotion: r.promotion,
 		Poster:   notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
-		Schedule: r.schedule, Judge: r.validateWithKops, Expand: access.ExpandTemplates(ctx),
+		Schedule: r.schedule, Judge: r.validateWithKops, Expand: access.ExpandTemplates(ctx), Schema: s.access.KopsSchema(ctx),
 		Run: r.reconcile, Inventory: r.inventory, Plan: r.plan, Slots: r.slots, Log: r.log,
 		OnResult: r.resultHandler(), //nolint:contextcheck // it has its own timeout
 		OnTurn:   func() { s.health.Turn(r.title()) },

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/git/signature"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
@@ -62,7 +63,10 @@ func (r *repository) openReviews() (*review.Service, error) {
 	}
 	provider, cfg := s.pullRequestAccess(), s.cfg.PullRequests
 	return review.New(review.Config{
-		Host: leaderHost{r.host, s.elector}, Repository: mirror, Path: r.Path, Branch: cmp.Or(r.Git.Branch, "main"), Poster: r.spool, Expand: access.ExpandTemplates,
+		Host: leaderHost{r.host, s.elector}, Repository: mirror, Path: r.Path, Branch: cmp.Or(r.Git.Branch, "main"), Poster: r.spool,
+		Kops: func(ctx context.Context) manifests.Kops {
+			return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: provider.KopsSchema(ctx)}
+		},
 		Plan: func(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
 			planned, err := s.planPullRequest(ctx, provider, r.approvals.WithRollouts(c), trustedStore, r.openMergedAPI(c))
 			if err != nil {

@@ -28,7 +28,7 @@ func readManifests(ctx context.Context, store string, judge desired.Judge, paths
 	if err != nil {
 		return localManifests{}, fmt.Errorf("read manifests: %w", err)
 	}
-	m := localManifests{units: (&manifests.Reader{Judge: judge, Expand: access.ExpandTemplates(ctx)}).Read(listing, store), rules: rules}
+	m := localManifests{units: (&manifests.Reader{Judge: judge, Expand: access.ExpandTemplates(ctx), Schema: access.KopsSchema(ctx)}).Read(listing, store), rules: rules}
 	m.clusters, m.problems = manifests.Valid(m.units)
 	for _, r := range listing.Refused {
 		if gitrepo.IsYAML(r.Path) {

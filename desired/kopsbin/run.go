@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/quorate/quorate/internal/sandbox"
 )
@@ -26,6 +27,8 @@ type Workspace struct {
 	Network http.Handler
 	// Log, if set, gets a copy of kops's standard error as it is written.
 	Log io.Writer
+	// Timeout bounds each run, without the wait for its turn. Zero means the sandbox's default.
+	Timeout time.Duration
 
 	binary Binary
 }
@@ -84,7 +87,7 @@ func (w *Workspace) Run(ctx context.Context, args ...string) (sandbox.Output, er
 		return sandbox.Output{}, err
 	}
 	defer release()
-	return w.run(ctx, sandbox.DefaultLimits, args...)
+	return w.run(ctx, sandbox.Limits{WallTime: w.Timeout}, args...)
 }
 
 func (w *Workspace) run(ctx context.Context, limits sandbox.Limits, args ...string) (sandbox.Output, error) {

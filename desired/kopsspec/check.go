@@ -17,7 +17,7 @@ type checker struct {
 }
 
 func newChecker(file string) checker {
-	return checker{Source: Source{file: file, start: Position{file, 1, 1}, at: map[string]Position{}, scalars: map[string]*value{}}}
+	return checker{Source: Source{file: file, start: Position{file, 1, 1}, at: map[string]Position{}, scalars: map[string]*value{}, booleans: map[string]bool{}}}
 }
 
 func (c *checker) problem(v *value, path, format string, args ...any) {
@@ -46,8 +46,10 @@ func (c *checker) check(v *value, s *schema, path string) any {
 		return c.checkMap(v, s, path)
 	case s.fields != nil:
 		return c.checkObject(v, s, path)
-	case s.scalar == "any":
+	case s.scalar == TypeAny:
 		return plainValue(v)
+	case s.scalar == typeUntyped:
+		return c.untyped(v, path)
 	}
 	return c.checkScalar(v, s, path)
 }
@@ -89,7 +91,9 @@ func (c *checker) checkObject(v *value, s *schema, path string) any {
 	for _, f := range v.fields {
 		at := Join(path, f.key)
 		known, ok := s.fields[f.key]
-		if !ok {
+		if !ok && s.open {
+			known = untypedSchema.each
+		} else if !ok {
 			c.unknown(f, s, at)
 			continue
 		}
@@ -121,6 +125,7 @@ func (c *checker) unknown(f field, s *schema, path string) {
 		}
 	}
 	c.report(severity, at, path, fmt.Sprintf("%s has no field %q here; %s", whose, abridge(f.key), remedy))
+	c.found[len(c.found)-1].UnknownField = true
 }
 
 // describe names a value in a sentence about what was found.

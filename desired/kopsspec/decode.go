@@ -29,6 +29,7 @@ type Object struct {
 
 // Decode reads the kops documents of a file. It returns every problem it can find, in the order of [SortProblems],
 // and the documents as far as they could be read: a value that is wrong is as if it were not written.
+// Only the fields that Quorate reads are checked; [Schema.Check] knows the others.
 // The cost is bounded by the limits of this package whatever the data.
 func Decode(file string, data []byte) (Documents, []Problem) {
 	d := decoder{file: file}
@@ -99,7 +100,7 @@ func (d *decoder) document(v *value) {
 		return
 	}
 	c := newChecker(d.file)
-	c.start = start
+	c.start, c.kind, c.root = start, kind, v
 	tree, _ := c.check(v, kinds()[kind], "").(map[string]any)
 	d.found = append(d.found, c.found...)
 	d.keep(kind, tree, c.Source)
@@ -179,6 +180,7 @@ func (d *decoder) checkKind(v *value) bool {
 // keep decodes a checked document into its struct.
 func (d *decoder) keep(kind string, tree map[string]any, source Source) {
 	raw, _ := tree["spec"].(map[string]any)
+	tree, _ = ownFields(tree, kinds()[kind]).(map[string]any)
 	var err error
 	switch kind {
 	case "Cluster":
@@ -197,6 +199,30 @@ func (d *decoder) keep(kind string, tree map[string]any, source Source) {
 	if err != nil {
 		d.found = append(d.found, source.Problem(Error, "", fmt.Sprintf("the document cannot be read: %v", err)))
 	}
+}
+
+// ownFields drops the fields that the structs do not have: their decoder ignores case, and kops's does not.
+func ownFields(v any, s *schema) any {
+	switch v := v.(type) {
+	case []any:
+		items := make([]any, len(v))
+		for i, item := range v {
+			items[i] = ownFields(item, s.list)
+		}
+		return items
+	case map[string]any:
+		if s.fields == nil {
+			return v
+		}
+		object := map[string]any{}
+		for key, value := range v {
+			if known := s.fields[key]; known != nil {
+				object[key] = ownFields(value, known)
+			}
+		}
+		return object
+	}
+	return v
 }
 
 // convert goes through JSON, whose decoder matches names and types; the check before it has made sure

@@ -2,8 +2,8 @@
 // it?
 //
 // Start with [Decode]. It is stricter than kops on purpose: kops ignores a field that it does not know, and then the
-// cluster differs from what its author reviewed. fields.txt lists every field that kops knows; the structs have those
-// that Quorate itself reads. The package knows nothing of AWS.
+// cluster differs from what its author reviewed. The structs have the fields that Quorate itself reads; a [Schema] has
+// those that one version of kops knows. The package knows nothing of AWS.
 //
 // [Strict] reads Quorate's own YAML files with the same decoder.
 package kopsspec

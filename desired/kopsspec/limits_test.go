@@ -24,7 +24,6 @@ func TestHostileManifestsAreRefusedQuickly(t *testing.T) {
 		"too many documents":   {strings.Repeat("a: b\n---\n", MaxDocuments+1), "more than 500 documents"},
 		"too many values":      {string(spec("addons: [" + strings.Repeat("1,", MaxValues) + "]")), "more than 100000 values"},
 		"not UTF-8":            {"a: b\nc: \xff", "byte 0xff is not UTF-8"},
-		"a huge unknown key":   {string(spec(strings.Repeat("k", 1<<19) + ": 1")), "kops would ignore it"},
 		"a huge wrong value":   {string(spec("networkCIDR: [" + strings.Repeat("a", 1<<19) + "]")), "expected a string, found a list"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -48,17 +47,6 @@ func aliasBomb() string {
 		fmt.Fprintf(&b, "a%d: &a%d [*a%d, *a%d, *a%d, *a%d]\n", i+1, i+1, i, i, i, i)
 	}
 	return b.String()
-}
-
-func TestManyUnknownFieldsAreAllReported(t *testing.T) {
-	var lines []string
-	for i := range 40_000 {
-		lines = append(lines, fmt.Sprintf("networkCIDR%d: 1", i))
-	}
-	_, problems := Decode("a.yaml", spec(lines...))
-	if len(problems) != 40_000 {
-		t.Errorf("%d problems, want one for each field", len(problems))
-	}
 }
 
 func TestHonestLimitsAreNotHit(t *testing.T) {

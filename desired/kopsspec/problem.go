@@ -29,6 +29,8 @@ type Problem struct {
 	Message  string   `json:"message"`
 	// Syntax says that the text or a field could not be read, so other problems may only follow from this one.
 	Syntax bool `json:"-"`
+	// UnknownField says that the problem is a field that does not exist. Another version of kops may have it.
+	UnknownField bool `json:"-"`
 }
 
 // String prints the problem as compilers do, so that editors can jump to it, on one line.

@@ -1,6 +1,7 @@
 package kopsspec
 
 import (
+	"math"
 	"regexp"
 	"strconv"
 	"strings"
@@ -13,6 +14,8 @@ import (
 func (c *checker) checkScalar(v *value, s *schema, path string) any {
 	got, ok := v.scalar(s.scalar)
 	switch {
+	case s.scalar == "string" && v.isString() && c.booleans[path]:
+		c.problem(v, path, "expected a string, found the boolean %s; put it in quotes", v.text)
 	case ok && v.kind == yaml.ScalarNode:
 		return got
 	case s.scalar == "string" && v.plain:
@@ -65,8 +68,8 @@ func (v *value) boolean() (any, bool) {
 	return nil, false
 }
 
-// integerBits gives the range of each integer type of fields.txt; negative means unsigned.
-var integerBits = map[string]int{"int": 64, "int16": 16, "int32": 32, "int64": 64, "uint8": -8, "uint32": -32}
+// integerBits gives the range of each integer type; negative means unsigned.
+var integerBits = map[string]int{"int": 64, "int8": 8, "int16": 16, "int32": 32, "int64": 64, "uint8": -8, "uint16": -16, "uint32": -32}
 
 func (v *value) integer(typ string) (any, bool) {
 	bits, known := integerBits[typ]
@@ -98,8 +101,7 @@ func expected(typ string) string {
 	return "a whole number (" + typ + ")"
 }
 
-// plainValue keeps a value whose type kops does not fix. Numbers stay as they were written: they are
-// only compared, never calculated with.
+// plainValue keeps a value whose type is not known here.
 func plainValue(v *value) any {
 	switch v.kind {
 	case yaml.MappingNode:
@@ -120,6 +122,12 @@ func plainValue(v *value) any {
 	}
 	if b, ok := v.boolean(); ok {
 		return b
+	}
+	if n, ok := v.integer("int64"); ok {
+		return n
+	}
+	if n, err := strconv.ParseFloat(v.text, 64); err == nil && v.tag == "!!float" && !math.IsInf(n, 0) && !math.IsNaN(n) {
+		return n
 	}
 	return v.text
 }

@@ -21,6 +21,11 @@ type Source struct {
 	start   Position
 	at      map[string]Position
 	scalars map[string]*value
+	// kind and root are the document, for [Schema.Check].
+	kind string
+	root *value
+	// booleans are the paths of words such as yes that kops is given as booleans, because Quorate has no type for them.
+	booleans map[string]bool
 }
 
 // At finds the position of the value at a YAML path. A path that the document does not have, such as

@@ -98,13 +98,12 @@ func (e *Expander) runWithBackoff(ctx context.Context, key string, binary kopsbi
 
 // runKops gives kops no network, no channel and no file but those of the input.
 func runKops(ctx context.Context, binary kopsbin.Binary, in Input) (result, error) {
-	ctx, cancel := context.WithTimeout(ctx, expandTimeout)
-	defer cancel()
 	workspace, err := binary.NewWorkspace()
 	if err != nil {
 		return result{}, err
 	}
 	defer workspace.Close()
+	workspace.Timeout = expandTimeout
 	args := []string{"toolbox", "template", "--name=" + in.Cluster, "--channel=none", fmt.Sprint("--fail-on-missing=", !in.AllowMissing)}
 	for flag, files := range in.byFlag() {
 		if len(files) > 0 {

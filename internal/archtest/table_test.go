@@ -23,6 +23,7 @@ var table = map[string]row{
 	"desired/instancetype": {nil, "it is AWS's list of what it sells, and no opinion of ours"},
 	"desired/kopsspec":     {[]string{"internal/printable"}, "it is the manifest format and knows nothing of what we make of it"},
 	"desired/kopsbin":      {[]string{"internal/sandbox"}, "it finds and runs kops, and knows nothing of manifests"},
+	"desired/kopsfields":   {[]string{"desired/kopsbin", "desired/kopsspec", "internal/durable"}, "it asks kops about names of fields, and sees no value of a manifest"},
 	"desired/templates":    {[]string{"desired/kopsbin", "desired/kopsspec", "internal/durable"}, "it has kops expand files, and does not know where they come from"},
 	"desired/rendering":    {[]string{"desired/channel", "desired/instancetype", "desired/kopsbin", "desired/terraform", "topology"}, "it runs kops on a request, and knows neither Git nor AWS"},
 	"desired/terraform":    {[]string{"topology"}, "it converts text to values"},
@@ -63,7 +64,7 @@ var table = map[string]row{
 	},
 	"sync/access": {
 		[]string{
-			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsspec", "desired/rendering", "desired/templates", "explain", "internal/durable",
+			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "explain", "internal/durable",
 			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
@@ -85,7 +86,7 @@ var table = map[string]row{
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
 	},
 	"sync/reconcile/bootfiles": {
-		[]string{"actual", "desired", "desired/kopsbin", "desired/rendering", "internal/kopskeys", "internal/kopsstore", "topology"},
+		[]string{"actual", "desired", "desired/kopsbin", "desired/kopsfields", "desired/rendering", "internal/kopskeys", "internal/kopsstore", "topology"},
 		"it joins what kops says of a cluster with what is there; planning and applying take both as any other topology",
 	},
 	"sync/reconcile/drift":    {[]string{"condition", "desired", "diff", "internal/durable", "sync/hosts/commitstatus", "sync/state", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
@@ -197,7 +198,7 @@ var table = map[string]row{
 	"sim/giteatest":           {[]string{"sim/testprocess"}, "it is somebody else's Git host and knows nothing of ours"},
 	"sim/kubetest":            {[]string{"sim/testprocess"}, "it is somebody else's Kubernetes and knows nothing of ours"},
 	"sim/rendertest":          {[]string{"desired/kopsbin", "desired/rendering", "sim/kopsnode", "sim/testprocess"}, "it configures the renderer for tests"},
-	"sim/sketchtest":          {[]string{"actual", "desired", "desired/rendering", "sim/rendertest", "sync/reconcile/bootfiles"}, "it asks kops for tests, as a planner does"},
+	"sim/sketchtest":          {[]string{"actual", "desired/...", "internal/durable", "sim/rendertest", "sync/reconcile/bootfiles"}, "it asks kops for tests, as a planner does"},
 	"sim/testprocess":         {nil, "it runs whatever program it is given"},
 	"sim/mototest":            {nil, "it is somebody else's AWS and knows nothing of ours"},
 	"sim/browsertest":         {nil, "it is somebody else's browser and knows nothing of ours"},

@@ -34,8 +34,8 @@ var wordExceptions = []struct{ path, text *regexp.Regexp }{
 var (
 	anyPath    = regexp.MustCompile(``)
 	backquoted = regexp.MustCompile("`[^`]+`")
-	// notLinted are tests, the simulator, tools, and what is built, downloaded or generated from kops.
-	notLinted = regexp.MustCompile(`^(\.[^/]+|bin|tools|sim/[^/]+)$|(^|/)(testdata|node_modules|dist|cache)$|_test\.go$|-lock\.json$|kopsspec/fields\.txt$`)
+	// notLinted are tests, the simulator, tools, and what is built or downloaded.
+	notLinted = regexp.MustCompile(`^(\.[^/]+|bin|tools|sim/[^/]+)$|(^|/)(testdata|node_modules|dist|cache)$|_test\.go$|-lock\.json$`)
 	linted    = regexp.MustCompile(`\.(go|md|html|css|js|mts|json|ya?ml|tpl|txt|service)$`)
 )
 

@@ -76,7 +76,7 @@ func (r *repository) push(content, message string) error {
 }
 
 // problems are those of the manifest at a commit; none if the clone does not have it.
-func (r *repository) problems(hash string) []desired.Problem {
+func (r *repository) problems(hash string, schemaOf desired.SchemaFunc) []desired.Problem {
 	commit, err := r.work.CommitObject(plumbing.NewHash(hash))
 	if err != nil {
 		return nil
@@ -89,7 +89,7 @@ func (r *repository) problems(hash string) []desired.Problem {
 	if err != nil {
 		return nil
 	}
-	_, problems := desired.Build([]desired.File{{Name: manifestPath, Data: []byte(text)}})
+	_, problems := desired.BuildChecked("", []desired.File{{Name: manifestPath, Data: []byte(text)}}, schemaOf, nil)
 	return problems
 }
 

@@ -128,7 +128,7 @@ func (s *story) onStatus(status commitstatus.Status) {
 	}
 	s.tell("%.7s %s: %s: %s", status.Commit, status.Context, status.State, status.Description)
 	if status.State == commitstatus.Failure { // a status has no room for all of them
-		for _, p := range s.stage.repo.problems(status.Commit) {
+		for _, p := range s.stage.repo.problems(status.Commit, s.stage.schema) {
 			s.tell("%s", p)
 		}
 	}

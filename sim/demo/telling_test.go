@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
@@ -42,7 +43,7 @@ func TestAfterTheStoryTheDemoReportsTheUsersCommits(t *testing.T) {
 	repo, err := newRepository(t.TempDir())
 	check(err)
 	out := make(printed, 100)
-	s := &story{screen: screen{out: out}, stage: &stage{repo: repo}, fates: map[string]commitstatus.State{}}
+	s := &story{screen: screen{out: out}, stage: &stage{repo: repo, schema: sketchtest.Schema(t)}, fates: map[string]commitstatus.State{}}
 	post := func(state commitstatus.State) string {
 		head, err := repo.work.Head()
 		check(err)

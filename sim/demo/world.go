@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/simnet"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -47,16 +48,18 @@ type stage struct {
 	network simnet.Network
 	nodes   *kopsnode.Nodes
 	closers []func()
+	// schema asks kops about the fields of the user's commits.
+	schema desired.SchemaFunc
 }
 
 // build sets the stage up. AWS's own environment variables point the SDK at the
 // simulated region, as they would for any user.
-func build(context.Context) (*stage, error) {
+func build(ctx context.Context) (*stage, error) {
 	dir, err := os.MkdirTemp("", "quorate-demo-")
 	if err != nil {
 		return nil, fmt.Errorf("make a folder: %w", err)
 	}
-	s := &stage{dir: dir}
+	s := &stage{dir: dir, schema: access.KopsSchema(ctx)}
 	s.closers = append(s.closers, func() { _ = os.RemoveAll(dir) })
 	if err := s.populate(); err != nil {
 		s.close()

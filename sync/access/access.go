@@ -77,6 +77,8 @@ type Environment struct {
 	// for instances that do not boot from them.
 	Renderer bootfiles.Renderer
 	Kops     reconcile.Kops
+	// Schema checks the fields of manifests where Renderer or Kops is set. If it is nil, they are not checked there.
+	Schema desired.SchemaFunc
 }
 
 // A Provider opens the clients of clusters. It is safe for concurrent use.

@@ -81,7 +81,7 @@ func (p *Provider) kops(ctx context.Context, cluster desired.Cluster) (reconcile
 			environment[name] = value
 		}
 	}
-	return &bootfiles.Furnisher{Renderer: kops, Stores: c.stores, Environment: environment, Registries: p.registries, Account: func(ctx context.Context) (bootfiles.Account, error) {
+	return &bootfiles.Furnisher{Renderer: kops, Schema: p.KopsSchema, Stores: c.stores, Environment: environment, Registries: p.registries, Account: func(ctx context.Context) (bootfiles.Account, error) {
 		return p.account(ctx, c.reader.STS, cluster.Name)
 	}}, nil
 }

@@ -359,6 +359,9 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 	p = p.withAddonRolls()
 	var warnings []string
 	for _, w := range problems {
+		if w.UnknownField {
+			continue // the cluster's warnings have those of the kops that rendered it
+		}
 		w.Severity = desired.Error // which adds no word: the plan says "warning" itself
 		warnings = append(warnings, w.String())
 	}

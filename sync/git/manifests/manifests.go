@@ -7,6 +7,7 @@ package manifests
 import (
 	"cmp"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -61,6 +62,8 @@ type Reader struct {
 	Judge desired.Judge
 	// Expand expands templates. If it is nil, units with templates are [Unit.NotExpanded].
 	Expand templates.ExpandFunc
+	// Schema, if set, finds the fields that kops does not know.
+	Schema desired.SchemaFunc
 
 	expansions cache[string, expansion]
 	units      cache[string, Unit]
@@ -70,33 +73,39 @@ type Reader struct {
 // At gives the units of a commit by their paths. Clusters whose manifests do not name their state store are in this
 // one.
 func (m *Reader) At(commit, store string) (map[string]Unit, error) {
-	return m.AtWith(commit, store, m.Expand)
+	return m.AtWith(commit, store, Kops{m.Expand, m.Schema})
 }
 
-// AtWith is [Reader.At] with another [Reader.Expand].
-func (m *Reader) AtWith(commit, store string, expand templates.ExpandFunc) (map[string]Unit, error) {
+// Kops is what a [Reader] may ask kops. The zero value starts none.
+type Kops struct {
+	Expand templates.ExpandFunc
+	Schema desired.SchemaFunc
+}
+
+// AtWith is [Reader.At] with another [Reader.Expand] and [Reader.Schema].
+func (m *Reader) AtWith(commit, store string, kops Kops) (map[string]Unit, error) {
 	listing, err := m.Repository.Units(commit, m.Path)
 	if err != nil {
 		return nil, err
 	}
-	return m.read(listing, store, expand), nil
+	return m.read(listing, store, kops), nil
 }
 
 // Read builds the units of a listing, by their paths. A unit also gets an error for each file elsewhere that is meant
 // for one of its clusters: such a file is never merged into the cluster, because approval rules, code owners and
 // signers go by the cluster's folder, and it is not ignored, because what it describes would be deleted.
 func (m *Reader) Read(listing gitrepo.Listing, store string) map[string]Unit {
-	return m.read(listing, store, m.Expand)
+	return m.read(listing, store, Kops{m.Expand, m.Schema})
 }
 
-func (m *Reader) read(listing gitrepo.Listing, store string, expand templates.ExpandFunc) map[string]Unit {
+func (m *Reader) read(listing gitrepo.Listing, store string, kops Kops) map[string]Unit {
 	name := listing.LocalName
 	if name == nil {
 		name = func(path string) string { return path }
 	}
 	expanded := map[string]expansion{}
 	for _, u := range listing.Units {
-		expanded[u.Path] = m.expand(u, expand)
+		expanded[u.Path] = m.expand(u, kops.Expand)
 	}
 	index := m.newIndex(listing, expanded, name)
 	units := map[string]Unit{}
@@ -105,7 +114,7 @@ func (m *Reader) read(listing gitrepo.Listing, store string, expand templates.Ex
 		if e := expanded[u.Path]; e.err != nil {
 			unit = unexpanded(u, e.err, name)
 		} else {
-			unit = m.units.get(u.Path+" "+u.TreeHash+" "+store, func() Unit { return m.build(u, e, store, name) })
+			unit = m.buildOnce(u, e, store, kops.Schema, name)
 		}
 		unit.Names, unit.Template, unit.Inputs = index.namesOf(u.Path), u.Template, u.Inputs
 		if conflicts := index.conflictsOf(u.Path); len(conflicts) > 0 && !unit.NotExpanded {
@@ -117,7 +126,28 @@ func (m *Reader) read(listing gitrepo.Listing, store string, expand templates.Ex
 	return units
 }
 
-func (m *Reader) build(u gitrepo.Unit, e expansion, store string, name func(string) string) Unit {
+// buildOnce does not keep a unit whose fields kops could not be asked about.
+func (m *Reader) buildOnce(u gitrepo.Unit, e expansion, store string, schemaOf desired.SchemaFunc, name func(string) string) Unit {
+	key := u.Path + " " + u.TreeHash + " " + store
+	if unit, ok := m.units.lookup("checked " + key); ok {
+		return unit
+	}
+	if schemaOf == nil {
+		return m.units.get("unchecked "+key, func() Unit { return m.build(u, e, store, nil, name) })
+	}
+	failed := false
+	unit := m.build(u, e, store, func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
+		schema, err := schemaOf(version, documents)
+		failed = failed || err != nil && !errors.Is(err, kopsspec.ErrTooManyFields)
+		return schema, err
+	}, name)
+	if failed {
+		return unit
+	}
+	return m.units.get("checked "+key, func() Unit { return unit })
+}
+
+func (m *Reader) build(u gitrepo.Unit, e expansion, store string, schemaOf desired.SchemaFunc, name func(string) string) Unit {
 	if problems := slices.Concat(u.Problems, e.problems); len(problems) > 0 {
 		return Unit{Hash: u.TreeHash, Problems: withLocalNames(problems, name)}
 	}
@@ -132,7 +162,7 @@ func (m *Reader) build(u gitrepo.Unit, e expansion, store string, name func(stri
 	var problems []desired.Problem
 	if bug := func() (bug error) { // manifests are hostile input, and one bug must not end the service for all
 		defer condition.Recover(&bug)
-		clusters, problems = desired.BuildIn(store, files, m.Judge)
+		clusters, problems = desired.BuildChecked(store, files, schemaOf, m.Judge)
 		return nil
 	}(); bug != nil {
 		u.Refused = append(u.Refused, gitrepo.Refused{Path: u.Path, Reason: bug.Error()})

@@ -40,8 +40,10 @@ type Renderer interface {
 // Furnisher completes clusters.
 type Furnisher struct {
 	Renderer Renderer
-	Stores   kopsstore.Opener
-	Account  func(ctx context.Context) (Account, error)
+	// Schema returns what asks kops about the fields of manifests. Without one they are not checked.
+	Schema  func(ctx context.Context) desired.SchemaFunc
+	Stores  kopsstore.Opener
+	Account func(ctx context.Context) (Account, error)
 	// Environment are variables that kops takes into what it renders, as S3_ENDPOINT for stores that are not AWS's.
 	Environment map[string]string
 	// Registries tell the digests of images that are new to a cluster. Without them, these go by their tags.
@@ -61,8 +63,13 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 	if err != nil {
 		return c, state, err
 	}
+	ignored, err := f.checkFields(ctx, c, kopsVersion(c, request.Request))
+	if err != nil {
+		return c, state, err
+	}
 	var result rendering.Result
 	result, c.Warnings, err = f.render(ctx, kopsVersion(c, request.Request), request)
+	c.Warnings = append(ignored, c.Warnings...)
 	if err != nil {
 		return c, state, fmt.Errorf("ask kops what it makes of %s: %w", c.Name, err)
 	}

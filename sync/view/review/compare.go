@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -139,43 +138,39 @@ func filesOf(units map[string]manifests.Unit) map[string]string {
 }
 
 // units reads what a commit has. Without the folder of clusters it has none.
-func (s *Service) units(commit string, expand templates.ExpandFunc) (map[string]manifests.Unit, error) {
-	units, err := s.manifests.AtWith(commit, s.stateStore(commit), expand)
+func (s *Service) units(commit string, kops manifests.Kops) (map[string]manifests.Unit, error) {
+	units, err := s.manifests.AtWith(commit, s.stateStore(commit), kops)
 	if errors.Is(err, gitrepo.ErrPathMissing) {
 		return nil, nil
 	}
 	return units, err
 }
 
-// expandTimeout bounds the expansion of all templates of one pull request.
-const expandTimeout = time.Minute
+// kopsTimeout bounds the runs of kops that reading one pull request takes.
+const kopsTimeout = time.Minute
 
-// readUnits reads the fork point, the head and the branch of a pull request. kops sees the templates of the head only if the pull
+// readUnits reads the fork point, the head and the branch of a pull request. kops sees the head only if the pull
 // request may be planned, and does not change too many clusters.
 func (s *Service) readUnits(ctx context.Context, fork string, pr host.PullRequest, mayPlan bool) (units [3]map[string]manifests.Unit, err error) {
-	expand := func(ctx context.Context) templates.ExpandFunc {
-		if s.cfg.Expand == nil {
-			return nil
+	kops := func(ctx context.Context) manifests.Kops {
+		if s.cfg.Kops == nil {
+			return manifests.Kops{}
 		}
-		return s.expandOutOfTurn(pr, s.cfg.Expand(ctx))
+		return s.kopsOutOfTurn(pr, s.cfg.Kops(ctx))
 	}
-	if units[0], err = s.units(fork, expand(ctx)); err != nil {
+	if units[0], err = s.units(fork, kops(ctx)); err != nil {
 		return units, err
 	}
-	if units[2], err = s.units(pr.BaseCommit, expand(ctx)); err != nil {
+	if units[2], err = s.units(pr.BaseCommit, kops(ctx)); err != nil {
 		return units, err
 	}
-	if units[1], err = s.units(pr.Head, nil); err != nil {
+	if units[1], err = s.units(pr.Head, manifests.Kops{}); err != nil {
 		return units, err
 	}
-	if n := compare(units[0], units[1], units[2]).notExpanded; mayPlan && n <= s.cfg.MaxClusters && hasTemplates(units[1]) {
-		limited, cancel := context.WithTimeout(ctx, expandTimeout)
+	if t := compare(units[0], units[1], units[2]); mayPlan && max(t.notExpanded, len(t.changes)) <= s.cfg.MaxClusters {
+		limited, cancel := context.WithTimeout(ctx, kopsTimeout)
 		defer cancel()
-		units[1], err = s.units(pr.Head, expand(limited))
+		units[1], err = s.units(pr.Head, kops(limited))
 	}
 	return units, cmp.Or(err, ctx.Err())
-}
-
-func hasTemplates(units map[string]manifests.Unit) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(units)), func(u manifests.Unit) bool { return u.NotExpanded })
 }

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -36,8 +36,8 @@ type Config struct {
 	// manifest names; the cluster's state store may be read only if the branch names it as well.
 	Plan   func(ctx context.Context, c desired.Cluster, store bool) (reconcile.Planned, error)
 	Poster commitstatus.Poster
-	// Expand returns what expands templates until ctx ends.
-	Expand func(ctx context.Context) templates.ExpandFunc
+	// Kops returns what expands templates and checks fields, until ctx ends.
+	Kops func(ctx context.Context) manifests.Kops
 	// Rules finds the problems of quorate.yaml at a commit.
 	Rules func(commit string) []desired.Problem
 	// State holds the open pull requests over restarts.

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/schedule"
 )
@@ -50,16 +51,23 @@ func (s *Service) yieldTurn(work func()) {
 	work()
 }
 
-// expandOutOfTurn lets other reviews go on while kops expands templates. The last check of a closed pull request keeps its turn:
+// kopsOutOfTurn lets other reviews go on while kops reads manifests. The last check of a closed pull request keeps its turn:
 // nothing else would stop a second poll from repeating it.
-func (s *Service) expandOutOfTurn(pr host.PullRequest, expand templates.ExpandFunc) templates.ExpandFunc {
+func (s *Service) kopsOutOfTurn(pr host.PullRequest, kops manifests.Kops) manifests.Kops {
 	if s.running[pr.Number] == nil {
-		return expand
+		return kops
 	}
-	return func(in templates.Input) (text []byte, problems []kopsspec.Problem, err error) {
-		s.yieldTurn(func() { text, problems, err = expand(in) })
+	yielding := manifests.Kops{Expand: func(in templates.Input) (text []byte, problems []kopsspec.Problem, err error) {
+		s.yieldTurn(func() { text, problems, err = kops.Expand(in) })
 		return text, problems, err
+	}}
+	if kops.Schema != nil {
+		yielding.Schema = func(version string, documents []kopsspec.Source) (schema kopsspec.Schema, err error) {
+			s.yieldTurn(func() { schema, err = kops.Schema(version, documents) })
+			return schema, err
+		}
 	}
+	return yielding
 }
 
 func (s *Service) handleTrigger(ctx context.Context, trigger schedule.Trigger) {

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
@@ -35,13 +36,13 @@ func TestTheTemplatesOfAForkAreExpandedOnceItMayBePlanned(t *testing.T) {
 		d.propose(7, "b", map[string]string{"one": cluster("NAME")}, func(pr *host.PullRequest) { pr.Fork, pr.Author = true, "mallory" })
 		d.serve(t, func(cfg *Config) {
 			cfg.Repository = templatedRepository{d}
-			cfg.Expand = func(context.Context) templates.ExpandFunc {
-				return func(in templates.Input) ([]byte, []kopsspec.Problem, error) {
+			cfg.Kops = func(context.Context) manifests.Kops {
+				return manifests.Kops{Expand: func(in templates.Input) ([]byte, []kopsspec.Problem, error) {
 					if expanded.Store(true); !installed.Load() {
 						return nil, nil, errors.New("kops is not installed")
 					}
 					return []byte(strings.ReplaceAll(string(in.Templates[0].Data), "NAME", in.Cluster)), nil, nil
-				}
+				}}
 			}
 		})
 		after(time.Minute)

@@ -1,0 +1,153 @@
+package kopsfields
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/rogpeppe/go-internal/txtar"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/sim/testprocess"
+)
+
+var otherKops = flag.String("kops", "", "the kops binary to ask instead of the default one")
+
+func findBinary(t *testing.T) *kopsbin.Binary {
+	t.Helper()
+	if *otherKops != "" {
+		return &kopsbin.Binary{Path: *otherKops, Digest: "one"}
+	}
+	return &kopsbin.Binary{Path: testprocess.Built(t, "kops/kops", "build"), Digest: "one"}
+}
+
+// newSchemaFunc is that of a new process with a cache directory.
+func newSchemaFunc(t *testing.T, binary *kopsbin.Binary, dir string) desired.SchemaFunc {
+	p := &Prober{Cache: &durable.Cache{Dir: dir}, Find: func(context.Context, string) (kopsbin.Binary, error) { return *binary, nil }}
+	return func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
+		return p.Schema(t.Context(), version, documents)
+	}
+}
+
+// check returns the problems of a manifest by the schema alone, one a line.
+func check(schemaOf desired.SchemaFunc, manifest string) (string, error) {
+	docs, _ := kopsspec.Decode("cluster.yaml", []byte(manifest))
+	var sources []kopsspec.Source
+	for _, c := range docs.Clusters {
+		sources = append(sources, c.Source)
+	}
+	for _, g := range docs.InstanceGroups {
+		sources = append(sources, g.Source)
+	}
+	for _, k := range docs.SSHCredentials {
+		sources = append(sources, k.Source)
+	}
+	schema, err := schemaOf("", sources)
+	if err != nil {
+		return "", err
+	}
+	var problems []kopsspec.Problem
+	for _, s := range sources {
+		_, found := schema.Check(s)
+		problems = append(problems, found...)
+	}
+	kopsspec.SortProblems(problems)
+	var report strings.Builder
+	for _, p := range problems {
+		fmt.Fprintln(&report, p)
+	}
+	return report.String(), nil
+}
+
+func TestProblemsReadLikeTheGoldenFiles(t *testing.T) {
+	files, err := filepath.Glob("testdata/*.txtar")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no golden files: %v", err)
+	}
+	for _, file := range files {
+		archive, err := txtar.ParseFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := check(newSchemaFunc(t, findBinary(t), ""), string(archive.Files[0].Data))
+		if diff := cmp.Diff(string(archive.Files[1].Data), got); diff != "" || err != nil {
+			t.Errorf("%s: %v (-want +got):\n%s", file, err, diff)
+		}
+	}
+}
+
+func TestKnownFieldsStartNoKopsAfterARestart(t *testing.T) {
+	binary, dir := findBinary(t), t.TempDir()
+	manifest := strings.Replace(string(examples.HA), "maxSize:", "maxSiez:", 1)
+	want, err := check(newSchemaFunc(t, binary, dir), manifest)
+	if err != nil || strings.Count(want, "\n") != 1 {
+		t.Fatalf("got %q, %v", want, err)
+	}
+	binary.Path = filepath.Join(os.DevNull, "kops")
+	if got, err := check(newSchemaFunc(t, binary, dir), strings.ReplaceAll(manifest, "us-east-1", "eu-west-1")); got != want {
+		t.Errorf("the same fields: got %q, %v", got, err)
+	}
+	binary.Digest = "two"
+	if got, err := check(newSchemaFunc(t, binary, dir), manifest); err == nil {
+		t.Errorf("another kops: got %q without running it", got)
+	}
+}
+
+const head = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\nspec:\n"
+
+func TestHostileKeysCostABoundedAmount(t *testing.T) {
+	dir := t.TempDir()
+	schemaOf := newSchemaFunc(t, findBinary(t), dir)
+	keys := func(indent, format string) string {
+		var b strings.Builder
+		for i := range 20_000 {
+			fmt.Fprintf(&b, indent+format+": x\n", i)
+		}
+		return b.String()
+	}
+	// Keys with a dot are not put to kops, which keeps this test quick.
+	if _, err := check(schemaOf, head+keys("  ", "field.%d")); !errors.Is(err, kopsspec.ErrTooManyFields) {
+		t.Errorf("many unknown fields: got %v", err)
+	}
+	if files, _ := os.ReadDir(dir); len(files) > 1 {
+		t.Errorf("they are cached in %v", files)
+	}
+	if got, err := check(schemaOf, head+"  cloudLabels:\n"+keys("    ", "label%d")); got != "" || err != nil {
+		t.Errorf("many keys of a map: got %.200q, %v", got, err)
+	}
+	got, err := check(schemaOf, head+"  "+strings.Repeat("k", 1000)+": 1\n  '\"}, x': 1\n  '[]': 1\n  kubelet maxPods: 1\n  kubelet: {maxPods: 1}\n")
+	if strings.Count(got, "has no field") != 4 || strings.Count(got, "\n") != 4 || len(got) > 1000 {
+		t.Errorf("odd keys: got %q, %v", got, err)
+	}
+}
+
+func TestABuildReportsEachMistakeOnceAndTheMisspeltFieldFirst(t *testing.T) {
+	files := []desired.File{{Name: "cluster.yaml", Data: []byte(head + "  subnest: []\n  networkCIDR: 5\n")}}
+	_, problems := desired.BuildChecked("", files, newSchemaFunc(t, findBinary(t), ""), nil)
+	if got := desired.Brief(problems).Whole; !strings.Contains(got, `did you mean "subnets"`) || strings.Count(fmt.Sprint(problems), "expected a string") != 1 {
+		t.Errorf("%q stands for %v", got, problems)
+	}
+}
+
+// A pull request that kops may not see, and the merged commit, must agree on the digest. A newer kops may know the field.
+func TestAnUnknownFieldStaysInTheManifests(t *testing.T) {
+	files := []desired.File{{Name: "cluster.yaml", Data: []byte(strings.Replace(string(examples.HA), "\nspec:\n", "\nspec:\n  somethingNew: {size: 3}\n", 1))}}
+	checked, problems := desired.BuildChecked("", files, newSchemaFunc(t, findBinary(t), ""), nil)
+	unchecked, _ := desired.Build(files)
+	if len(checked) != 1 || len(problems) != 1 {
+		t.Fatalf("%d clusters: %v", len(checked), problems)
+	}
+	if checked[0].Digest != unchecked[0].Digest || !strings.Contains(checked[0].Documents()[0], `"somethingNew":{"size":3}`) {
+		t.Errorf("digests %s and %s of %s", checked[0].Digest, unchecked[0].Digest, checked[0].Documents()[0])
+	}
+}

@@ -1,0 +1,28 @@
+package bootfiles
+
+import (
+	"context"
+	"errors"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsfields"
+)
+
+// checkFields returns warnings about the fields that the version of kops would ignore, or a [RefusalError].
+func (f Furnisher) checkFields(ctx context.Context, c desired.Cluster, version string) (warnings []string, err error) {
+	if f.Schema == nil || f.Schema(ctx) == nil {
+		return nil, nil
+	}
+	refusals, ignored, err := c.CheckFields(version, f.Schema(ctx))
+	switch {
+	case errors.Is(err, kopsfields.ErrNoKops):
+		return nil, nil // the renderer says so
+	case len(refusals) > 0:
+		return nil, RefusalError{Problems: refusals}
+	}
+	for _, p := range ignored {
+		p.Severity = desired.Error // which adds no word: the plan says "warning" itself
+		warnings = append(warnings, p.String())
+	}
+	return warnings, err
+}
