@@ -115,18 +115,6 @@ func TestAClusterWithoutConfigBaseIsKeptWhereItsOperatorSays(t *testing.T) {
 	}
 }
 
-func TestSlipsOfThePenAreRecognised(t *testing.T) {
-	for written, meant := range map[string]string{
-		"volumeSize: 50": "rootVolumeSize", "volumeType: gp3": "rootVolumeType", "volumeIops: 3000": "rootVolumeIops", "volumeEncryption: true": "rootVolumeEncryption",
-		"volume: []": "volumes", "maxsize: 3": "maxSize",
-	} {
-		_, problems := buildEdited(t, edit{"minSize: 3\n", "minSize: 3\n  " + written + "\n"})
-		if len(problems) != 1 || !strings.Contains(problems[0].Message, `did you mean "`+meant+`"?`) {
-			t.Errorf("%s: want %s, got:\n%s", written, meant, listProblems(problems))
-		}
-	}
-}
-
 func buildEdited(t *testing.T, edits ...edit) ([]Cluster, []Problem) {
 	t.Helper()
 	return Build([]File{{"k.yaml", []byte(apply(t, string(readFile(t, "testdata/clusters/private.yaml")), edits))}})

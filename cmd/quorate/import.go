@@ -136,7 +136,7 @@ func (i importing) write(c *cobra.Command, cluster kopsstore.Cluster) error {
 	var clusters []desired.Cluster
 	var problems []desired.Problem
 	err := withKops(c.Context(), true, func(judge desired.Judge) error {
-		clusters, problems = desired.BuildChecked("", files, access.KopsSchema(ctx), judge)
+		clusters, problems = desired.BuildChecked("", files, access.KopsSchema(c.Context()), judge)
 		return nil
 	})
 	if err != nil {

@@ -151,3 +151,20 @@ func TestAnUnknownFieldStaysInTheManifests(t *testing.T) {
 		t.Errorf("digests %s and %s of %s", checked[0].Digest, unchecked[0].Digest, checked[0].Documents()[0])
 	}
 }
+
+func TestSlipsOfThePenAreRecognised(t *testing.T) {
+	fields := map[string]string{
+		"volumeSize": "rootVolumeSize", "volumeType": "rootVolumeType", "volumeIops": "rootVolumeIops", "volumeEncryption": "rootVolumeEncryption",
+		"volume": "volumes", "maxsize": "maxSize",
+	}
+	manifest := strings.Replace(head, "Cluster", "InstanceGroup", 1)
+	for written := range fields {
+		manifest += "  " + written + ": 1\n"
+	}
+	got, err := check(newSchemaFunc(t, findBinary(t), ""), manifest)
+	for written, meant := range fields {
+		if !strings.Contains(got, fmt.Sprintf("%q here; did you mean %q?", written, meant)) {
+			t.Errorf("%s: want %s, got %v:\n%s", written, meant, err, got)
+		}
+	}
+}

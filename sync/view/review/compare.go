@@ -149,8 +149,8 @@ func (s *Service) units(commit string, kops manifests.Kops) (map[string]manifest
 // kopsTimeout bounds the runs of kops that reading one pull request takes.
 const kopsTimeout = time.Minute
 
-// readUnits reads the fork point, the head and the branch of a pull request. kops sees the head only if the pull
-// request may be planned, and does not change too many clusters.
+// readUnits reads the fork point, the head and the branch of a pull request. kops reads the head only if that does not change
+// too many clusters, and expands its templates only if it may be planned.
 func (s *Service) readUnits(ctx context.Context, fork string, pr host.PullRequest, mayPlan bool) (units [3]map[string]manifests.Unit, err error) {
 	kops := func(ctx context.Context) manifests.Kops {
 		if s.cfg.Kops == nil {
@@ -167,10 +167,14 @@ func (s *Service) readUnits(ctx context.Context, fork string, pr host.PullReques
 	if units[1], err = s.units(pr.Head, manifests.Kops{}); err != nil {
 		return units, err
 	}
-	if t := compare(units[0], units[1], units[2]); mayPlan && max(t.notExpanded, len(t.changes)) <= s.cfg.MaxClusters {
+	if t := compare(units[0], units[1], units[2]); max(t.notExpanded, len(t.changes)) <= s.cfg.MaxClusters {
 		limited, cancel := context.WithTimeout(ctx, kopsTimeout)
 		defer cancel()
-		units[1], err = s.units(pr.Head, kops(limited))
+		head := kops(limited)
+		if !mayPlan {
+			head.Expand = nil // the check of fields shows kops only their names
+		}
+		units[1], err = s.units(pr.Head, head)
 	}
 	return units, cmp.Or(err, ctx.Err())
 }

@@ -57,10 +57,13 @@ func (s *Service) kopsOutOfTurn(pr host.PullRequest, kops manifests.Kops) manife
 	if s.running[pr.Number] == nil {
 		return kops
 	}
-	yielding := manifests.Kops{Expand: func(in templates.Input) (text []byte, problems []kopsspec.Problem, err error) {
-		s.yieldTurn(func() { text, problems, err = kops.Expand(in) })
-		return text, problems, err
-	}}
+	var yielding manifests.Kops
+	if kops.Expand != nil {
+		yielding.Expand = func(in templates.Input) (text []byte, problems []kopsspec.Problem, err error) {
+			s.yieldTurn(func() { text, problems, err = kops.Expand(in) })
+			return text, problems, err
+		}
+	}
 	if kops.Schema != nil {
 		yielding.Schema = func(version string, documents []kopsspec.Source) (schema kopsspec.Schema, err error) {
 			s.yieldTurn(func() { schema, err = kops.Schema(version, documents) })

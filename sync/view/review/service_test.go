@@ -1,6 +1,7 @@
 package review
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,7 +14,9 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
@@ -42,14 +45,23 @@ func TestAPullRequestThatAddsAClusterIsPlannedAndSaidOnce(t *testing.T) {
 }
 
 func TestProblemsAreCommentedWithTheirPlacesAndFail(t *testing.T) {
+	one := cluster("one.example.com")
+	misspelt := strings.Replace(one, "networkCIDR:", "networkCIDRR:", 1)
+	schema := sketchtest.Schema(t)
+	for _, manifest := range []string{one, misspelt} { // kops runs in real time, so it is asked beforehand
+		desired.BuildChecked("", []desired.File{{Data: []byte(manifest)}}, schema, nil)
+	}
 	synctest.Test(t, func(t *testing.T) {
 		d := newDesk(t)
-		one := cluster("one.example.com")
 		d.push("a", map[string]string{"one": one})
-		d.propose(7, "b", map[string]string{"one": strings.Replace(one, "networkCIDR:", "networkCIDRR:", 1)})
-		s := d.serve(t)
+		d.propose(7, "b", map[string]string{"one": misspelt})
+		d.propose(8, "f", map[string]string{"one": misspelt}, func(pr *host.PullRequest) { pr.Fork = true })
+		s := d.serve(t, func(c *Config) {
+			c.Kops = func(context.Context) manifests.Kops { return manifests.Kops{Schema: schema} }
+		})
 		after(time.Second)
 		contains(t, "roll-up", d.status("b", "quorate/plan"), "failure: ")
+		contains(t, "fork", d.status("f", "quorate/plan"), "failure: ")
 		contains(t, "cluster", d.status("b", "quorate/plan/one.example.com"), "failure: no plan: its manifests are not valid")
 		contains(t, "comment", d.remark(7, "plan"), "this must not be merged as it is", "`one/cluster.yaml:", "networkCIDR", "| `one.example.com` | not valid |")
 		if got := d.looked(); got != "" {
