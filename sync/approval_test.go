@@ -108,13 +108,14 @@ func converse(t *testing.T, file string) {
 
 // talk is a service, and the repository, the Git host and the AWS around it.
 type talk struct {
-	backend *pretendedAWS
-	t       *testing.T
-	state   string // file
-	log     *audit.Log
-	zone    *time.Location
-	stop    context.CancelFunc
-	done    chan struct{}
+	backend  *pretendedAWS
+	settings gosync.Map // by the key in the state store
+	t        *testing.T
+	state    string // file
+	log      *audit.Log
+	zone     *time.Location
+	stop     context.CancelFunc
+	done     chan struct{}
 	// mu guards all below; whoever lets time pass gives it up meanwhile.
 	mu    gosync.Mutex
 	seen  map[string]string // last status by context
@@ -627,7 +628,7 @@ func (r ruled) EvaluateRules(ctx context.Context, req promotion.Request) promoti
 }
 
 // pretendedAWS has clusters that are only values, so that a conversation can last weeks on a fake clock. Its state store
-// keeps nothing.
+// keeps only their settings, which say what they own.
 type pretendedAWS struct {
 	*talk
 	kopsstore.Notes
@@ -636,10 +637,12 @@ type pretendedAWS struct {
 func (b *pretendedAWS) Planner(_ context.Context, c desired.Cluster) (reconcile.Planner, error) {
 	return reconcile.Planner{
 		Now: time.Now, Kops: sketchtest.New(b.t), Store: b.ClusterStore,
-		StoredImage: func(context.Context, desired.Cluster, string) (string, bool, error) { return "", false, nil },
-		Observe: func(context.Context, actual.Scope) (actual.State, error) {
+		Observe: func(_ context.Context, scope actual.Scope) (actual.State, error) {
 			state, err := b.cluster(c.Name).observe()
-			state.Bindings = topology.Bindings{}
+			state.Bindings, state.Facts.AMIs = topology.Bindings{}, map[string]actual.AMI{"ami-1": {Exists: true}}
+			for _, name := range scope.Images {
+				state.Bindings[topology.Ref{Kind: topology.KindImage, Name: name}] = "ami-1"
+			}
 			return state, err
 		},
 		Preflight: func(context.Context, preflight.Input) (preflight.Findings, error) { return preflight.Findings{}, nil },
@@ -662,15 +665,23 @@ func (b *pretendedAWS) Events(context.Context, desired.Cluster) (drift.Events, e
 	return nil, nil
 }
 
-func (b *pretendedAWS) ClusterStore(context.Context, desired.Cluster) (*state.Store, error) {
-	return state.New(b, ""), nil
+func (b *pretendedAWS) ClusterStore(_ context.Context, c desired.Cluster) (*state.Store, error) {
+	return state.New(b, c.Name+"/"), nil
 }
 
-func (*pretendedAWS) Get(_ context.Context, key string) ([]byte, string, error) {
-	if key == "identity.json" {
+func (b *pretendedAWS) Get(_ context.Context, key string) ([]byte, string, error) {
+	if strings.HasSuffix(key, "/identity.json") {
 		return []byte("{}"), "new", nil
+	}
+	if data, saved := b.settings.Load(key); saved {
+		return data.([]byte), "new", nil
 	}
 	return nil, "", fs.ErrNotExist
 }
 
-func (*pretendedAWS) Put(context.Context, string, []byte, string) (string, error) { return "", nil }
+func (b *pretendedAWS) Put(_ context.Context, key string, data []byte, _ string) (string, error) {
+	if strings.HasSuffix(key, "/settings.json") {
+		b.settings.Store(key, data)
+	}
+	return "", nil
+}
