@@ -29,14 +29,7 @@ func findManifest(ctx context.Context, cluster string, paths []string) (found ma
 			return found, err
 		}
 		for _, file := range files {
-			data, _ := os.ReadFile(file) // one that cannot be read describes nothing
-			if !strings.Contains(string(data), cluster) {
-				continue
-			}
-			if filepath.Base(file) == templates.ConfigFile {
-				data = expandConfig(ctx, file)
-			}
-			for _, document := range documentSeparator.Split(string(data), -1) {
+			for _, document := range documentSeparator.Split(string(readIfAbout(ctx, cluster, file)), -1) {
 				m := summarize(document)
 				if m.file = file; m.name != cluster {
 					continue
@@ -51,8 +44,15 @@ func findManifest(ctx context.Context, cluster string, paths []string) (found ma
 	return found, nil
 }
 
-// expandConfig returns what the templates of a template config expand to; nothing if they fail.
-func expandConfig(ctx context.Context, file string) []byte {
+// readIfAbout returns the manifests of a file that mentions the cluster. Those of a template config are its expanded templates.
+func readIfAbout(ctx context.Context, cluster, file string) []byte {
+	data, _ := os.ReadFile(file) // one that cannot be read describes nothing
+	if !strings.Contains(string(data), cluster) {
+		return nil
+	}
+	if filepath.Base(file) != templates.ConfigFile {
+		return data
+	}
 	m, _ := readManifests(ctx, "", nil, file)
 	for _, u := range m.units {
 		if len(u.Files) > 0 {

@@ -60,39 +60,45 @@ const (
 // Missing yields the fields of the documents that have no type yet, or [TypeNone], each once and parents first. Below such a
 // field it guesses from the document, so that kops is usually asked only once.
 func (f Fields) Missing(documents []Source) iter.Seq[Field] {
-	type place struct {
-		field Field
-		value *value
-	}
 	return func(yield func(Field) bool) {
-		var queue []place
+		var queue []fieldValue
 		for _, d := range documents {
 			if d.root != nil {
-				queue = append(queue, place{Field{d.kind}, d.root})
+				queue = append(queue, fieldValue{Field{d.kind}, d.root})
 			}
 		}
 		for seen := map[string]bool{}; len(queue) > 0; queue = queue[1:] {
-			at, v := queue[0].field, queue[0].value
-			typ := f.typeOf(at)
-			if key := at.String(); (typ == "" || typ == TypeNone) && !seen[key] {
-				if seen[key] = true; !yield(at) {
-					return
-				}
+			at := queue[0]
+			typ, key := f.typeOf(at.field), at.field.String()
+			if (typ == "" || typ == TypeNone) && !seen[key] && !yield(at.field) {
+				return
 			}
-			for _, item := range v.items {
-				if typ == "" || typ == TypeList {
-					queue = append(queue, place{at.step(EachItem), item})
-				}
-			}
-			for _, child := range v.fields {
-				if typ == TypeMap {
-					queue = append(queue, place{at.step(EachValue), child.value})
-				} else if typ == "" || typ == TypeObject {
-					queue = append(queue, place{at.Child(child.key), child.value})
-				}
-			}
+			seen[key], queue = true, append(queue, at.children(typ)...)
 		}
 	}
+}
+
+type fieldValue struct {
+	field Field
+	value *value
+}
+
+// children are the values inside one of that type, which may be unknown.
+func (v fieldValue) children(typ string) (children []fieldValue) {
+	if typ == "" || typ == TypeList {
+		for _, item := range v.value.items {
+			children = append(children, fieldValue{v.field.step(EachItem), item})
+		}
+	}
+	for _, child := range v.value.fields {
+		switch typ {
+		case TypeMap:
+			children = append(children, fieldValue{v.field.step(EachValue), child.value})
+		case "", TypeObject:
+			children = append(children, fieldValue{v.field.Child(child.key), child.value})
+		}
+	}
+	return children
 }
 
 func (f Fields) typeOf(field Field) string {

@@ -115,8 +115,14 @@ var rewordings = []struct {
 	{regexp.MustCompile(natInstanceAlias), ""},
 }
 
-// missingSecrets are the problems for which kops prints a remedy of its own.
-var missingSecrets = map[string]Problem{
+// knownErrors are those for which kops prints a remedy of its own, and names no field.
+var knownErrors = map[string]Problem{
+	"kops upgrade is required": {
+		Path: "spec.kubernetesVersion", Message: "this Kubernetes needs a newer kops; name one in the annotation quorate.dev/kops-version, or write an older Kubernetes",
+	},
+	"kubernetes upgrade is required": {
+		Path: "spec.kubernetesVersion", Message: "this Kubernetes is no longer supported; write a newer one, or name an older kops in the annotation quorate.dev/kops-version",
+	},
 	"could not find ciliumpassword secret": {
 		Path: "spec.networking.cilium.enableEncryption", Message: "IPsec has no keys; make them: quorate secret ciliumpassword --from FILE MANIFEST",
 	},
@@ -127,7 +133,7 @@ var missingSecrets = map[string]Problem{
 
 // parseProblems splits kops's error message, which is prose around a field error or a list of them: [PATH: TYPE: …, PATH: TYPE: …].
 func parseProblems(group, message string) (problems []Problem) {
-	if p, is := missingSecrets[message]; is {
+	if p, is := knownErrors[message]; is {
 		return []Problem{p}
 	}
 	for _, r := range rewordings {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
@@ -32,7 +33,7 @@ func (w *walk) ignorePatterns(dir string, entries []entry) (patterns []gitignore
 		if patterns, err = w.ignorePatterns(path.Dir(dir), nil); err != nil {
 			return nil, err
 		}
-		patterns = patterns[:len(patterns):len(patterns)]
+		patterns = slices.Clip(patterns)
 	}
 	text, err := w.readIgnoreFile(dir, entries)
 	if err != nil {

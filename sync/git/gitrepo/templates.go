@@ -124,36 +124,45 @@ func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
 // take it away from another cluster, whose instance groups would be deleted. So a file in a cluster's folder is dropped only if
 // that cluster names it, and a file that spells out its cluster's name only if that cluster expands it.
 func withoutTemplateInputs(all []manifest) []manifest {
-	shared, own, expanded := map[string]bool{}, map[[2]string]bool{}, map[[2]string]bool{}
-	clusterDirs := map[string]bool{}
+	uses, clusterDirs := findTemplateUses(all), map[string]bool{}
+	for _, m := range all {
+		if m.content.cluster && (m.isTemplateConfig() || uses[m.path] == nil || namesCluster(m.data)) {
+			clusterDirs[path.Dir(m.path)] = true
+		}
+	}
+	return slices.DeleteFunc(all, func(m manifest) bool {
+		if uses[m.path] == nil || m.isTemplateConfig() {
+			return false
+		}
+		for dir := m.path; dir != "."; {
+			dir = path.Dir(dir)
+			if expanded, own := uses[m.path][dir]; own {
+				return expanded || !namesCluster(m.data)
+			}
+			if clusterDirs[dir] && (dir == path.Dir(m.path) || !m.content.cluster) {
+				return false
+			}
+		}
+		return !namesCluster(m.data)
+	})
+}
+
+// findTemplateUses maps each file to the folders of the clusters that name it: true if as a template, else as values or a snippet.
+func findTemplateUses(all []manifest) map[string]map[string]bool {
+	uses := map[string]map[string]bool{}
 	for _, m := range all {
 		if m.templated == nil {
 			continue
 		}
 		in, dir := m.templated.input, path.Dir(m.path)
 		for i, f := range slices.Concat(in.Templates, in.Values, in.Snippets) {
-			key := [2]string{dir, f.Path}
-			shared[f.Path], own[key], expanded[key] = true, true, expanded[key] || i < len(in.Templates)
-		}
-	}
-	for _, m := range all {
-		if m.content.cluster && (m.isTemplateConfig() || !shared[m.path] || namesCluster(m.data)) {
-			clusterDirs[path.Dir(m.path)] = true
-		}
-	}
-	return slices.DeleteFunc(all, func(m manifest) bool {
-		if !shared[m.path] || m.isTemplateConfig() {
-			return false
-		}
-		for dir := m.path; dir != "."; {
-			if dir = path.Dir(dir); own[[2]string{dir, m.path}] {
-				return expanded[[2]string{dir, m.path}] || !namesCluster(m.data)
-			} else if clusterDirs[dir] && (dir == path.Dir(m.path) || !m.content.cluster || namesCluster(m.data)) {
-				return false
+			if uses[f.Path] == nil {
+				uses[f.Path] = map[string]bool{}
 			}
+			uses[f.Path][dir] = uses[f.Path][dir] || i < len(in.Templates)
 		}
-		return !namesCluster(m.data)
-	})
+	}
+	return uses
 }
 
 // namesCluster reports whether a kops document of the file has the name of its cluster as plain text.

@@ -68,10 +68,7 @@ func compare(fork, head, branch map[string]manifests.Unit) touched {
 		if u.Hash == fork[path].Hash || u.Hash == branch[path].Hash {
 			continue
 		}
-		t.problems, t.retry = append(t.problems, u.Problems...), t.retry || u.Retry
-		if u.NotExpanded {
-			t.notExpanded++
-		}
+		t.addProblems(u)
 		if len(u.Errors()) > 0 {
 			for _, c := range fork[path].Clusters {
 				t.broken = append(t.broken, c.Name)
@@ -96,6 +93,13 @@ func compare(fork, head, branch map[string]manifests.Unit) touched {
 	}
 	t.order()
 	return t
+}
+
+func (t *touched) addProblems(u manifests.Unit) {
+	t.problems, t.retry = append(t.problems, u.Problems...), t.retry || u.Retry
+	if u.NotExpanded {
+		t.notExpanded++
+	}
 }
 
 // trust marks the clusters in state stores that the branch names: the given one, and those of its clusters. A
