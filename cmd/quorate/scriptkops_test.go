@@ -118,7 +118,9 @@ func install(t testing.TB, others map[string]string) func(*testscript.Env) error
 		if err := errors.Join(os.MkdirAll(cache, 0o700), os.MkdirAll(rendertest.CacheDir(), 0o700)); err != nil {
 			return err
 		}
-		return os.Symlink(rendertest.CacheDir(), filepath.Join(cache, "kops"))
+		// Without the second link, every script would hash kops.
+		binaries := filepath.Join(bin, "cache")
+		return errors.Join(os.Symlink(rendertest.CacheDir(), filepath.Join(cache, "kops")), os.MkdirAll(binaries, 0o700), os.Symlink(binaries, filepath.Join(cache, "kops-binaries")))
 	}
 }
 

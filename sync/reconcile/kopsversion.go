@@ -26,11 +26,6 @@ func kopsVersionIn(t topology.Topology) string {
 func (p *Planned) refuseUnaskedKops() {
 	if why, unasked := p.kopsDrift(kopsVersionIn(p.Cluster.Topology)); unasked {
 		p.Plan.Refuse(kopsVersionRef, why)
-		return
-	}
-	asked := rendering.Newer(kopsVersionIn(p.State.Topology), p.Cluster.Policy.KopsVersion)
-	if used := kopsVersionIn(p.Cluster.Topology); asked != "" && used != "" && used != asked { // the renderer has used a substitute
-		p.Plan.Refuse(kopsVersionRef, condition.Of(condition.KopsVersionUnasked, "version", asked, "why", "and is not installed", "build", used))
 	}
 }
 
