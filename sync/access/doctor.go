@@ -233,9 +233,9 @@ func (d *doctor) checkKops(ctx context.Context) findings {
 	unsupported, isUnsupported := errors.AsType[*kopsbin.UnsupportedError](err)
 	switch need := "the cluster needs kops " + needed; {
 	case isMissing:
-		return finding(checkup.Failure, need+", and "+missing.Cause(), missing.Remedy)
+		return finding(checkup.Failure, need+", but "+missing.Cause(), missing.Remedy)
 	case isUnsupported:
-		return finding(checkup.Failure, need+", and "+unsupported.Cause(), unsupported.Remedy())
+		return finding(checkup.Failure, need+", but "+unsupported.Cause(), unsupported.Remedy())
 	case err != nil:
 		return failed(err, "")
 	case !readable:

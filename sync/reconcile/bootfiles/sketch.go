@@ -19,7 +19,14 @@ const SomeAccount = "123456789012"
 func (f Furnisher) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
 	request := c.Sketch(SomeAccount)
 	request.Predict, request.Environment, request.Registries = true, f.Environment, f.Registries
-	return renderSketch(ctx, f.Renderer, c, kopsVersion(c, rendering.Request{Store: f.readKopsVersion(ctx, c)}), request)
+	sketched, err := renderSketch(ctx, f.Renderer, c, kopsVersion(c, rendering.Request{Store: f.readKopsVersion(ctx, c)}), request)
+	if errors.Is(err, kopsbin.ErrNotFound) || errors.Is(err, kopsbin.ErrUnsupported) {
+		// Another kops is good enough to know what to observe. Complete fails, and the planner then knows enough to name a remedy.
+		if other, otherErr := renderSketch(ctx, f.Renderer, c, c.Policy.KopsVersion, request); otherErr == nil {
+			return other, nil
+		}
+	}
+	return sketched, err
 }
 
 // readKopsVersion is empty if the store cannot be read, which [Furnisher.Complete] reports.
