@@ -35,7 +35,8 @@ func (p Planned) kopsDrift(needed string) (why condition.Condition, unasked bool
 	if expected == "" || rendering.Newer(needed, expected) == expected {
 		return why, false
 	}
-	return condition.Of(condition.KopsVersionUnasked, "version", needed, "why", "not "+expected, "build", needed).Prefix("drift: "), true
+	reason := condition.Long{Short: "ran, not " + expected, Whole: "wrote the state store, not " + expected}
+	return condition.Of(condition.KopsVersionUnasked, "version", needed, "why", reason, "build", needed).Prefix("drift: "), true
 }
 
 // refuseMissingKops turns the error of a rendering into a refusal if the state store names a kops that is not available, and
@@ -46,12 +47,12 @@ func (p Planned) refuseMissingKops(err error) (Planned, error) {
 		var drifted bool
 		next := slices.IndexFunc(missing.Installed, func(v string) bool { return rendering.Newer(v, missing.Version) == v })
 		if why, drifted = p.kopsDrift(missing.Version); !drifted && next >= 0 {
-			reason := condition.Long{Short: "and is not installed", Whole: "and is not installed (to keep it, " + missing.Remedy + ")"}
+			reason := condition.Long{Short: "is not installed", Whole: "wrote the state store, and is not installed (to keep it, " + missing.Remedy + ")"}
 			why = condition.Of(condition.KopsVersionUnasked, "version", missing.Version, "why", reason, "build", missing.Installed[next])
 		}
 	}
 	if old, is := errors.AsType[*kopsbin.UnsupportedError](err); is && old.TooOld && old.Version != p.Cluster.Policy.KopsVersion {
-		why = condition.Of(condition.KopsVersionUnasked, "version", old.Version, "why", "and is older than "+kopsbin.OldestMinor, "build", kopsbin.DefaultVersion)
+		why = condition.Of(condition.KopsVersionUnasked, "version", old.Version, "why", "is older than "+kopsbin.OldestMinor, "build", kopsbin.DefaultVersion)
 	}
 	if why.Code == "" {
 		return p, explainKopsError(err)
