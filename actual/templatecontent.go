@@ -22,23 +22,24 @@ func (o *observation) templateContent(name string, v ec2types.LaunchTemplateVers
 	card := networkInterface(data)
 	metadata := cmp.Or(data.MetadataOptions, &ec2types.LaunchTemplateInstanceMetadataOptions{})
 	content := topology.LaunchTemplate{
-		Name:              name,
-		Image:             o.imageName(name, aws.ToString(data.ImageId)),
-		InstanceType:      string(data.InstanceType),
-		KeyPair:           refByName(topology.KindKeyPair, aws.ToString(data.KeyName)),
-		InstanceProfile:   refByName(topology.KindInstanceProfile, profileName(data.IamInstanceProfile)),
-		SecurityGroups:    o.refsOf(card.Groups),
-		AssociatePublicIP: aws.ToBool(card.AssociatePublicIpAddress),
-		IPv6Addresses:     int(aws.ToInt32(card.Ipv6AddressCount)),
-		BlockDevices:      blockDevices(data.BlockDeviceMappings, cmp.Or(aws.ToString(image.RootDeviceName), likelyRoot(data.BlockDeviceMappings))),
-		HTTPTokens:        string(cmp.Or(metadata.HttpTokens, ec2types.LaunchTemplateHttpTokensStateOptional)),
-		HTTPHopLimit:      int(cmp.Or(aws.ToInt32(metadata.HttpPutResponseHopLimit), 1)),
-		MetadataIPv6:      metadata.HttpProtocolIpv6 == ec2types.LaunchTemplateInstanceMetadataProtocolIpv6Enabled,
-		Monitoring:        data.Monitoring != nil && aws.ToBool(data.Monitoring.Enabled),
-		EBSOptimized:      aws.ToBool(data.EbsOptimized),
-		UserData:          userData(aws.ToString(data.UserData)),
-		Tags:              specifiedTags(data.TagSpecifications),
-		Ownership:         topology.Owned,
+		Name:               name,
+		Image:              o.imageName(name, aws.ToString(data.ImageId)),
+		InstanceType:       string(data.InstanceType),
+		KeyPair:            refByName(topology.KindKeyPair, aws.ToString(data.KeyName)),
+		InstanceProfile:    refByName(topology.KindInstanceProfile, profileName(data.IamInstanceProfile)),
+		SecurityGroups:     o.refsOf(card.Groups),
+		AssociatePublicIP:  aws.ToBool(card.AssociatePublicIpAddress),
+		IPv6Addresses:      int(aws.ToInt32(card.Ipv6AddressCount)),
+		BlockDevices:       blockDevices(data.BlockDeviceMappings, cmp.Or(aws.ToString(image.RootDeviceName), likelyRoot(data.BlockDeviceMappings))),
+		HTTPTokens:         string(cmp.Or(metadata.HttpTokens, ec2types.LaunchTemplateHttpTokensStateOptional)),
+		HTTPHopLimit:       int(cmp.Or(aws.ToInt32(metadata.HttpPutResponseHopLimit), 1)),
+		MetadataIPv6:       metadata.HttpProtocolIpv6 == ec2types.LaunchTemplateInstanceMetadataProtocolIpv6Enabled,
+		Monitoring:         data.Monitoring != nil && aws.ToBool(data.Monitoring.Enabled),
+		EBSOptimized:       aws.ToBool(data.EbsOptimized),
+		UserData:           userData(aws.ToString(data.UserData)),
+		Tags:               specifiedTags(data.TagSpecifications),
+		UntaggedInterfaces: omitsInterfaces(data.TagSpecifications),
+		Ownership:          topology.Owned,
 	}
 	if data.CreditSpecification != nil {
 		content.CPUCredits = aws.ToString(data.CreditSpecification.CpuCredits)
@@ -151,6 +152,9 @@ var taggedFromTemplate = []ec2types.ResourceType{
 func specifiedTags(specs []ec2types.LaunchTemplateTagSpecification) topology.Tags {
 	var sets []topology.Tags
 	for _, kind := range taggedFromTemplate {
+		if kind == ec2types.ResourceTypeNetworkInterface && omitsInterfaces(specs) {
+			continue
+		}
 		tags := topology.Tags{}
 		for _, spec := range specs {
 			if spec.ResourceType == kind {
@@ -160,6 +164,12 @@ func specifiedTags(specs []ec2types.LaunchTemplateTagSpecification) topology.Tag
 		sets = append(sets, tags)
 	}
 	return agreedTags(sets...)
+}
+
+func omitsInterfaces(specs []ec2types.LaunchTemplateTagSpecification) bool {
+	return len(specs) > 0 && !slices.ContainsFunc(specs, func(s ec2types.LaunchTemplateTagSpecification) bool {
+		return s.ResourceType == ec2types.ResourceTypeNetworkInterface
+	})
 }
 
 // agreedTags merges the tags of several places into one set. Where the places do not

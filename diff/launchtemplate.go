@@ -11,7 +11,8 @@ import (
 // instances follow when their group is pinned to it, and that is the group's change.
 var launchTemplateFields = []field{
 	on(InPlace, "image", "instanceType", "keyPair", "instanceProfile", "securityGroups", "associatePublicIP", "ipv6Addresses",
-		"blockDevices", "httpTokens", "httpHopLimit", "metadataIPv6", "monitoring", "ebsOptimized", "cpuCredits", "tenancy", "spot"),
+		"blockDevices", "httpTokens", "httpHopLimit", "metadataIPv6", "monitoring", "ebsOptimized", "cpuCredits", "tenancy", "spot",
+		"untaggedInterfaces"),
 	by(userDataChange),
 	by(etcdSetupChange),
 	exactTags,

@@ -42,8 +42,10 @@ type LaunchTemplate struct {
 	EtcdSetup string `json:"etcdSetup,omitempty"`
 	// Tags are on the template, and on the instances, volumes and network
 	// interfaces made from it.
-	Tags      Tags      `json:"tags"`
-	Ownership Ownership `json:"ownership"`
+	Tags Tags `json:"tags"`
+	// UntaggedInterfaces leaves the network interfaces out of that, as kops 1.33 and older do.
+	UntaggedInterfaces bool      `json:"untaggedInterfaces,omitempty"`
+	Ownership          Ownership `json:"ownership"`
 }
 
 // Words that a group may write in place of a version's number. Instances that it makes

@@ -25,7 +25,6 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
-	"golang.org/x/mod/semver"
 	"golang.org/x/net/proxy"
 	"google.golang.org/grpc"
 
@@ -37,6 +36,7 @@ import (
 	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/topology"
 )
 
 // TestKopsScript runs the conversations in testdata/kops, in which the user also runs kops by hand.
@@ -51,7 +51,8 @@ var (
 func TestKopsVersions(t *testing.T) {
 	t.Parallel()
 	for version := range strings.FieldsSeq(*kopsVersions) {
-		kubernetes := strings.TrimPrefix(semver.MajorMinor("v"+version), "v") + ".0"
+		minor, _ := topology.Minor(version)
+		kubernetes := fmt.Sprintf("1.%d.0", minor-1) // whose checksums that kops has built in
 		t.Run(version, func(t *testing.T) {
 			converseOfKops(t, "testdata/kopsversions", map[string]string{"KOPS": version}, "KUBERNETES="+kubernetes)
 		})

@@ -29,10 +29,15 @@ func convertLaunchTemplate(b *block) topology.Resource {
 	network.expect("delete_on_termination", "true")
 	metadata.expect("http_endpoint", "enabled")
 	market.expect("market_type", "spot")
+	var tagged []string
 	for _, specification := range b.blocks("tag_specifications") {
-		if !slices.Contains([]string{"instance", "volume", "network-interface"}, specification.text("resource_type")) || !maps.Equal(specification.tags(), tags) {
+		if tagged = append(tagged, specification.text("resource_type")); !maps.Equal(specification.tags(), tags) {
 			b.reportValue("tag_specifications")
 		}
+	}
+	lt.UntaggedInterfaces = slices.Equal(sorted(tagged), []string{"instance", "volume"})
+	if !lt.UntaggedInterfaces && !slices.Equal(sorted(tagged), []string{"instance", "network-interface", "volume"}) {
+		b.reportValue("tag_specifications")
 	}
 	b.userData[lt.Name] = b.file("user_data")
 	return lt

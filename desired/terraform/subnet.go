@@ -55,7 +55,7 @@ func (c *config) addSharedSubnets() {
 func (c *config) sharedSubnetTags(s subnetSpec) topology.Tags {
 	spec := c.Manifests.cluster.Spec
 	if spec.DisableSubnetTags {
-		return nil
+		return topology.Tags{}
 	}
 	tags := c.sharedTags()
 	tags["SubnetType"] = s.Type

@@ -35,7 +35,7 @@ func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings)
 		BlockDeviceMappings: blockDevices(want.BlockDevices, root),
 		MetadataOptions:     metadataOptions(want),
 		Monitoring:          &ec2types.LaunchTemplatesMonitoringRequest{Enabled: aws.Bool(want.Monitoring)},
-		TagSpecifications:   instanceTags(want.Tags),
+		TagSpecifications:   instanceTags(want),
 		UserData:            awsapi.Present(base64.StdEncoding.EncodeToString([]byte(want.UserData))),
 	}
 	if want.EBSOptimized {
@@ -101,13 +101,15 @@ func blockDevices(devices []topology.BlockDevice, root string) []ec2types.Launch
 }
 
 // instanceTags tags what is made together with an instance.
-func instanceTags(tags topology.Tags) []ec2types.LaunchTemplateTagSpecificationRequest {
-	if len(tags) == 0 {
+func instanceTags(want topology.LaunchTemplate) []ec2types.LaunchTemplateTagSpecificationRequest {
+	if len(want.Tags) == 0 {
 		return nil
 	}
 	var specs []ec2types.LaunchTemplateTagSpecificationRequest
 	for _, made := range []ec2types.ResourceType{ec2types.ResourceTypeInstance, ec2types.ResourceTypeVolume, ec2types.ResourceTypeNetworkInterface} {
-		specs = append(specs, ec2types.LaunchTemplateTagSpecificationRequest{ResourceType: made, Tags: awsapi.EC2Tags(tags)})
+		if made != ec2types.ResourceTypeNetworkInterface || !want.UntaggedInterfaces {
+			specs = append(specs, ec2types.LaunchTemplateTagSpecificationRequest{ResourceType: made, Tags: awsapi.EC2Tags(want.Tags)})
+		}
 	}
 	return specs
 }
