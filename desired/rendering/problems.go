@@ -3,10 +3,13 @@ package rendering
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
+
+	"golang.org/x/mod/semver"
 
 	"github.com/quorate/quorate/desired/kopsbin"
 )
@@ -54,10 +57,7 @@ const plainImage = placeholder
 func (j *job) plainGroups() map[string]string {
 	first, groups := j.documents.firstControlPlane(), map[string]string{}
 	for name, role := range map[string]string{first.name(): "Master", placeholder: "Node"} {
-		groups[groupsFolder+name] = object{
-			"apiVersion": first["apiVersion"], "kind": first["kind"], "metadata": object{"name": name},
-			"spec": object{"role": role, "image": plainImage, "machineType": "t3.medium", "minSize": 1, "maxSize": 1, "subnets": j.documents.firstSubnet()},
-		}.String()
+		groups[groupsFolder+name] = newPlainGroup(name, role, j.documents.firstSubnet()).String()
 	}
 	return groups
 }
@@ -75,6 +75,78 @@ func (d documents) firstSubnet() []any {
 // firstControlPlane is any group if there is no control plane. There must be one.
 func (d documents) firstControlPlane() object {
 	return d.groups[max(0, slices.IndexFunc(d.groups, func(g object) bool { return g.field("spec").text("role") == "Master" }))]
+}
+
+// ownFields are those of an instance group that are wrong whatever else the cluster has.
+var ownFields = regexp.MustCompile(`^spec\.(machineType|mixedInstancesPolicy\.instances|(networking\.)?subnets\[)`)
+
+// addGroupProblems finds the common mistakes in groups that kops did not get to, because it stopped at a problem of the cluster or of
+// another group. It validates them as workers of a plain cluster.
+func (j *job) addGroupProblems(ctx context.Context, problems []Problem, channelImages string) []Problem {
+	if len(problems) == 0 || !j.request.Sketch || len(j.request.Account.Zones) == 0 {
+		return problems
+	}
+	plain := *j
+	plain.entries, plain.request.Network, plain.documents = nil, Network{}, j.plainDocuments(problems)
+	c, err := plain.createManifests(ctx, plain.documents)
+	if err != nil || len(c.Problems) > 0 {
+		return problems
+	}
+	in, _, _ := plain.newUpdateInput(c, channelImages) // a sketch has no store that could fail to parse
+	message, _ := plain.validateGroups(ctx, in, in.Files)
+	if message == "" {
+		return problems
+	}
+	more, _ := plain.explainFailure(ctx, in, message)
+	return slices.Concat(problems, slices.DeleteFunc(more, func(p Problem) bool { return p.Group == "" || !ownFields.MatchString(p.Path) }))
+}
+
+// plainDocuments are a valid cluster with subnets of the same names, and the ownFields of the groups that have no problem yet.
+func (j *job) plainDocuments(problems []Problem) documents {
+	d := documents{configBase: j.documents.configBase}
+	var subnets []any
+	listed, _ := j.documents.cluster.field("spec")["subnets"].([]any)
+	for i, subnet := range listed {
+		fields, _ := subnet.(map[string]any)
+		subnets = append(subnets, map[string]any{"name": fields["name"], "zone": j.plainZone(), "type": "Public", "cidr": fmt.Sprintf("10.0.%d.0/24", i)})
+	}
+	const controlPlane = placeholder + "-control-plane"
+	members := []object{{"name": "a", "instanceGroup": controlPlane}}
+	d.cluster = newDocument("Cluster", placeholder+".invalid", map[string]any{
+		"cloudProvider": "aws", "configBase": d.configBase, "kubernetesVersion": semver.MajorMinor("v"+j.kops.Version) + ".0",
+		"networkCIDR": "10.0.0.0/16", "subnets": subnets, "networking": object{"cni": object{}}, "topology": object{"dns": object{"type": "None"}},
+		"api":          object{"loadBalancer": object{"class": "Network", "type": "Public"}},
+		"etcdClusters": []object{{"name": "main", "etcdMembers": members}, {"name": "events", "etcdMembers": members}},
+	})
+	d.groups = []object{newPlainGroup(controlPlane, "Master", d.firstSubnet())}
+	for _, g := range j.documents.groups {
+		if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Group == g.name() }) {
+			spec := g.field("spec")
+			d.groups = append(d.groups, newDocument("InstanceGroup", g.name(), map[string]any{
+				"role": "Node", "image": spec["image"], "machineType": spec["machineType"], "subnets": spec["subnets"], "mixedInstancesPolicy": spec["mixedInstancesPolicy"],
+			}))
+		}
+	}
+	for _, g := range d.groups {
+		g.field("metadata").field("labels")[clusterLabel] = d.cluster.name()
+	}
+	return d
+}
+
+// plainZone is one of the cluster's region.
+func (j *job) plainZone() string {
+	zones := j.request.Account.Zones
+	return zones[max(0, slices.IndexFunc(zones, func(zone string) bool { return strings.HasPrefix(zone, j.request.Account.Region) }))]
+}
+
+func newDocument(kind, name string, spec map[string]any) object {
+	return object{"apiVersion": "kops.k8s.io/v1alpha2", "kind": kind, "metadata": map[string]any{"name": name}, "spec": spec}
+}
+
+func newPlainGroup(name, role string, subnets []any) object {
+	return newDocument("InstanceGroup", name, map[string]any{
+		"role": role, "image": plainImage, "machineType": "t3.medium", "minSize": 1, "maxSize": 1, "subnets": subnets,
+	})
 }
 
 // errValidated stops kops when it has validated the manifests.

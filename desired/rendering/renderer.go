@@ -133,13 +133,16 @@ func (j *job) render(ctx context.Context, channelImages string) (rendered, error
 	}
 	created, err := j.createManifests(ctx, j.documents)
 	if err != nil || len(created.Problems) > 0 {
-		return refuse(created.Problems), err
+		return refuse(j.addGroupProblems(ctx, created.Problems, channelImages)), err
 	}
 	input, problems, err := j.newUpdateInput(created, channelImages)
 	if err != nil || len(problems) > 0 {
 		return refuse(problems), err
 	}
 	output, err := j.updateCluster(ctx, input)
+	if !slices.ContainsFunc(output.Problems, func(p Problem) bool { return p.Group != "" }) {
+		output.Problems = j.addGroupProblems(ctx, output.Problems, channelImages)
+	}
 	if err != nil || len(output.Problems) > 0 {
 		return refuse(output.Problems), err
 	}

@@ -149,6 +149,23 @@ func TestAManifestCannotInjectTerraform(t *testing.T) {
 	}
 }
 
+// kops itself stops at the first of these.
+func TestMistakesInTheClusterAndInTwoGroupsAreReportedTogether(t *testing.T) {
+	request := example()
+	request.Sketch = true
+	request.Manifests[0] = strings.Replace(request.Manifests[0], "172.20.32.0/19", "10.0.0.0/19", 1)
+	request.Manifests[1] = strings.Replace(request.Manifests[1], "t3.medium", "t3medium", 1)
+	request.Manifests[4] = strings.Replace(request.Manifests[4], "- us-east-1c", "- us-east-1z", 1)
+	result, err := rendertest.New(t).Render(t.Context(), "", request)
+	var got []string
+	for _, p := range result.Problems {
+		got = append(got, p.Group+" "+p.Path)
+	}
+	if want := []string{" spec.networking.subnets[0].cidr", "master-us-east-1a spec.machineType", "nodes spec.networking.subnets[2]"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}
+
 func TestRouteToANATInstance(t *testing.T) {
 	request := example()
 	request.Manifests[0] = strings.Replace(request.Manifests[0], "\n  subnets:\n", `
