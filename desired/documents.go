@@ -70,3 +70,12 @@ func plainJSON(document any) string {
 	}
 	return string(text)
 }
+
+// KopsVersionProblem is located at the annotation quorate.dev/kops-version, or at the Cluster document if it has none.
+func (c Cluster) KopsVersionProblem(message string) Problem {
+	path := ""
+	if c.Policy.KopsVersion != "" {
+		path = annotationPath(kopsVersion)
+	}
+	return c.manifest.Source.Problem(Error, path, message)
+}

@@ -106,3 +106,23 @@ func suggestType(name string) string {
 	}
 	return ""
 }
+
+// guessArchitecture takes a group's image to fit its instance types. If another group has the same image and other types, one of
+// them is wrong, and the image's name or else the first group decides which.
+func (m manifest) guessArchitecture(g kopsspec.InstanceGroup) string {
+	var all []string
+	for _, other := range m.groups {
+		if _, listed := listedType(other); listed && other.Spec.Image == g.Spec.Image && !slices.Contains(all, architectureOf(other)) {
+			all = append(all, architectureOf(other))
+		}
+	}
+	switch image := g.Spec.Image; {
+	case len(all) < 2:
+		return architectureOf(g)
+	case strings.Contains(image, "arm64") || strings.Contains(image, "aarch64"):
+		return "arm64"
+	case strings.Contains(image, "amd64") || strings.Contains(image, "x86_64"):
+		return "x86_64"
+	}
+	return all[0]
+}

@@ -49,7 +49,7 @@ func (c Cluster) Sketch(account string) rendering.Request {
 			continue
 		}
 		if _, listed := listedType(g); listed || r.Images[g.Spec.Image].ID == "" {
-			r.Images[g.Spec.Image] = rendering.Image{ID: g.Spec.Image, RootDevice: rendering.UsualDevice, Architecture: architectureOf(g)}
+			r.Images[g.Spec.Image] = rendering.Image{ID: g.Spec.Image, RootDevice: rendering.UsualDevice, Architecture: m.guessArchitecture(g)}
 		}
 	}
 	return r

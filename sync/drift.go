@@ -16,6 +16,11 @@ const calmPause = 6 * time.Hour
 // reportDrift posts how the cluster fares since its commit was applied. While that is on its way there is no
 // such thing, and nothing is said.
 func (s *controller) reportDrift(ctx context.Context, m *member, commit string, want desired.Cluster, r reconcile.Result) {
+	if why := r.Planned.KopsDrift; why.Code != "" && r.Err == nil {
+		m.noDriftCommit = ""
+		s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: commitstatus.Failure, Description: commitstatus.Describe(why)})
+		return
+	}
 	report := r.Planned.Drift
 	if r.Err != nil || report == nil || r.Planned.Plan.EndsCluster() || !report.Known && !r.Converged() {
 		return

@@ -126,17 +126,23 @@ func (i importing) write(c *cobra.Command, cluster kopsstore.Cluster) error {
 	if len(cluster.Untaken) > 0 {
 		fmt.Fprintf(w, "not taken, and not opened: %s\n", strings.Join(cluster.Untaken, ", "))
 	}
-	if cluster.KopsVersion != "" {
-		if binary, err := access.FindKops(c.Context(), cluster.KopsVersion); err != nil {
-			fmt.Fprintln(w, "the cluster needs the kops that last updated it:", err)
-		} else {
-			fmt.Fprintf(w, "the cluster needs kops %s, found at %s\n", binary.Version, binary.Path)
-		}
+	binary, missing := access.FindKops(c.Context(), cluster.KopsVersion)
+	if missing != nil {
+		fmt.Fprintln(w, "the cluster needs the kops that last updated it:", missing)
+		fmt.Fprintln(w, "kops has not checked the manifests")
+	} else if cluster.KopsVersion != "" {
+		fmt.Fprintf(w, "the cluster needs kops %s, found at %s\n", binary.Version, binary.Path)
 	}
 	var clusters []desired.Cluster
 	var problems []desired.Problem
 	err := withKops(c.Context(), true, func(judge desired.Judge) error {
-		clusters, problems = desired.BuildChecked("", files, access.KopsSchema(c.Context()), judge)
+		clusters, problems = desired.BuildChecked("", files, access.KopsSchema(c.Context()), func(built desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
+			if missing != nil {
+				return built, nil
+			}
+			built.Policy.KopsVersion = cmp.Or(built.Policy.KopsVersion, binary.Version) // another kops may reject what this one wrote
+			return judge(built, refused)
+		})
 		return nil
 	})
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -39,18 +38,14 @@ func readManifests(ctx context.Context, store string, judge desired.Judge, paths
 }
 
 // withKops calls build with a judge that adds what kops has against manifests. If all is set the clusters get what kops
-// makes of them; else it is only asked about those that have an error already. Without a kops there is nothing to add.
+// makes of them; else it is only asked about those that have an error already.
 func withKops(ctx context.Context, all bool, build func(desired.Judge) error) error {
 	kops, err := access.NewOfflineRenderer()
 	if err != nil {
 		return err
 	}
 	var failure error
-	err = build(bootfiles.Judge(ctx, kops, all, func(err error) {
-		if !errors.Is(err, kopsbin.ErrNotFound) {
-			failure = err
-		}
-	}))
+	err = build(bootfiles.Judge(ctx, kops, all, func(err error) { failure = err }))
 	return errors.Join(err, failure)
 }
 

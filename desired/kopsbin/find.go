@@ -105,7 +105,7 @@ func (e *UnsupportedError) Remedy() string {
 	if e.TooOld {
 		return fmt.Sprintf("write quorate.dev/kops-version: %q, or another supported version", DefaultVersion)
 	}
-	return "update Quorate"
+	return "check the version for a typo, or update Quorate"
 }
 
 // CheckVersion returns an error that wraps [ErrUnsupported] unless the text is a version in the supported range.

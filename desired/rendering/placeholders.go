@@ -39,6 +39,14 @@ func (j *job) loopbackMirror() string {
 	return loopbackOrigin.FindString(j.request.Environment["KOPS_BASE_URL"])
 }
 
+var releaseSuffix = regexp.MustCompile(`(/v?)\d+\.\d+\.\d+(/?)$`)
+
+// baseURL is KOPS_BASE_URL for this kops. kops takes the version at its end for its own, and would give nodes another version's nodeup.
+func (j *job) baseURL() string {
+	url := releaseSuffix.ReplaceAllString(j.request.Environment["KOPS_BASE_URL"], "${1}"+j.kops.Version+"${2}")
+	return loopbackOrigin.ReplaceAllString(url, mirrorPlaceholder)
+}
+
 // substitutions are pairs of a placeholder and its value.
 func (j *job) substitutions() []string {
 	pairs := []string{natInstanceAlias, "", mirrorPlaceholder, j.loopbackMirror()}

@@ -101,7 +101,7 @@ func (j *job) addGroupProblems(ctx context.Context, problems []Problem, channelI
 	return slices.Concat(problems, slices.DeleteFunc(more, func(p Problem) bool { return p.Group == "" || !ownFields.MatchString(p.Path) }))
 }
 
-// plainDocuments are a valid cluster with subnets of the same names, and the ownFields of the groups that have no problem yet.
+// plainDocuments are a valid cluster with subnets of the same names, and the ownFields of the groups that have no problem with them yet.
 func (j *job) plainDocuments(problems []Problem) documents {
 	d := documents{configBase: j.documents.configBase}
 	var subnets []any
@@ -120,7 +120,7 @@ func (j *job) plainDocuments(problems []Problem) documents {
 	})
 	d.groups = []object{newPlainGroup(controlPlane, "Master", d.firstSubnet())}
 	for _, g := range j.documents.groups {
-		if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Group == g.name() }) {
+		if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Group == g.name() && ownFields.MatchString(p.Path) }) {
 			spec := g.field("spec")
 			d.groups = append(d.groups, newDocument("InstanceGroup", g.name(), map[string]any{
 				"role": "Node", "image": spec["image"], "machineType": spec["machineType"], "subnets": spec["subnets"], "mixedInstancesPolicy": spec["mixedInstancesPolicy"],
@@ -185,6 +185,7 @@ var rewordings = []struct {
 	{regexp.MustCompile(`operation error [^,]*, https response error [^,]*, RequestID: [^,]*, (api error )?\w+: `), ""},
 	{regexp.MustCompile(`^(error (creating (cluster|instanceGroup)|populating configuration)|error parsing file "manifests.yaml"): `), ""},
 	{regexp.MustCompile(natInstanceAlias), ""},
+	{regexp.MustCompile(`.*unable to determine default image.*`), "the group has no spec.image, and the channel has no default for it; write the image down"},
 }
 
 // knownErrors are those for which kops prints a remedy of its own, and names no field.

@@ -224,8 +224,8 @@ func (j *job) environment() map[string]string {
 		case j.request.Sketch:
 		case value != "" && placeholders[name] != "":
 			env[name] = placeholders[name]
-		case j.loopbackMirror() != "":
-			env[name] = strings.Replace(value, j.loopbackMirror(), mirrorPlaceholder, 1)
+		case name == "KOPS_BASE_URL":
+			env[name] = j.baseURL()
 		default:
 			env[name] = value
 		}

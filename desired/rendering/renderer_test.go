@@ -139,6 +139,14 @@ func TestCredentialsReachInstancesButNeitherKopsNorTheCache(t *testing.T) {
 	}
 }
 
+func TestTheMirrorOfAnotherVersionGivesNodesThisVersion(t *testing.T) {
+	request := example()
+	request.Environment = map[string]string{"KOPS_BASE_URL": "https://mirror.example.com/kops/1.33.1"}
+	if result := render(t, rendertest.New(t), request); !strings.Contains(result.Groups["nodes"].UserData, "https://mirror.example.com/kops/"+result.KopsVersion+"/linux/amd64/nodeup") {
+		t.Errorf("the user data is:\n%s", result.Groups["nodes"].UserData)
+	}
+}
+
 func TestAManifestCannotInjectTerraform(t *testing.T) {
 	request := example()
 	const injection = `x\"\n}\nresource \"aws_sqs_queue\" \"mine\" {\n  name = \"mine`

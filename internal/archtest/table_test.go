@@ -106,7 +106,7 @@ var table = map[string]row{
 	"sync/hosts/webhook":      {[]string{"sync/hosts/host"}, "it hears what a host says, whose make it must know, and does not know who acts on it"},
 
 	"sync/upgrade": {
-		[]string{"condition", "desired", "desired/channel", "desired/templates", "internal/printable", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests", "sync/hosts/host"},
+		[]string{"condition", "desired", "desired/channel", "desired/kopsbin", "desired/templates", "internal/printable", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests", "sync/hosts/host"},
 		"it edits files and opens pull requests, and cannot reach a cluster",
 	},
 	"sync/approval":       {[]string{"desired", "sync/state", "topology"}, "it stores what users approved, and decides nothing"},

@@ -114,6 +114,8 @@ func findCause(plan diff.Plan, c diff.Change, edited map[string]bool, terraform 
 		return "an edit in Git: the manifests there differ from those in the state store"
 	case c.Effect == diff.Roll && !c.Has("template") && !c.Has("launchTemplate"):
 		return "a pending kops rolling-update cluster: the group's launch template is right, and its instances have not been replaced yet"
+	case plan.Change(kopsVersionRef).Have != nil && (c.Ref.Kind == topology.KindStoreFile || changesBootFiles(plan, c)):
+		return "quorate.dev/kops-version: it names another kops than the one that wrote the state store"
 	case followsEdit(plan, c, edited):
 		return "probably an edit in Git: the manifests there differ from those in the state store"
 	case c.Ref.Kind == topology.KindStoreFile, c.Ref.Kind == topology.KindStoreSecret, changesBootFiles(plan, c):

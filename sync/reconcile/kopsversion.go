@@ -26,6 +26,7 @@ func kopsVersionIn(t topology.Topology) string {
 func (p *Planned) refuseUnaskedKops() {
 	if why, unasked := p.kopsDrift(kopsVersionIn(p.Cluster.Topology)); unasked {
 		p.Plan.Refuse(kopsVersionRef, why)
+		p.KopsDrift = why
 	}
 }
 
@@ -36,7 +37,7 @@ func (p Planned) kopsDrift(needed string) (why condition.Condition, unasked bool
 		return why, false
 	}
 	reason := condition.Long{Short: "ran, not " + expected, Whole: "wrote the state store, not " + expected}
-	return condition.Of(condition.KopsVersionUnasked, "version", needed, "why", reason, "build", needed).Prefix("drift: "), true
+	return condition.Of(condition.KopsVersionUnasked, "version", needed, "why", reason, "action", "write", "build", needed).Prefix("drift: "), true
 }
 
 // refuseMissingKops turns the error of a rendering into a refusal if the state store names a kops that is not available, and
@@ -46,13 +47,16 @@ func (p Planned) refuseMissingKops(err error) (Planned, error) {
 	if missing, is := errors.AsType[*kopsbin.NotFoundError](err); is && missing.Version != p.Cluster.Policy.KopsVersion {
 		var drifted bool
 		next := slices.IndexFunc(missing.Installed, func(v string) bool { return rendering.Newer(v, missing.Version) == v })
-		if why, drifted = p.kopsDrift(missing.Version); !drifted && next >= 0 {
-			reason := condition.Long{Short: "is not installed", Whole: "wrote the state store, and is not installed (to keep it, " + missing.Remedy + ")"}
-			why = condition.Of(condition.KopsVersionUnasked, "version", missing.Version, "why", reason, "build", missing.Installed[next])
+		if why, drifted = p.kopsDrift(missing.Version); drifted {
+			p.KopsDrift = why
+		} else if next >= 0 {
+			reason := condition.Long{Short: "is not installed", Whole: "wrote the state store, and is not installed (" + missing.Remedy + ")"}
+			action := condition.Long{Short: "install it, or upgrade with", Whole: "install it, or upgrade the cluster, which replaces every instance and cannot be undone, with"}
+			why = condition.Of(condition.KopsVersionUnasked, "version", missing.Version, "why", reason, "action", action, "build", missing.Installed[next])
 		}
 	}
 	if old, is := errors.AsType[*kopsbin.UnsupportedError](err); is && old.TooOld && old.Version != p.Cluster.Policy.KopsVersion {
-		why = condition.Of(condition.KopsVersionUnasked, "version", old.Version, "why", "is older than "+kopsbin.OldestMinor, "build", kopsbin.DefaultVersion)
+		why = condition.Of(condition.KopsVersionUnasked, "version", old.Version, "why", "is older than "+kopsbin.OldestMinor, "action", "write", "build", kopsbin.DefaultVersion)
 	}
 	if why.Code == "" {
 		return p, explainKopsError(err)

@@ -77,6 +77,8 @@ type Planned struct {
 	Status *controlplane.Status
 	// Drift tells what appeared since the manifests were applied; nil where drift is not tracked.
 	Drift *drift.Report
+	// KopsDrift is set if a newer kops than Git asks for has written the state store.
+	KopsDrift condition.Condition
 	// Images has the AMI of each group with a launch template, in the order of the manifests.
 	Images []GroupImage
 	// Identity is where the cluster was seen.

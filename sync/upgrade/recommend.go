@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/channel"
+	"github.com/quorate/quorate/desired/kopsbin"
 )
 
 // A Field is the Kubernetes version of a cluster, or the image of one of its instance groups.
@@ -111,6 +112,10 @@ func (r *Recommendation) add(c desired.Cluster, ch channel.Channel, version stri
 		}
 	}
 	switch order := semver.Compare(withV(target), withV(current)); {
+	case target == "" && c.Channel() == channel.None:
+		r.Skipped, target = append(r.Skipped, Note{field, "spec.channel is none; remove it, or name a version"}), current
+	case order > 0 && semver.Compare(semver.MajorMinor(withV(target)), "v"+kopsbin.NewestMinor) > 0:
+		return fmt.Errorf("no supported kops runs Kubernetes %s; the newest is %s", target, kopsbin.NewestMinor)
 	case target == "":
 		r.Skipped, target = append(r.Skipped, Note{field, "its channel recommends no patch of " + strings.TrimPrefix(semver.MajorMinor(withV(current)), "v")}), current
 	case order > 0:

@@ -44,9 +44,10 @@ func TestATypoThatKopsRefusesHasItsLineAndARemedy(t *testing.T) {
 	for line, remedy := range map[string]string{
 		"machineType: m5large":                         `did you mean "m5.large"?`,
 		"mixedInstancesPolicy: {instances: [m5large]}": `did you mean "m5.large"?`,
+		"machineType: t4g.large":                       `architecture "arm64" does not match`,
 		"subnets: [us-east-1z]":                        "name a subnet of the cluster: us-east-1a, us-east-1b, us-east-1c",
 	} {
-		group := "apiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\nmetadata: {name: batch, labels: {kops.k8s.io/cluster: ha.example.com}}\nspec:\n  " + line + "\n  role: Node\n  image: ubuntu\n"
+		group := "apiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\nmetadata: {name: batch, labels: {kops.k8s.io/cluster: ha.example.com}}\nspec:\n  " + line + "\n  role: Node\n  image: " + exampleImage + "\n"
 		for _, usual := range []string{"machineType: t3.large", "subnets: [us-east-1a]"} {
 			if key, _, _ := strings.Cut(usual, ":"); !strings.HasPrefix(line, key) {
 				group += "  " + usual + "\n"
@@ -59,3 +60,5 @@ func TestATypoThatKopsRefusesHasItsLineAndARemedy(t *testing.T) {
 		}
 	}
 }
+
+const exampleImage = "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001"

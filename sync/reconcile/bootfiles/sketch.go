@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
@@ -72,7 +73,7 @@ func sketchRefusal(c desired.Cluster, made rendering.Result) RefusalError {
 }
 
 // Judge lets [desired.BuildIn] tell at once what it finds itself and what kops has against the same manifests. Clusters without
-// an error are only asked about if all is set: others ask when they plan. failed is called if kops cannot be asked at all.
+// an error are only asked about if all is set: others ask when they plan. failed is called if the context ends.
 func Judge(ctx context.Context, r Renderer, all bool, failed func(error)) desired.Judge {
 	return func(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
 		if !refused && !all {
@@ -81,9 +82,13 @@ func Judge(ctx context.Context, r Renderer, all bool, failed func(error)) desire
 		made, err := Sketch(ctx, r, c, SomeAccount)
 		refusal, is := errors.AsType[RefusalError](err)
 		switch {
-		case err == nil || is || refused:
-		case ctx.Err() != nil || errors.Is(err, kopsbin.ErrNotFound):
+		case refused: // what names no field follows from the error that is known
+			return made, slices.DeleteFunc(refusal.Problems, func(p desired.Problem) bool { return p.Path == "" })
+		case err == nil || is:
+		case ctx.Err() != nil:
 			failed(err)
+		case errors.Is(err, kopsbin.ErrNotFound) || errors.Is(err, kopsbin.ErrUnsupported):
+			return c, []desired.Problem{c.KopsVersionProblem(errors.Unwrap(err).Error())}
 		default: // kops ended on these manifests, which says nothing of the other clusters
 			return c, []desired.Problem{c.Problem("", "", err.Error())}
 		}
