@@ -143,8 +143,6 @@ func (d *decoder) checkObject(v, version, kind *value) bool {
 	switch group, _, _ := strings.Cut(version.text, "/"); {
 	case version.text == "" || kind.text == "":
 		d.problem(version, "apiVersion", "the document has an empty apiVersion or kind; write both, such as v1 and ConfigMap")
-	case group == "quorate.dev" && kind.text == "Template":
-		d.problem(kind, "kind", "a Template is read only from a file named quorate-template.yaml; rename this one")
 	case group == "quorate.dev":
 		d.problem(version, "apiVersion", "%q is not read here; the rules stand in quorate.yaml at the root of the repository", abridge(version.text))
 	case resemblesKops(v):

@@ -102,9 +102,6 @@ func resemblesKops(v *value) bool {
 // isKopsType reports whether a document is meant for kops, even with a typo in apiVersion or kind. Other APIs have
 // kinds of the same names, so the kind alone does not tell.
 func isKopsType(version, kind, clusterLabel string) bool {
-	if strings.HasPrefix(version, "quorate.dev/") && kind == "Template" { // in a misnamed file, it would hide its cluster
-		return true
-	}
 	group, _, _ := strings.Cut(strings.ToLower(version), "/")
 	nearVersion := strings.HasPrefix(group, "kops") || IsTypo(group, "kops.k8s.io") || group == "v1alpha2"
 	switch {

@@ -106,13 +106,17 @@ func runKops(ctx context.Context, binary kopsbin.Binary, in Input) (result, erro
 	workspace.Timeout = expandTimeout
 	args := []string{"toolbox", "template", "--name=" + in.Cluster, "--channel=none", fmt.Sprint("--fail-on-missing=", !in.AllowMissing)}
 	for flag, files := range in.byFlag() {
-		if len(files) > 0 {
+		if len(files) > 0 && flag != "values" {
 			args = append(args, "--"+flag+"="+flag)
 		}
 		for i, f := range files {
 			// kops reads a folder in the order of the names, and a snippet goes by its own.
-			if err := workspace.Write(fmt.Sprintf("%s/%06d/%s", flag, i, path.Base(f.Path)), f.Data); err != nil {
+			name := fmt.Sprintf("%s/%06d/%s", flag, i, path.Base(f.Path))
+			if err := workspace.Write(name, f.Data); err != nil {
 				return result{}, err
+			}
+			if flag == "values" { // kops before 1.36 reads no folder of them. The flag is a line of CSV.
+				args = append(args, `--values="`+strings.ReplaceAll(name, `"`, `""`)+`"`)
 			}
 		}
 	}

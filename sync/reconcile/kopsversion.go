@@ -36,6 +36,10 @@ func (p Planned) kopsDrift(needed string) (why condition.Condition, unasked bool
 	if expected == "" || rendering.Newer(needed, expected) == expected {
 		return why, false
 	}
+	if needed == p.accepted.KopsVersion { // Quorate applied it, and a commit takes that back
+		reason := "has been applied, and kops cannot be downgraded"
+		return condition.Of(condition.KopsVersionUnasked, "version", needed, "why", reason, "action", "write", "build", needed), true
+	}
 	reason := condition.Long{Short: "ran, not " + expected, Whole: "wrote the state store, not " + expected}
 	return condition.Of(condition.KopsVersionUnasked, "version", needed, "why", reason, "action", "write", "build", needed).Prefix("drift: "), true
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/giteatest"
+	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/repositories"
@@ -75,6 +76,8 @@ func (s *story) serve() {
 	s.must(errors.Join(os.WriteFile(token, []byte(s.robot.Token), 0o600), os.WriteFile(secret, []byte(storySecret), 0o600)))
 	hooks, polled := make(chan string, 1), make(chan struct{})
 	firstPoll := gosync.OnceFunc(func() { close(polled) })
+	outside := s.life.access(&world{Kops: unhurriedKops{s.life.asked(s)}, Etcd: s.sim, now: s.sim.clock.Now})
+	outside.Environment.Schema = sketchtest.Schema(s)
 	service, err := sync.New(sync.Config{
 		Repository: repositories.Repository{
 			Git:  gitrepo.Config{URL: s.repository, Auth: gitrepo.Auth{Token: s.robot.Token}},
@@ -82,7 +85,7 @@ func (s *story) serve() {
 		},
 		Schedule: schedule.Config{Poll: time.Hour, Drift: "@every 1s", DriftJitter: time.Millisecond, Soon: 20 * time.Millisecond, FirstRetry: 100 * time.Millisecond},
 		StateDir: filepath.Join(s.folder, "state"), WebhookAddress: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler),
-		Access:       s.life.access(&world{Kops: unhurriedKops{s.life.asked(s)}, Etcd: s.sim, now: s.sim.clock.Now}),
+		Access:       outside,
 		PullRequests: sync.PullRequestConfig{MaxAge: 15 * time.Minute, MaxClusters: 20},
 		Listeners:    sync.Listeners{OnListenWebhooks: func(url string) { hooks <- url }, OnPoll: func(string, error) { firstPoll() }},
 	})

@@ -11,6 +11,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
+
+	"github.com/quorate/quorate/desired/templates"
 )
 
 // A source is a tree of files: a commit, or folders on disk. Both are read by the same [walk], so that the service
@@ -166,6 +168,8 @@ func (w *walk) readFolder(dir entry, depth int) error {
 	return nil
 }
 
+var templateKind = regexp.MustCompile(`(?m)^kind: *Template\s*$`)
+
 func (w *walk) readFile(e entry) error {
 	data, err := w.source.read(e, w.limits.FileBytes)
 	if errors.Is(err, ErrTooLarge) {
@@ -178,6 +182,9 @@ func (w *walk) readFile(e entry) error {
 	}
 	if IgnoreMarker.Match(data) {
 		return nil
+	}
+	if e.name != templates.ConfigFile && templateKind.Match(data) && bytes.Contains(data, []byte("quorate.dev/v1")) {
+		return w.refuse(e, "a Template is read only from a file named "+templates.ConfigFile+"; rename this one")
 	}
 	if e.hash.IsZero() {
 		e.hash = plumbing.ComputeHash(plumbing.BlobObject, data)
