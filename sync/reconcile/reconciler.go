@@ -105,7 +105,7 @@ func (r *Reconciler) reconcile(ctx context.Context, req Request) Result {
 	case result.Err != nil && ctx.Err() != nil:
 	case result.Mode.Proceeds(), result.Mode == FinishInFlight && usable:
 		w.apply(ctx, &result)
-		if result.Mode == Apply {
+		if result.Mode == Apply && len(result.Planned.Plan.Forbidden()) == 0 { // a refused plan writes nothing
 			r.exportRendering(ctx, w)
 		}
 	case usable:
