@@ -45,7 +45,7 @@ func TestAnotherKopsIsRefusedUntilItIsAskedForAndRepairsGoOn(t *testing.T) {
 
 	const drift = `drift: kops 1.36.3 wrote the state store, not 1.36.2; write quorate.dev/kops-version: "1.36.3"`
 	for _, c := range []struct{ installed, stored, annotation, want string }{
-		{"1.35.1 1.36.3 1.37.0", "", "", `; write quorate.dev/kops-version: "1.36.3"`},
+		{"1.35.1 1.36.3 1.37.0", "", "", `install it, or upgrade the cluster, which replaces every instance and cannot be undone, with quorate.dev/kops-version: "1.36.3"`},
 		{"1.36.2", "1.36.3", "", drift},
 		{"1.36.2 1.36.3", "1.36.3", "", drift},
 		{"1.36.2 1.36.3", "1.36.3", "1.36.2", drift},
@@ -66,4 +66,9 @@ func TestAnotherKopsIsRefusedUntilItIsAskedForAndRepairsGoOn(t *testing.T) {
 
 	n.want.Policy.KopsVersion = "1.36.3"
 	n.until("the cluster has the new version", time.Hour, n.well)
+
+	n.want.Policy.KopsVersion = "1.36.2"
+	if n.reconciles(2); !strings.Contains(n.last.Reason(), "kops 1.36.3 has been applied, and kops cannot be downgraded") {
+		t.Errorf("after a revert: %s", n.last.Reason())
+	}
 }

@@ -49,7 +49,8 @@ spec:
   cloudConfig: {awsEBSCSIDriver: {managed: false}}
   containerd: {skipInstall: true, version: 1.6.20}
   kubeProxy: {conntrackMaxPerCore: 0}
-  kubelet: {anonymousAuth: false, cgroupDriver: cgroupfs}
+  # Nodes see the host's disk. With kops's default, they take no pods when less than a tenth of it is free.
+  kubelet: {anonymousAuth: false, cgroupDriver: cgroupfs, evictionHard: 'memory.available<100Mi,nodefs.available<1Gi,imagefs.available<1Gi'}
   nodeTerminationHandler: {enabled: false}
   ntp: {managed: false}
 {{- range .Zones}}
