@@ -146,7 +146,7 @@ CONCURRENT_PACKAGES = $(filter-out ./sim/awssim/%,$(shell grep -rlE --include='*
 	'^[^/"]*(\.Go\b|\bgo [a-z]|\bsync\.[A-Z]|\batomic\.|awsapi\.(Each|Together)\b)' \
 	actual apply desired/rendering internal/awsapi internal/durable internal/kopsstore preflight sim/awssim sync | xargs -r -n1 dirname | sort -u | sed 's,^,./,'))
 # The hundreds of tests of these packages take minutes under it. RACE_SCENARIOS run their goroutines; race-all runs it all.
-RACE_PACKAGES = $(filter-out ./actual ./apply ./apply/controlplane,$(CONCURRENT_PACKAGES))
+RACE_PACKAGES = $(filter-out ./actual ./apply ./apply/controlplane $(SCENARIOS),$(CONCURRENT_PACKAGES))
 # Tests in those packages that run without it: they wait for other programs, or repeat on large input what others do once.
 NO_RACE := ^Test(Gitea|GitAgrees|OnlyWhatSomebody|Conversations|ABomb|AHugeFile|AMillionFiles|FoldersAreFilled|AnySingleMutation|AnyEditOfTheLines|RandomStories|AStoreThatIsAsWanted)
 # Of the many scenarios in sync/reconcile, these few reach all of its concurrent code.
