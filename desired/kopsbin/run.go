@@ -99,6 +99,9 @@ func (w *Workspace) run(ctx context.Context, limits sandbox.Limits, args ...stri
 	command := sandbox.Command{Limits: limits, Path: w.binary.Path, Args: args, Dir: w.Name(), Log: w.Log, Env: append([]string{
 		"HOME=" + w.Name(), "TMPDIR=" + w.Name(),
 		"GOGC=400", // kops lives for seconds, and would spend a fifth of them collecting garbage
+		// On a busy host, Go's preemption signals can interrupt one supervised system call thousands of times in a row, and the
+		// sandbox counts each attempt against its limit on writes.
+		"GODEBUG=asyncpreemptoff=1",
 		fmt.Sprint("GOMEMLIMIT=", sandbox.DefaultLimits.Memory/2),
 		fmt.Sprint("GOMAXPROCS=", min(runtime.GOMAXPROCS(0), 4)), // kops cannot read its cgroup's quota
 	}, w.Env...)}
