@@ -160,9 +160,9 @@ func (j *job) createManifests(ctx context.Context, d documents) (created, error)
 			}
 			failed := slices.IndexFunc(groups, func(g object) bool { return files[groupsFolder+g.name()] == "" })
 			if files[clusterFile] == "" || failed < 0 {
-				return created{Problems: append(c.Problems, parseProblems("", message)...)}, nil
+				return created{Problems: append(c.Problems, j.parseProblems("", message)...)}, nil
 			}
-			c.Problems, groups = append(c.Problems, parseProblems(groups[failed].name(), message)...), groups[failed+1:]
+			c.Problems, groups = append(c.Problems, j.parseProblems(groups[failed].name(), message)...), groups[failed+1:]
 		}
 		return c, nil
 	})

@@ -24,7 +24,7 @@ const (
 // first that is wrong, and does not say which one that is. So each is validated on its own, which takes a fifth of a second.
 func (j *job) explainFailure(ctx context.Context, in updateInput, message string) ([]Problem, error) {
 	if alone, err := j.validateGroups(ctx, in, nil); err != nil || alone == message || len(j.documents.groups) == 0 {
-		return parseProblems("", message), err
+		return j.parseProblems("", message), err
 	}
 	companions := j.plainGroups()
 	in.Facts.Images = merge(in.Facts.Images, map[string]Image{plainImage: placeholderImage(plainImage, "x86_64")})
@@ -41,11 +41,11 @@ func (j *job) explainFailure(ctx context.Context, in updateInput, message string
 			return nil, err
 		}
 		if own != baseline || companions[path] != "" {
-			problems, explained = append(problems, parseProblems(g.name(), own)...), explained || own == message
+			problems, explained = append(problems, j.parseProblems(g.name(), own)...), explained || own == message
 		}
 	}
 	if !explained {
-		problems = append(parseProblems("", message), problems...)
+		problems = append(j.parseProblems("", message), problems...)
 	}
 	return problems, nil
 }
@@ -181,8 +181,11 @@ var rewordings = []struct {
 	replacement string
 }{
 	{regexp.MustCompile(`(instance type "[^"]*") not found in region "[^"]*"`), "$1 is not known"},
-	{regexp.MustCompile(`could not find Image for ("[^"]*")`), "image $1 was not found"},
 	{regexp.MustCompile(`operation error [^,]*, https response error [^,]*, RequestID: [^,]*, (api error )?\w+: `), ""},
+	{
+		regexp.MustCompile(`("[^"]*": specified image "[^"]*" is invalid: )?(could not find Image for "([^"]*)"|failed to get value for SSM parameter: there is no parameter ([^\s,\]]*))`),
+		`image "$3$4" was not found in {region}`,
+	},
 	{regexp.MustCompile(`^(error (creating (cluster|instanceGroup)|populating configuration)|error parsing file "manifests.yaml"): `), ""},
 	{regexp.MustCompile(natInstanceAlias), ""},
 	{regexp.MustCompile(`.*unable to determine default image.*`), "the group has no spec.image, and the channel has no default for it; write the image down"},
@@ -205,12 +208,12 @@ var knownErrors = map[string]Problem{
 }
 
 // parseProblems splits kops's error message, which is prose around a field error or a list of them: [PATH: TYPE: …, PATH: TYPE: …].
-func parseProblems(group, message string) (problems []Problem) {
+func (j *job) parseProblems(group, message string) (problems []Problem) {
 	if p, is := knownErrors[message]; is {
 		return []Problem{p}
 	}
 	for _, r := range rewordings {
-		message = r.pattern.ReplaceAllString(message, r.replacement)
+		message = r.pattern.ReplaceAllString(message, strings.ReplaceAll(r.replacement, "{region}", j.request.Account.Region))
 	}
 	found := fieldError.FindAllStringSubmatchIndex(message, -1)
 	if len(found) == 0 && message != "" {

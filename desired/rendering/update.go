@@ -111,7 +111,7 @@ func (j *job) updateCluster(ctx context.Context, in updateInput) (updateOutput, 
 		return output, err
 	})
 	if task, is := errors.AsType[taskError](err); is {
-		return updateOutput{Problems: parseProblems("", task.Error())}, nil
+		return updateOutput{Problems: j.parseProblems("", task.Error())}, nil
 	}
 	return output, err
 }
