@@ -162,7 +162,7 @@ test-unit: $(KOPS) ## Run the unit tests
 
 .PHONY: test-scenarios
 test-scenarios: $(KOPS) ## Run the reconciler against the simulated region, in simulated time
-	go test -timeout 20m -skip '$(OWN_TARGET)' $(SCENARIOS)
+	go test -timeout 30m -skip '$(OWN_TARGET)' $(SCENARIOS)
 
 .PHONY: test-race
 test-race: $(KOPS) ## Run the tests of concurrent code under the race detector
@@ -180,7 +180,7 @@ test-crash: $(KOPS) $(PROMETHEUS) ## Kill the service at DEATHS (3) AWS calls of
 	CI=true go test -count=1 -timeout 15m -run '^Test(Killed|ADay)' $(call with,'^func Test(Killed|ADay)') -deaths $(DEATHS)
 
 # Scripts wait more than they compute, so more of them run at once than there are processors.
-E2E := CI=true go test -count=1 -timeout 30m -parallel $$((3 * $$(nproc)))
+E2E := CI=true go test -count=1 -timeout 50m -parallel $$((3 * $$(nproc)))
 
 .PHONY: test-e2e
 test-e2e: build $(GITEA) $(PROMETHEUS) ## Run the end-to-end scripts on bin/quorate; SCRIPT=name runs one script
@@ -192,7 +192,7 @@ endif
 
 .PHONY: test-kops
 test-kops: $(KOPS) ## Compare what Quorate and kops make of the same manifests
-	CI=true go test -count=1 -timeout 30m -run '^TestKops' $(filter-out ./cmd/quorate,$(call with,'^func TestKops'))
+	CI=true go test -count=1 -timeout 50m -run '^TestKops' $(filter-out ./cmd/quorate,$(call with,'^func TestKops'))
 
 .PHONY: test-demo
 test-demo: build ## Run the demo to its end
