@@ -19,6 +19,8 @@ type Plan struct {
 	Kept []Kept
 	// Unmanaged are the items of others that the plan leaves as they are.
 	Unmanaged []Unmanaged
+	// Security lists the security-sensitive changes of the manifests. A plan that has any has [RiskSecurity] among its risks.
+	Security []SecurityFinding
 	// Warnings are about resources that differ and have a lifecycle override.
 	Warnings []string
 	// Instances end with the cluster; only a plan of [Teardown] has them.

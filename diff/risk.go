@@ -27,9 +27,12 @@ const (
 	RiskQuorum
 	// RiskDestructive takes away what holds state, instances or addresses, detaches a load balancer, or removes a permission.
 	RiskDestructive
+	// RiskSecurity is that of a plan with a [SecurityFinding]. It stands beside the order of the others: [Plan.Risks] has it,
+	// and [Plan.Risk] never returns it.
+	RiskSecurity
 )
 
-var riskNames = []string{"nothing", "metadata", "in place", "rolling", "quorum-affecting", "destructive"}
+var riskNames = []string{"nothing", "metadata", "in place", "rolling", "quorum-affecting", "destructive", "security"}
 
 func (r Risk) String() string { return riskNames[r] }
 
@@ -50,13 +53,24 @@ func ParseRisk(name string) (Risk, error) {
 	return 0, fmt.Errorf("no risk is named %q; they are %s", name, strings.Join(riskNames, ", "))
 }
 
-// Risk is that of the riskiest change.
+// Risk is that of the most disruptive change. A plan that only has security findings counts as in place.
 func (p Plan) Risk() Risk {
 	risk := RiskNothing
 	for r := range p.Risks() {
+		if r == RiskSecurity {
+			r = RiskInPlace
+		}
 		risk = max(risk, r)
 	}
 	return risk
+}
+
+// RiskLabel is the risk as a status line shows it: "rolling", or "security, rolling".
+func (p Plan) RiskLabel() string {
+	if len(p.Security) > 0 {
+		return RiskSecurity.String() + ", " + p.Risk().String()
+	}
+	return p.Risk().String()
 }
 
 // Relax adds the groups whose settings allow more than the approved ones. That changes nothing in AWS, but has the risk of a
@@ -84,6 +98,9 @@ func (p Plan) Risks() map[Risk]int {
 	if p.Stops() { // every workload goes down, so a rule for any of the three highest risks applies
 		counts[RiskDestructive]++
 	}
+	if len(p.Security) > 0 {
+		counts[RiskSecurity] = len(p.Security)
+	}
 	for _, group := range p.relaxed {
 		if p.Change(group.Ref()).Effect != Roll {
 			counts[Change{Effect: Roll, Want: group}.risk(running)]++
@@ -94,7 +111,7 @@ func (p Plan) Risks() map[Risk]int {
 
 // Risks lists all there are, the least first.
 func Risks() []Risk {
-	return []Risk{RiskNothing, RiskMetadata, RiskInPlace, RiskRolling, RiskQuorum, RiskDestructive}
+	return []Risk{RiskNothing, RiskMetadata, RiskInPlace, RiskRolling, RiskQuorum, RiskDestructive, RiskSecurity}
 }
 
 // RiskOf is the risk of one change of the plan.

@@ -22,6 +22,8 @@ type Plan struct {
 	Kept            []diff.Kept
 	Unmanaged       []diff.Unmanaged
 	Leftovers       []Leftover
+	// Security lists the security-sensitive changes of the manifests.
+	Security []diff.SecurityFinding
 	// Instances end with the cluster.
 	Instances []topology.Instance
 	// At is when AWS was checked; ages are told only if it is set.
@@ -181,13 +183,15 @@ type jsonPlan struct {
 	Cost      *jsonCost        `json:"cost,omitempty"`
 	Summary   map[string]int   `json:"summary"`
 	FirstPlan *FirstPlan       `json:"firstPlan,omitempty"`
+
+	Security []diff.SecurityFinding `json:"security,omitempty"`
 }
 
 // JSON writes the plan as one indented object; lists are never null.
 func JSON(w io.Writer, p Plan) error {
 	out := jsonPlan{
 		Cluster: p.Cluster, Region: p.Region, Changes: []jsonChange{}, Kept: p.Kept, Notes: p.Notes, Leftover: p.aged(), Warnings: p.allWarnings(),
-		Unmanaged: p.Unmanaged, Cost: costJSON(p.Cost), Summary: map[string]int{}, FirstPlan: p.FirstPlan,
+		Unmanaged: p.Unmanaged, Cost: costJSON(p.Cost), Summary: map[string]int{}, FirstPlan: p.FirstPlan, Security: p.Security,
 	}
 	for _, l := range p.Lines {
 		out.Changes = append(out.Changes, jsonChange{

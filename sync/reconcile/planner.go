@@ -368,7 +368,7 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		warnings = append(warnings, w.String())
 	}
 	out := render.Plan{Cluster: p.Plan.Cluster, Region: p.Plan.Region, Kept: p.Plan.Kept, Notes: p.Plan.Notes, Warnings: slices.Concat(warnings, p.Cluster.Warnings, p.Plan.Warnings, p.Warnings), Cost: p.Cost, Rollout: p.Rollout, Instances: p.Plan.Instances, At: p.At}
-	out.FirstPlan, out.Unmanaged = p.FirstPlan, p.Plan.Unmanaged
+	out.FirstPlan, out.Unmanaged, out.Security = p.FirstPlan, p.Plan.Unmanaged, p.Plan.Security
 	for _, addon := range p.Cluster.Addons() {
 		out.Notes = append(slices.Clip(out.Notes), diff.Note{Ref: topology.StoreFile{Path: "clusteraddons/default"}.Ref(), Text: "installs as an addon: " + addon})
 	}

@@ -98,7 +98,7 @@ func (m *Metrics) drifted(cluster string, p reconcile.Planned) {
 	}
 	counts := found.Risks()
 	for _, risk := range diff.Risks() {
-		if risk != diff.RiskNothing {
+		if risk != diff.RiskNothing && risk != diff.RiskSecurity {
 			m.drift.WithLabelValues(cluster, label(risk.String())).Set(float64(counts[risk]))
 		}
 	}
