@@ -38,7 +38,7 @@ func decisions() []decision {
 			}
 			all = append(all, decisionsOf(r, i)...)
 		}
-		unwanted := decision{r.Ref().Kind, "", "no longer wanted", Delete.String(), ""}
+		unwanted := decision{r.Ref().Kind, "", "removed from the manifests", Delete.String(), ""}
 		if keep := rows[r.Ref().Kind].keep; keep != "" {
 			unwanted.effect, unwanted.reason = "kept", keep
 		}
@@ -77,7 +77,7 @@ func changesOf(r topology.Resource, i int) []change {
 	case reflect.Int, reflect.Float64:
 		return []change{{"raised", other, one}, {"lowered", one, other}}
 	case reflect.Slice, reflect.Map:
-		return []change{{"added to", one, none}, {"changed", other, one}, {"taken from", none, one}}
+		return []change{{"entry added", one, none}, {"changed", other, one}, {"entry removed", none, one}}
 	}
 	return []change{{"set", one, none}, {"changed", other, one}, {"removed", none, one}}
 }
@@ -103,11 +103,11 @@ func special() []decision {
 		all = append(all, decision{want.Ref().Kind, field, change, effect, reason})
 	}
 	masters := topology.AutoScalingGroup{Role: topology.ControlPlane, Zones: []string{"a"}, Subnets: []topology.Ref{topology.Given("subnet-1")}}
-	add("subnets", "a control-plane group's, in its zone", with(masters, func(g *topology.AutoScalingGroup) { g.Subnets = nil }), masters)
-	add("subnets", "a control-plane group's, to another zone",
+	add("subnets", "control-plane group, same zone", with(masters, func(g *topology.AutoScalingGroup) { g.Subnets = nil }), masters)
+	add("subnets", "control-plane group, different zone",
 		with(masters, func(g *topology.AutoScalingGroup) { g.Zones, g.Subnets = []string{"b"}, nil }), masters)
 	key := topology.Volume{KMSKey: "arn:aws:kms:us-east-1:123456789012:key/k"}
-	add("kmsKey", "the id for the ARN of the same", with(key, func(v *topology.Volume) { v.KMSKey = "k" }), key)
+	add("kmsKey", "same key, by ID instead of ARN", with(key, func(v *topology.Volume) { v.KMSKey = "k" }), key)
 	plugin := topology.SecurityGroup{Network: "cilium"}
 	add("network", "to another plugin", with(plugin, func(g *topology.SecurityGroup) { g.Network = "calico" }), plugin)
 	workers := topology.AutoScalingGroup{Name: "nodes", Max: 2, Tags: topology.Tags{"people": "theirs"}}
@@ -118,9 +118,9 @@ func special() []decision {
 		}
 		all = append(all, decision{topology.KindAutoScalingGroup, field, change, c.Effect.String(), c.Reason.String()})
 	}
-	whole("tags", "one that a user put there", with(workers, func(g *topology.AutoScalingGroup) { g.Tags = nil }))
+	whole("tags", "tag added outside Quorate", with(workers, func(g *topology.AutoScalingGroup) { g.Tags = nil }))
 	one := topology.Instance{ID: "i-1", Group: workers.Ref(), State: "running", Lifecycle: "InService"}
-	whole("max", "below the instances that run", with(workers, func(g *topology.AutoScalingGroup) { g.Max = 1 }), one, with(one, func(m *topology.Instance) { m.ID = "i-2" }))
+	whole("max", "below the number of running instances", with(workers, func(g *topology.AutoScalingGroup) { g.Max = 1 }), one, with(one, func(m *topology.Instance) { m.ID = "i-2" }))
 	return all
 }
 
@@ -134,24 +134,27 @@ func alone(r topology.Resource) topology.Topology {
 
 const pageHead = `# What a change does
 
-Each field of each kind of resource, and what a difference between the manifest and AWS means.
-This page is written by ` + "`make golden`" + ` from the tables in ` + "`diff/`" + `, which are the policy; a test
-compares the two, and refuses a field that no table compares.
+Use this page to find out whether a change updates a resource in place, replaces instances, or is refused. For example, the table for
+[volumes](#volume) shows that you can grow an etcd volume in place but cannot shrink it. To see the effect of a specific edit to your
+manifests, run ` + "`quorate plan`" + `.
+
+There is one table for each type of AWS resource. ` + "`make golden`" + ` generates them from the code in ` + "`diff/`" + `.
 
 | effect | what happens |
 | --- | --- |
-| in-place | the resource is changed; no instance is touched |
-| roll | the group's instances are replaced one after another, those of the control plane under the gate |
-| replace | the resource is removed and another is made in its place |
-| delete | it is removed, children first, after everything else |
-| kept | it stays although it is no longer wanted, and the plan says so |
-| forbid | nothing of the plan is done; the reason says the way out |
-| none | it is no difference |
+| in-place | Quorate updates the resource. No instance is replaced. |
+| roll | Quorate replaces the group's instances with a [rolling update](rolling.md), and checks etcd quorum before each control-plane node. |
+| replace | Quorate deletes the resource and creates a new one. |
+| delete | Quorate deletes the resource after all other changes, starting with the resources that depend on it. |
+| kept | The resource is no longer in the manifests, but Quorate keeps it. The plan says so. |
+| forbid | Quorate refuses the whole plan. The message tells you what to do instead. |
+| none | Quorate ignores the difference. |
 
-A new version of a launch template is in place; the roll is that of the group that is pinned to it.
-An in-place change of a control-plane group [waits for the gate](rolling.md#settings-of-control-plane-groups) unless it is listed as harmless.
-More workers, and a new template for a group without instances, [do not wait](rolling.md#adding-capacity-during-an-outage).
-A resource that is shared (given by its id) is never changed, but for the tags by which Kubernetes finds subnets.
+- Launch template changes are listed as in-place because they only create a new template version. The Auto Scaling group that uses the
+  template is then rolled.
+- Most in-place changes to a control-plane group [wait for the quorum check](rolling.md#settings-of-control-plane-groups).
+- Adding workers, or changing the template of a group that has no instances, [does not wait](rolling.md#adding-capacity-during-an-outage).
+- Quorate never changes a shared resource (one that the manifest refers to by ID), except for the tags that Kubernetes uses to find subnets.
 `
 
 // page is the decisions for people who read documents.

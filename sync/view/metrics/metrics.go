@@ -57,36 +57,36 @@ var reconcileBuckets = []float64{0.5, 1, 2, 5, 10, 20, 60, 120, 300, 900}
 func New(version string) *Metrics {
 	m := &Metrics{
 		registry:         prometheus.NewRegistry(),
-		reconciles:       counter("reconciles_total", "Reconciles by how they ended.", "cluster", "outcome"),
-		reconcileSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_reconcile_seconds", Help: "How long reconciles took. They never wait, so minutes mean that AWS is slow.", Buckets: reconcileBuckets}, []string{"cluster"}),
-		converged:        gauge("converged_timestamp_seconds", "When a reconcile last found the cluster to be what its manifest says, and healthy.", "cluster"),
-		due:              gauge("due_timestamp_seconds", "When the cluster is reconciled again at the latest.", "cluster"),
-		trouble:          gauge("trouble", "1 for the kind of trouble that users are notified of: needs-action, halted or failed.", "cluster", "kind"),
-		steps:            counter("steps_total", "Steps that began, by their effect in the plan and their outcome: done, waiting, failed or refused.", "effect", "outcome"),
-		waits:            counter("waits_total", "What reconciles had to wait for, by the code of the reason.", "reason"),
-		healthKnown:      gauge("health_known", "1 if the last reconcile observed etcd. If it is 0, the cluster has no series for quorum and members.", "cluster"),
-		healthy:          gauge("healthy", "1 if no node, system pod or check is worse than before the latest rollout. There is no series while that is unknown.", "cluster"),
-		margin:           gauge("quorum_margin", "Healthy voters beyond a majority: 1 in a healthy cluster of three, 0 if no more may be lost, negative without quorum.", "cluster", "etcd"),
-		unhealthy:        gauge("etcd_unhealthy_members", "Voters that are not seen healthy.", "cluster", "etcd"),
-		backup:           gauge("backup_timestamp_seconds", "When the newest backup or snapshot of an etcd cluster was taken; 0 if there is none.", "cluster", "etcd"),
-		certificate:      gauge("certificate_end_timestamp_seconds", "When the first certificate of a kind expires: api-server or authority.", "cluster", "certificate"),
-		calls:            counter("aws_calls_total", "Requests to AWS that ended, retries included.", "service", "operation"),
-		throttles:        counter("aws_throttles_total", "Requests that AWS refused because there were too many.", "service", "operation"),
-		drift:            gauge("drift_changes", "Resources that drifted, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.", "cluster", "class"),
-		images:           gauge("image_groups", "Instance groups by the state of their pinned image: outdated if its name resolves to a newer one, deregistered if it can no longer be launched.", "cluster", "state"),
-		stopped:          gauge("stopped", "1 if the cluster is stopped, as its manifests ask.", "cluster"),
-		notices:          counter("notifications_total", "Notifications by their outcome: sent or given-up.", "service", "outcome"),
-		leading:          prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_leading", Help: "1 if this service is the leader, 0 if it stands by."}),
+		reconciles:       counter("reconciles_total", "Number of reconciles, by outcome.", "cluster", "outcome"),
+		reconcileSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_reconcile_seconds", Help: "Duration of reconciles. A reconcile does not wait for instances, so a duration of minutes means that AWS is slow.", Buckets: reconcileBuckets}, []string{"cluster"}),
+		converged:        gauge("converged_timestamp_seconds", "Last time the cluster was healthy and matched its manifests.", "cluster"),
+		due:              gauge("due_timestamp_seconds", "Time by which the next reconcile of the cluster is due.", "cluster"),
+		trouble:          gauge("trouble", "1 if the cluster has a problem that triggers a notification, by kind: needs-action, halted or failed.", "cluster", "kind"),
+		steps:            counter("steps_total", "Number of plan steps started, by effect and by outcome: done, waiting, failed or refused.", "effect", "outcome"),
+		waits:            counter("waits_total", "Number of times a reconcile had to wait, by condition code.", "reason"),
+		healthKnown:      gauge("health_known", "1 if the last reconcile checked etcd's health. If 0, the quorum and member metrics are absent for the cluster.", "cluster"),
+		healthy:          gauge("healthy", "1 if no node, system pod or check has got worse since before the latest rollout. Absent while this is unknown.", "cluster"),
+		margin:           gauge("quorum_margin", "Number of etcd members that can fail before quorum is lost: 1 in a healthy cluster of three, 0 if none can, negative if quorum is lost.", "cluster", "etcd"),
+		unhealthy:        gauge("etcd_unhealthy_members", "Number of voting etcd members that are unhealthy or whose health is unknown.", "cluster", "etcd"),
+		backup:           gauge("backup_timestamp_seconds", "Time of the latest etcd backup or snapshot, or 0 if there is none.", "cluster", "etcd"),
+		certificate:      gauge("certificate_end_timestamp_seconds", "Earliest certificate expiry time, by type: api-server or authority.", "cluster", "certificate"),
+		calls:            counter("aws_calls_total", "Number of completed AWS requests, including retries.", "service", "operation"),
+		throttles:        counter("aws_throttles_total", "Number of requests that AWS throttled.", "service", "operation"),
+		drift:            gauge("drift_changes", "Number of drifted resources, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.", "cluster", "class"),
+		images:           gauge("image_groups", "Number of instance groups, by the state of their AMI: outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.", "cluster", "state"),
+		stopped:          gauge("stopped", "1 if the cluster was stopped on purpose through its manifests.", "cluster"),
+		notices:          counter("notifications_total", "Number of notifications, by outcome: sent or given-up.", "service", "outcome"),
+		leading:          prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_leading", Help: "1 if this replica is the leader, 0 if it is a standby."}),
 	}
-	build := gauge("build_info", "Always 1, with the version of quorate.", "version")
+	build := gauge("build_info", "Always 1. The label has Quorate's version.", "version")
 	build.WithLabelValues(version).Set(1)
-	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_statuses_spooled", Help: "Commit statuses that wait to be posted."}, m.spooled)
+	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_statuses_spooled", Help: "Number of commit statuses queued for the Git host."}, m.spooled)
 	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.trouble, m.steps, m.waits, m.healthKnown, m.healthy, m.margin, m.unhealthy, m.backup, m.certificate,
 		m.calls, m.throttles, m.drift, m.images, m.stopped, m.notices, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for command := range kopsbin.Runs() {
 		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "quorate_kops_runs_total", Help: "kops processes that were started. A changed cluster costs one create and one update.",
+			Name: "quorate_kops_runs_total", Help: "Number of kops processes started. Each change to a cluster runs one create and one update.",
 			ConstLabels: prometheus.Labels{"command": command},
 		}, func() float64 { return float64(kopsbin.Runs()[command]) }))
 	}
