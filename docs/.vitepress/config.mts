@@ -12,13 +12,13 @@ const decisions = readdirSync(new URL('adr', docs)).filter(name => /^\d/.test(na
 
 export default defineConfig({
   title: 'Quorate',
-  description: 'Keeps highly available Kubernetes clusters on AWS equal to a Git repository, and never loses etcd quorum',
+  description: 'GitOps for highly available kops clusters on AWS, with rollouts that protect etcd quorum',
   base: process.env.BASE ?? '/',
   cleanUrls: true,
   srcExclude: ['node_modules/**'],
   outDir: '../dist/site',
   themeConfig: {
-    nav: [{text: 'The first hour', link: '/first-hour'}, {text: 'Repository', link: repository}],
+    nav: [{text: 'Get started', link: '/first-hour'}, {text: 'Repository', link: repository}],
     sidebar: parts.map(({text, pages}) => ({
       text,
       items: pages.map(page => page === 'adr/' ? {text: 'Decisions', collapsed: true, items: decisions.map(entry)} : entry(page)),
