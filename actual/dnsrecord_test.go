@@ -66,7 +66,7 @@ func TestTheZoneIsTheLongestOfTheRightKind(t *testing.T) {
 		"of the right kind":                {itsZone, []string{"-ha.example.com", "example.com"}, 1, ""},
 		"private":                          {topology.HostedZone{Name: cluster, Enclosing: true, Private: true}, []string{"ha.example.com", "-example.com"}, 1, ""},
 		"none":                             {itsZone, []string{"example.org", "-example.com"}, -1, "no public hosted zone for ha.example.com"},
-		"two":                              {itsZone, []string{"example.com", "example.com"}, -1, "write the id of the right one as dnsZone"},
+		"two":                              {itsZone, []string{"example.com", "example.com"}, -1, "set dnsZone to the ID of the right one"},
 		"by name":                          {topology.HostedZone{Name: "example.com"}, []string{"ha.example.com", "example.com"}, 1, ""},
 		"by name, not there":               {topology.HostedZone{Name: "example.com"}, []string{"ha.example.com"}, -1, "no public hosted zone called example.com"},
 		"by id, not there":                 {topology.HostedZone{Name: "Z000"}, []string{"example.com"}, -1, "no hosted zone Z000"},
@@ -163,8 +163,8 @@ func TestRecordsAreTheClustersByNameOrByTarget(t *testing.T) {
 		lacking = append(lacking, l.Ref.Name+" "+l.Reason.String())
 	}
 	slices.Sort(lacking)
-	if len(lacking) != 3 || !strings.Contains(lacking[0], "api.example.org/A the name does not lie in the hosted zone") ||
-		!strings.Contains(lacking[1], "k8s.example.com/A the hosted zone example.com has this record already, with 192.0.2.3") ||
+	if len(lacking) != 3 || !strings.Contains(lacking[0], "api.example.org/A the name is not in the hosted zone") ||
+		!strings.Contains(lacking[1], "k8s.example.com/A the hosted zone example.com already has this record, with 192.0.2.3") ||
 		!strings.Contains(lacking[2], "www.example.com/A") {
 		t.Errorf("lacking %q", lacking)
 	}

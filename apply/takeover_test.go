@@ -178,8 +178,8 @@ func TestTheOldLoadBalancerStaysAsLongAsClientsRememberIt(t *testing.T) {
 		after time.Duration
 		want  string
 	}{
-		{0, "until 12:02:00, clients may remember that the name led to the Classic load balancer"},
-		{119 * time.Second, "until 12:02:00, clients may remember that the name led to the Classic load balancer"},
+		{0, "until 12:02:00, clients may have cached the address of the Classic load balancer"},
+		{119 * time.Second, "until 12:02:00, clients may have cached the address of the Classic load balancer"},
 		{120 * time.Second, ""},
 	} {
 		err := takeoverOf(p, moment.Add(c.after), true).takeover(t.Context(), end)

@@ -114,7 +114,7 @@ func TestAConditionKeepsItsParameters(t *testing.T) {
 		t.Error("another number is another reason, or another code is not")
 	}
 	text, err := json.Marshal(c)
-	const want = `{"what":"2 instances of 3 work, and 0 may be missing; the next one goes when more are ready","code":"PaceWaits","who":"quorate",` +
+	const want = `{"what":"2 of 3 instances are ready, and 0 may be unavailable; waiting before replacing the next","code":"PaceWaits","who":"quorate",` +
 		`"since":"2026-03-01T12:00:00Z","args":{"desired":3,"missing":0,"working":2}}`
 	if err != nil || string(text) != want {
 		t.Errorf("%s, %v", text, err)

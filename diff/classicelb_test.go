@@ -77,8 +77,8 @@ func TestALoadBalancerIsReplacedOnlyUnderANameAndNeverByAnOlderKind(t *testing.T
 	}{
 		"by a newer one":            {[]topology.Resource{network, leading(network.Ref())}, []topology.Resource{classic, leading(classic.Ref())}, ""},
 		"without a name":            {[]topology.Resource{network}, []topology.Resource{classic}, "without DNS"},
-		"by an older one":           {[]topology.Resource{classic, leading(classic.Ref())}, []topology.Resource{network, leading(network.Ref())}, "put api.loadBalancer.class: Network back"},
-		"by nothing":                {[]topology.Resource{leading(topology.Ref{})}, []topology.Resource{network, leading(network.Ref())}, "lead nowhere"},
+		"by an older one":           {[]topology.Resource{classic, leading(classic.Ref())}, []topology.Resource{network, leading(network.Ref())}, "restore api.loadBalancer.class: Network"},
+		"by nothing":                {[]topology.Resource{leading(topology.Ref{})}, []topology.Resource{network, leading(network.Ref())}, "would not resolve"},
 		"not at all, with bastions": {[]topology.Resource{with(network, func(l *topology.LoadBalancer) { l.Name = "bastion." + cluster })}, []topology.Resource{with(classic, func(l *topology.ClassicELB) { l.Name = "bastion." + cluster })}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -25,9 +25,9 @@ func TestKubernetesGoesOneMinorVersionAtATime(t *testing.T) {
 		{topology.ControlPlane, "1.33.1", "1.34.2", Roll, ""},
 		{topology.ControlPlane, "1.34.2", "1.34.5", Roll, ""},
 		{topology.ControlPlane, "1.34.5", "1.34.2", Roll, ""},
-		{topology.ControlPlane, "1.32.0", "1.34.2", Forbid, "from 1.32.0 to 1.34.2 are 2; write a version 1.33 first"},
-		{topology.ControlPlane, "1.34.2", "1.33.9", Forbid, "cannot go back from 1.34.2 to 1.33.9"},
-		{topology.APIServer, "1.32.0", "1.34.2", Forbid, "write a version 1.33 first"},
+		{topology.ControlPlane, "1.32.0", "1.34.2", Forbid, "1.32.0 to 1.34.2 is 2; upgrade to 1.33 first"},
+		{topology.ControlPlane, "1.34.2", "1.33.9", Forbid, "cannot be downgraded from 1.34.2 to 1.33.9"},
+		{topology.APIServer, "1.32.0", "1.34.2", Forbid, "upgrade to 1.33 first"},
 		{topology.Worker, "1.32.0", "1.34.2", Roll, ""},
 	} {
 		got := Policy{}.Between(made(t, atVersion(c.role, c.to)), made(t, atVersion(c.role, c.from)), nil).Changes
@@ -44,9 +44,9 @@ func TestInstancesThatTookNoStepCannotSkipOne(t *testing.T) {
 		instance, group, want string
 		wantReason            string
 	}{
-		{"the group went ahead alone", topology.ControlPlane, "1.32.0", "1.33.1", "1.34.2", "instance i-1 still runs 1.32.0: Kubernetes goes one minor version at a time, and from 1.32.0 to 1.34.2 are 2; write a version 1.33 first"},
+		{"the group went ahead alone", topology.ControlPlane, "1.32.0", "1.33.1", "1.34.2", "instance i-1 still runs 1.32.0: Kubernetes upgrades one minor version at a time, and 1.32.0 to 1.34.2 is 2; upgrade to 1.33 first"},
 		{"the group is there already", topology.APIServer, "1.32.0", "1.34.2", "1.34.2", "instance i-1 still runs 1.32.0"},
-		{"the instances are younger", topology.ControlPlane, "1.35.0", "1.34.2", "1.34.2", "cannot go back from 1.35.0 to 1.34.2"},
+		{"the instances are younger", topology.ControlPlane, "1.35.0", "1.34.2", "1.34.2", "cannot be downgraded from 1.35.0 to 1.34.2"},
 		{"one step", topology.ControlPlane, "1.33.0", "1.33.0", "1.34.2", ""},
 		{"a step that began", topology.ControlPlane, "1.33.0", "1.34.2", "1.34.2", ""},
 		{"workers follow", topology.Worker, "1.32.0", "1.33.0", "1.34.2", ""},

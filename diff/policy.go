@@ -39,7 +39,7 @@ type Policy struct {
 	markedByAddon map[string]string
 }
 
-const unwantedKept = "it is ours, and the manifest no longer asks for it, but quorate.dev/prune is \"false\"; remove it by hand, or the annotation"
+const unwantedKept = "it belongs to the cluster, and is no longer in the manifest, but quorate.dev/prune is \"false\"; remove it by hand, or the annotation"
 
 // keeps is why an unwanted resource stays; empty if it goes.
 func (p Policy) keeps(want topology.Topology, have topology.Resource) string {

@@ -41,7 +41,7 @@ func TestAMemberKeepsItsNameAsLongAsItsGroupStays(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			refusals := Policy{}.Between(made(t, tc.want...), made(t, tc.have...), nil).Forbidden()
-			if tc.refused != (len(refusals) == 1 && strings.Contains(refusals[0].Reason.String(), "put the name a back")) || !tc.refused && len(refusals) > 0 {
+			if tc.refused != (len(refusals) == 1 && strings.Contains(refusals[0].Reason.String(), "restore the name a")) || !tc.refused && len(refusals) > 0 {
 				t.Errorf("refused should be %t, got %+v", tc.refused, refusals)
 			}
 		})

@@ -306,12 +306,12 @@ func (f Facts) gate() (text string, no condition.Condition) {
 	verdict, zone := f.Control.Value.Status.MayGo(f.Steps[next].Change.Ref), f.Steps[next].Zone
 	switch verdict.Answer {
 	case quorum.Proceed:
-		return "; the gate is open for " + zone, no
+		return "; it is safe to replace " + zone, no
 	case quorum.Refuse:
-		return "; the gate says refuse for " + zone + ": ", verdict.Reason
+		return "; cannot replace " + zone + ": ", verdict.Reason
 	case quorum.Wait:
 	}
-	return fmt.Sprintf("; the gate says %s for %s: %s", verdict.Answer, zone, verdict.Reason), no
+	return fmt.Sprintf("; cannot replace %s yet: %s", zone, verdict.Reason), no
 }
 
 // rest are the steps that are to be taken; without those that a halt holds back.

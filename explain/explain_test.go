@@ -109,7 +109,7 @@ func TestACalmClusterWaitsForNothing(t *testing.T) {
 	}
 }
 
-const giveAccess = "give access to AWS and to etcd (--keys-from-state and access to Kubernetes, or --proxy), or ask again in a moment"
+const giveAccess = "give access to AWS and to etcd (--keys-from-state and access to Kubernetes, or --proxy), or try again in a moment"
 
 func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 	stuck := kube.Obstacle{Budget: "shop/web", Pods: []string{"shop/web-1"}, Never: true, Reason: "it wants 2 of 2 pods healthy at all times"}
@@ -119,7 +119,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 	}{
 		"paused": {func(f *Facts) { f.Cluster.Policy.Paused = "the sale"; f.toRoll("nodes") }, []told{
 			{What: "paused: the sale", Who: condition.Operator, Action: "run quorate resume, or remove quorate.dev/paused"},
-			{What: "workers: 0 of 2 instances are as wanted", Who: condition.Service},
+			{What: "workers: 0 of 2 instances are up to date", Who: condition.Service},
 		}},
 		"forbidden": {func(f *Facts) {
 			f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "it would destroy")}}
@@ -138,7 +138,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 		}},
 		"a control-plane node has no instance": {func(f *Facts) {
 			f.Control.Value.Status.Nodes[1] = controlplane.Node{Group: ref("master-b"), Zone: "us-east-1b", NotReady: []condition.Condition{condition.Of(condition.InstancesMiscounted, "group", ref("master-b"), "count", 0)}}
-		}, []told{{What: "control plane in us-east-1b: autoscaling-group/master-b has 0 instances instead of one", Who: condition.AWS, Action: "see what its group did last: quorate check"}}},
+		}, []told{{What: "control plane in us-east-1b: autoscaling-group/master-b has 0 instances instead of one", Who: condition.AWS, Action: "see the group's recent activity: quorate check"}}},
 		"a roll has halted": {func(f *Facts) {
 			f.notBack(time.Hour, "member b of etcd main is unhealthy")
 			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Wait, Group: ref("master-b"), Reason: because("halted: us-east-1b did not recover").By(condition.Author).Begun(moment.Add(-time.Hour))}}
@@ -149,7 +149,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 		"several versions are to go": {func(f *Facts) {
 			f.Plan.UpgradeStep = &diff.UpgradeStep{Number: 1, Of: 2, Version: "1.35.4", Next: []string{"1.36.3"}}
 		}, []told{
-			{What: "Kubernetes goes one minor version at a time: upgrade step 1 of 2: 1.35.4 now, then 1.36.3", Who: condition.Service},
+			{What: "Kubernetes upgrades one minor version at a time: upgrade step 1 of 2: 1.35.4 now, then 1.36.3", Who: condition.Service},
 		}},
 		"nobody can look": {func(f *Facts) { f.Control.Unknown = "AWS is throttling" }, []told{
 			{What: "the control plane cannot be observed: AWS is throttling", Who: condition.Operator, Action: giveAccess},
@@ -176,7 +176,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 			f.Cluster.Rolling = map[topology.Ref]topology.RollingUpdate{ref("nodes"): {ForceAfter: time.Hour}}
 		}, []told{{What: "the drain of node node-1: its pods are terminating; then it is drained by force (quorate.dev/drain-force-after)", Since: moment.Add(-10 * time.Minute), Until: moment.Add(50 * time.Minute), Who: condition.Service}}},
 		"a node that was set aside": {draining(func(d *Drain) { d.Node.Draining, d.Node.SetAside = time.Time{}, true }), []told{
-			{What: "the drain of node node-1 was postponed, because pods could not go; the others come first", Who: condition.Service},
+			{What: "the drain of node node-1 was postponed, because pods could not be evicted; other nodes go first", Who: condition.Service},
 		}},
 		"workers that start": {func(f *Facts) {
 			f.State.Instances[3].Lifecycle, f.State.Instances[3].Launched = "Pending", moment.Add(-time.Minute)
@@ -184,10 +184,10 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 			{What: "nodes has 1 of at least 2 instances in service", Since: moment.Add(-time.Minute), Until: moment.Add(14 * time.Minute), Who: condition.AWS},
 		}},
 		"workers that do not": {func(f *Facts) { f.State.Instances = f.State.Instances[:4] }, []told{
-			{What: "nodes has 1 of at least 2 instances in service", Who: condition.AWS, Action: "see what the group did last: quorate check"},
+			{What: "nodes has 1 of at least 2 instances in service", Who: condition.AWS, Action: "see the group's recent activity: quorate check"},
 		}},
 		"only changes": {func(f *Facts) { f.Steps = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}} }, []told{
-			{What: "1 change is to be made: autoscaling-group/nodes; no service works on it now", Who: condition.Service, Action: "a service applies them unless its rules or drift policy block them: quorate status --server URL; without a service: quorate apply"},
+			{What: "1 change is to be made: autoscaling-group/nodes; no service is applying changes now", Who: condition.Service, Action: "a service applies them unless its rules or drift policy block them: quorate status --server URL; without a service: quorate apply"},
 		}},
 		"changes that a service may not make": {func(f *Facts) {
 			f.Steps, f.Holder.Value = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}}, "the service holds the lease"
@@ -225,13 +225,13 @@ func TestARollTellsHowFarItIsAndWhatTheGateSays(t *testing.T) {
 	f.toRoll("master-c")
 	f.toRoll("nodes")
 	got := Of(f).Waiting
-	if !strings.HasPrefix(got[0].String(), "control plane: 1 of 3 instances are as wanted; the gate says refuse for us-east-1b: ") {
+	if !strings.HasPrefix(got[0].String(), "control plane: 1 of 3 instances are up to date; cannot replace us-east-1b: ") {
 		t.Errorf("%q", got[0].String()) // no standing of any etcd cluster was taken here, so the gate is shut
 	}
 	if !got[0].Who.Person() || got[0].Remedy() == "" {
 		t.Errorf("time does not open the gate, and %s is to do %q", got[0].Who, got[0].Remedy())
 	}
-	if got[1].String() != "workers: 0 of 2 instances are as wanted" || len(got) != 3 {
+	if got[1].String() != "workers: 0 of 2 instances are up to date" || len(got) != 3 {
 		t.Errorf("%v", got)
 	}
 }
@@ -240,7 +240,7 @@ func TestTheZoneIsNamedThatThePlanTakesNext(t *testing.T) {
 	f := calm(t)
 	f.toRoll("master-c") // the leader is on a
 	f.toRoll("master-a")
-	if got := Of(f).Waiting[0].String(); !strings.HasPrefix(got, "control plane: 1 of 3 instances are as wanted; the gate says refuse for us-east-1c: ") {
+	if got := Of(f).Waiting[0].String(); !strings.HasPrefix(got, "control plane: 1 of 3 instances are up to date; cannot replace us-east-1c: ") {
 		t.Errorf("%q", got)
 	}
 }

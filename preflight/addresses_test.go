@@ -86,7 +86,7 @@ func TestAnImageOfAnotherArchitectureIsFound(t *testing.T) {
 	if err := checkImages(t.Context(), awsapi.Clients{}, in, &found); err != nil {
 		t.Fatal(err)
 	}
-	want := []string{"autoscaling-group/g: image ami-1 is for arm64, and a t3.medium is x86_64; choose an image or an instance type of the other's architecture"}
+	want := []string{"autoscaling-group/g: image ami-1 is for arm64, and a t3.medium is x86_64; choose an image and an instance type with the same architecture"}
 	if d := cmp.Diff(want, reasons(found)); d != "" {
 		t.Errorf("%s", d)
 	}

@@ -64,7 +64,7 @@ func TestContractABucketThatNoLoadBalancerWritesIntoIsFoundBeforehand(t *testing
 			for bucket, want := range map[string]string{
 				"":       "",
 				"logs":   "",
-				"gone":   "there is no bucket gone for its access log; make it in us-east-1",
+				"gone":   "there is no bucket gone for its access log; create it in us-east-1",
 				"abroad": "bucket abroad for its access log is in eu-west-1",
 				"bare":   "bucket bare has no policy that lets load balancers write",
 			} {
@@ -105,7 +105,7 @@ func TestACertificateThatNoLoadBalancerTakesIsFoundBeforehand(t *testing.T) {
 		"one of IAM":     {nil, "arn:aws:iam::123456789012:server-certificate/api", "", false},
 		"it is issued":   {aws, arn + "1", "", false},
 		"it is gone":     {aws, arn + "00000000-0000-0000-0000-000000000000", "there is no certificate " + arn + "00000000", true},
-		"it is awaited":  {answeredBy(notary{}).ACM, arn + "PENDING_VALIDATION", "is PENDING_VALIDATION, and no load balancer takes it before it is issued", true},
+		"it is awaited":  {answeredBy(notary{}).ACM, arn + "PENDING_VALIDATION", "is PENDING_VALIDATION, and a load balancer needs an issued one", true},
 		"it has expired": {answeredBy(notary{}).ACM, arn + "EXPIRED", "is EXPIRED, and clients may not believe", false},
 	} {
 		t.Run(name, func(t *testing.T) {

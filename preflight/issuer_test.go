@@ -21,7 +21,7 @@ func TestABucketThatCannotPublishAnIssuerIsFoundBeforehand(t *testing.T) {
 	if _, err := clients.S3.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: aws.String("abroad"), Policy: aws.String(public)}, there); err != nil {
 		t.Fatal(err)
 	}
-	for bucket, want := range map[string]string{"abroad": "", "bare": "bucket bare takes no ACL", "logs": "bucket logs takes no ACL"} {
+	for bucket, want := range map[string]string{"abroad": "", "bare": "bucket bare has ACLs disabled", "logs": "bucket logs has ACLs disabled"} {
 		file := topology.StoreFile{Path: "s3://" + bucket + "/ha.example.com/openid/v1/jwks", Public: true, Ownership: topology.Owned}
 		var f Findings
 		if err := checkIssuer(t.Context(), clients, Input{Changes: []Change{{Ref: file.Ref(), Want: file}}}, &f); err != nil {

@@ -68,7 +68,7 @@ func TestARewriteWhileNoServiceWatchedIsSaidAndRecordedOnce(t *testing.T) {
 		for _, c := range []struct {
 			head, said string
 			noticed    int
-		}{{"a", "", 0}, {"b", "", 0}, {"c", "it no longer holds bbbbbbbbbb", 1}, {"c", "it no longer holds bbbbbbbbbb", 1}, {"d", "it no longer holds bbbbbbbbbb", 1}} {
+		}{{"a", "", 0}, {"b", "", 0}, {"c", "it no longer contains bbbbbbbbbb", 1}, {"c", "it no longer contains bbbbbbbbbb", 1}, {"d", "it no longer contains bbbbbbbbbb", 1}} {
 			if said, noticed := look(c.head); (said == "") != (c.said == "") || !strings.Contains(said, c.said) || noticed != c.noticed {
 				t.Errorf("%s: %q and %d records", c.head, said, noticed)
 			}

@@ -82,7 +82,7 @@ func (s Status) doubtSilence(n Node) {
 		for i, member := range r.Members {
 			if r.Silent[member.Name] && member.Health == quorum.Unhealthy && n.carries(r.Name, member.Name) {
 				r.Members[i].Health = quorum.Unknown
-				r.Reasons[member.Name] += "; it may be our own way to it that is cut"
+				r.Reasons[member.Name] += "; Quorate's own connection to it may be down"
 			}
 		}
 	}

@@ -105,7 +105,7 @@ func TestAControlPlaneNodeIsBrokenOnTheWordOfTwoAndAgainstNone(t *testing.T) {
 			if c.condemned {
 				want = quorum.Unhealthy
 			}
-			if got := s.Etcd[1].Members[1]; got.Health != want || (want == quorum.Unknown) != strings.Contains(s.Etcd[1].Reasons["b"], "our own way") {
+			if got := s.Etcd[1].Members[1]; got.Health != want || (want == quorum.Unknown) != strings.Contains(s.Etcd[1].Reasons["b"], "own connection") {
 				t.Errorf("%s is %s: %s", got.Name, got.Health, s.Etcd[1].Reasons["b"])
 			}
 		})

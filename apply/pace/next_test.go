@@ -56,7 +56,7 @@ func TestWhichInstanceGoesNext(t *testing.T) {
 		"nor before it is there":                              {3, "ao bo cod", surge, "wait: the first new instance must be ready before the others are replaced"},
 		"then the others go one by one":                       {3, "ao bo cod cn", surge, "replace 0"},
 		"what was begun goes on":                              {3, "aoe bo cod cn", surge, "replace 0"},
-		"and its successor is waited for":                     {3, "aol bo cod cn", surge, "wait: 3 instances of 3 work, and 0 may be missing; the next one goes when more are ready"},
+		"and its successor is waited for":                     {3, "aol bo cod cn", surge, "wait: 3 of 3 instances are ready, and 0 may be unavailable; waiting before replacing the next"},
 		"the surge goes last":                                 {3, "cod cn an bn", surge, "replace 0"},
 		"AWS is waited for at the end":                        {3, "codl cn an bn", surge, "wait: AWS is terminating 1 instances"},
 		"without a surge the first one goes alone":            {4, "ao|ao|bo|co", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 2}}, "replace 0"},
@@ -74,7 +74,7 @@ func TestWhichInstanceGoesNext(t *testing.T) {
 		"a share of a group":                                  {8, "ao|ao|bo|bo|co|co|cn|cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 25, Percent: true}}, "replace 0, replace 1"},
 		"a share too small for one still moves":               {3, "ao bo cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 10, Percent: true}}, "replace 0"},
 		"surge only stops after detaching":                    {2, "ao bo", topology.RollingUpdate{MaxSurge: topology.Count{N: 2}, SurgeOnly: true}, "detach 1"},
-		"and leaves the rest to its owner":                    {2, "aod bod an bn", topology.RollingUpdate{MaxSurge: topology.Count{N: 2}, SurgeOnly: true}, "wait: drainAndTerminate is false: 2 instances are detached, and you terminate them"},
+		"and leaves the rest to its owner":                    {2, "aod bod an bn", topology.RollingUpdate{MaxSurge: topology.Count{N: 2}, SurgeOnly: true}, "wait: drainAndTerminate is false: 2 instances are detached, and you must terminate them"},
 		"a group that is scaled to nothing has no old":        {0, "", surge, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -72,7 +72,7 @@ func TestAStuckRequestIsCanceledWhenItsPermitExpires(t *testing.T) {
 func TestAnExpiredPermitStopsOnlyDisruptiveCalls(t *testing.T) {
 	s := open(t, anything)
 	old := awsapi.WithPermit(t.Context(), expiring(time.Now()))
-	if err := s.end(old); !awsapi.Postponed(err) || awsapi.Explain(err) != ending+" was not sent: the verdict that allowed it is too old, and the next reconcile decides again" {
+	if err := s.end(old); !awsapi.Postponed(err) || awsapi.Explain(err) != ending+" was not sent: its safety check has expired, and the next reconcile checks again" {
 		t.Errorf("%s", awsapi.Explain(err))
 	}
 	if err := s.createVPC(old); err != nil {

@@ -45,7 +45,7 @@ func TestABadImageIsExplainedUntilTheNextCommitRepairsIt(t *testing.T) {
 	}
 
 	n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
-	halted := "halted: us-east-1a did not recover within 15 min with template version 2 (image …): instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; nothing else is touched: commit a fix, or set quorate.dev/resume"
+	halted := "halted: us-east-1a did not recover within 15 min with template version 2 (image …): instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; nothing else is changed: commit a fix, or set quorate.dev/resume"
 	n.wantHeard(halted)
 	n.wantExplained("halted,", `ha.example.com waits for one thing
 
@@ -57,7 +57,7 @@ func TestABadImageIsExplainedUntilTheNextCommitRepairsIt(t *testing.T) {
 
 	n.commits(newest, "newest")
 	n.reconcile()
-	if text := n.explained(); strings.Contains(text, "halted") || !strings.Contains(text, "control plane: 0 of 3 instances are as wanted") {
+	if text := n.explained(); strings.Contains(text, "halted") || !strings.Contains(text, "control plane: 0 of 3 instances are up to date") {
 		t.Errorf("with the next commit it is explained:\n%s", text)
 	}
 	n.until("the next commit rolls", 3*time.Hour, n.well)

@@ -74,7 +74,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 			name:   "a zone that is down is waited for, and no other one is touched",
 			breaks: func(n *scenario) { n.sim.region.ZoneDown("us-east-1b") },
 			within: 40 * time.Minute,
-			says:   "zone us-east-1b is down, AWS says; its control-plane node recovers with it, and no other zone is touched until then",
+			says:   "AWS reports that zone us-east-1b is down; no other zone is changed until its control-plane node recovers",
 			mend: func(n *scenario) {
 				for range 30 { // far longer than a control-plane node may take
 					n.minute()
@@ -87,7 +87,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 			name:   "a control-plane node that hangs is ended, and its group makes another",
 			breaks: func(n *scenario) { n.sim.region.KillInstance(n.instanceOf(masterIn("b"))) },
 			within: 40 * time.Minute,
-			says:   "the control-plane node i-…in us-east-1b is not well…and has been so for more than 15 min; it is terminated, and autoscaling-group/master-us-east-1b",
+			says:   "the control-plane node i-…in us-east-1b is unhealthy…, for more than 15 min; it is terminated, and autoscaling-group/master-us-east-1b",
 		},
 		{
 			name: "a control-plane node that AWS cannot reach any more is ended even if its group may not",
@@ -152,7 +152,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.terminate(n.instanceOf(workers))
 			},
 			within: 60 * time.Minute,
-			says:   "instance i-…of autoscaling-group/nodes.ha.example.com did not join within 15 min (has no node in Kubernetes); it is terminated, and the group makes another",
+			says:   "instance i-…of autoscaling-group/nodes.ha.example.com did not join within 15 min (has no node in Kubernetes); it is terminated and replaced",
 			mend:   func(*scenario) {},
 		},
 		{
@@ -166,7 +166,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.sim.region.SetBoots(first)
 			},
 			within: 60 * time.Minute,
-			says:   "has no node in Kubernetes; no other witness confirms it…aws ec2 terminate-instances --instance-ids i-",
+			says:   "has no node in Kubernetes; no other check confirms it…aws ec2 terminate-instances --instance-ids i-",
 			mend: func(n *scenario) {
 				stray := n.strays()
 				if n.reconciles(20); len(stray) != 1 || !slices.Equal(stray, n.strays()) || n.last.Why().Code != condition.WorkerMissed {

@@ -55,7 +55,7 @@ func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 	n.commits(newer, "newer")
 	n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
 	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-	n.wantHeard("halted: us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; nothing else is touched: commit a fix, or set quorate.dev/resume")
+	n.wantHeard("halted: us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; nothing else is changed: commit a fix, or set quorate.dev/resume")
 	lost := len(n.sim.lost)
 	for range 60 {
 		n.minute()
@@ -107,7 +107,7 @@ func TestAnInstanceThatRecoversLateStays(t *testing.T) {
 	n := newScenario(t, small)
 	n.sim.region.SetBoots(notVersion(2))
 	n.commits(newer, "newer")
-	n.until("the roll halts", 2*time.Hour, func() bool { return n.heard("the roll halts") })
+	n.until("the roll halts", 2*time.Hour, func() bool { return n.heard("the rollout halts") })
 	n.sim.region.SetBoots(nil)
 	n.sim.region.RebootInstance(n.instanceOf(masterIn("a")))
 	n.until("the group steps back, and its instance stays", time.Hour, func() bool { return n.heard("it recovered later, and stays on that version") })

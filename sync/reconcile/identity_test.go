@@ -20,7 +20,7 @@ func TestAnAnswerThatShowsNoVolumesMakesNone(t *testing.T) {
 	lists := regexp.MustCompile(`(?s)<volumeSet>.*etcd-main.*etcd-main.*</volumeSet>`)
 	l.answer = func(body string) string { return lists.ReplaceAllString(body, "<volumeSet/>") }
 	for range 3 {
-		if r := l.reconcile(t, sim, clusterOf(t, small), "another commit"); r.Err == nil || !strings.Contains(r.Err.Error(), "nothing is made in its place") {
+		if r := l.reconcile(t, sim, clusterOf(t, small), "another commit"); r.Err == nil || !strings.Contains(r.Err.Error(), "so it is not recreated") {
 			t.Errorf("the reconcile came to %v", r.Err)
 		}
 	}
@@ -41,7 +41,7 @@ func TestAClusterIsNotBuiltAnewInAnotherAccount(t *testing.T) {
 	t.Cleanup(elsewhere.Close)
 	stray := &life{region: elsewhere, buckets: sim.region}
 	r := stray.reconcile(t, sim, clusterOf(t, small), "small")
-	if r.Err == nil || !strings.Contains(r.Err.Error(), "lives in AWS account 123456789012, and these are credentials of account 222222222222") {
+	if r.Err == nil || !strings.Contains(r.Err.Error(), "is in AWS account 123456789012, but the credentials are for account 222222222222") {
 		t.Errorf("the reconcile came to %v", r.Err)
 	}
 	if n := elsewhere.MutatingCalls(); n > 0 {

@@ -76,7 +76,7 @@ type phases struct {
 // phaseOf names what the sentence of a reconcile waits for.
 func phaseOf(reason string) string {
 	for _, known := range []struct{ words, phase string }{
-		{"AWS takes a snapshot", "first snapshot of etcd"},
+		{"waiting for a snapshot", "first snapshot of etcd"},
 		{"are being drained", "control-plane nodes: connections end"},
 		{"control plane", "control-plane nodes: one ends, another boots"},
 		{"the first new instance", "workers: the first boots"},

@@ -77,7 +77,7 @@ func TestAnOldWorkerIsNotEndedOnTheWordOfKubernetesAlone(t *testing.T) {
 	if zones := n.zones(); len(zones) != 3 || n.instanceOf(workers) != worker {
 		t.Errorf("it was ended: %s", n.said)
 	}
-	n.wantHeard("no other witness confirms it…aws ec2 terminate-instances --instance-ids " + worker)
+	n.wantHeard("no other check confirms it…aws ec2 terminate-instances --instance-ids " + worker)
 }
 
 func TestANewWorkerIsEndedOnTheWordOfTwoAndAgainstNone(t *testing.T) {

@@ -85,9 +85,9 @@ func TestADayCutOffFromAControlPlaneNodeEndsNoInstance(t *testing.T) {
 		zone     string
 		says     string
 	}{
-		{"its load balancer vouches for it", small, true, "b", "the control-plane node i-…in us-east-1b may not be well…no route to host…but it is healthy at target-group/…Nothing is done on the word of one witness"},
-		{"its node does", behindDNS, false, "b", "may not be well…but its node is ready"},
-		{"nobody does", behindDNS, true, "b", "may not be well…no other witness confirms it"},
+		{"its load balancer vouches for it", small, true, "b", "the control-plane node i-…in us-east-1b may be unhealthy…no route to host…but it is healthy at target-group/…One failed check is not enough to replace it"},
+		{"its node does", behindDNS, false, "b", "may be unhealthy…but its node is ready"},
+		{"nobody does", behindDNS, true, "b", "may be unhealthy…no other check confirms it"},
 		{"it is the only one, and may be away", whereDowntimeIsAllowed(single(behindDNS)), true, "a", "the control plane cannot be observed…no route to host"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -174,7 +174,7 @@ func (t trial) of(m Member) (quorum.Health, string) {
 	_, bug := errors.AsType[*condition.FailureError](errors.Join(t.first[m.Name].err, t.second[m.Name].err))
 	switch {
 	case !m.Address.IsValid():
-		return quorum.Unhealthy, "no live instance carries it"
+		return quorum.Unhealthy, "it has no running instance"
 	case bug, errors.Is(t.first[m.Name].err, errQuarantined):
 		return quorum.Unknown, reason
 	case t.unsettled != "" && reason != "":

@@ -70,15 +70,15 @@ func (n Node) halted() Advice {
 	good := n.Marks.Halt.Good
 	switch {
 	case good == "":
-		return n.Group.haltAdvice(n.Zone, n.andOthers("it stays on that version, for there is none to roll back to"))
+		return n.Group.haltAdvice(n.Zone, n.andOthers("it stays on that version, because there is none to roll back to"))
 	case len(n.Missing) > 0 && (instance.Version == good || instance.ID == "" || n.Now.Sub(instance.Launched) < n.Limit):
-		a := n.Group.haltAdvice(n.Zone, fmt.Sprintf("it goes back to version %s: %s", good, n.Missing[0]))
+		a := n.Group.haltAdvice(n.Zone, fmt.Sprintf("it rolls back to version %s: %s", good, n.Missing[0]))
 		if n.Now.Sub(instance.Launched) < n.Limit || instance.ID == "" {
 			a.Reason.Who = condition.AWS
 		}
 		return a
 	case len(n.Missing) > 0:
-		return n.Group.haltAdvice(n.Zone, fmt.Sprintf("it stays on that version until a second witness is against it: %s", n.Missing[0]))
+		return n.Group.haltAdvice(n.Zone, fmt.Sprintf("it stays on that version until a second health check fails: %s", n.Missing[0]))
 	}
 	state := "it recovered later, and stays on that version"
 	if instance.Version == good {

@@ -19,7 +19,7 @@ type Member struct {
 func (n Node) corrupt() Advice {
 	for _, member := range n.Unhealthy {
 		if member.Corrupt {
-			return n.damaged(member, "etcd raised the alarm CORRUPT, for its data is not that of the others")
+			return n.damaged(member, "etcd raised the alarm CORRUPT, because its data differs from that of the other members")
 		}
 	}
 	return Advice{}
@@ -33,7 +33,7 @@ func (n Node) oneIsLost() Advice {
 	if !n.Starts || len(n.Unhealthy) == 0 || len(n.Unhealthy) == n.Members {
 		return Advice{}
 	}
-	return n.damaged(n.Unhealthy[0], "it does not recover, though another member on its instance is well")
+	return n.damaged(n.Unhealthy[0], "it does not recover, though another member on its instance is healthy")
 }
 
 func (n Node) damaged(member Member, why string) Advice {

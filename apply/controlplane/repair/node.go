@@ -243,9 +243,9 @@ func (n Node) fresh(instance Instance) bool {
 }
 
 func (n Node) away(instance Instance) condition.Condition {
-	is := "is not well"
+	is := "is unhealthy"
 	if !Condemned(n.Witnesses) {
-		is = "may not be well"
+		is = "may be unhealthy"
 	}
 	return condition.Of(condition.NodeUnhealthy, "instance", instance.ID, "zone", n.Zone, "is", is, "why", n.Missing[0])
 }

@@ -77,5 +77,5 @@ func doubt(all []Witness) string {
 			unknown = " (" + w.Why + ")"
 		}
 	}
-	return "no other witness confirms it" + unknown
+	return "no other check confirms it" + unknown
 }

@@ -62,7 +62,7 @@ func (w Workers) halted() Advice {
 		return Advice{}
 	}
 	if h.Good == "" {
-		return w.haltAdvice(w.where(), "some of its instances stay on that version, for there is none to roll back to")
+		return w.haltAdvice(w.where(), "some of its instances stay on that version, because there is none to roll back to")
 	}
 	if w.Pinned != h.Good {
 		return w.stepBack(w.where())

@@ -238,7 +238,7 @@ func (r Replacement) backupMissing() condition.Condition {
 		switch {
 		case b.Fresh:
 		case b.Pending != "":
-			return condition.Of(condition.WaitingForSnapshot, "what", "etcd "+b.Etcd+", without which no instance goes", "progress", b.Pending)
+			return condition.Of(condition.WaitingForSnapshot, "what", "etcd "+b.Etcd+", before an instance is terminated", "progress", b.Pending)
 		default:
 			return condition.Of(condition.SnapshotImpossible, "etcd", b.Etcd, "why", b.Lack)
 		}

@@ -72,25 +72,25 @@ var pushes = map[string]struct {
 		p.write("keys/allowed_signers", p.line("ada", "")+"\n")
 		p.commit("ada")
 		return bad
-	}, "is signed with a key of bob@example.com that the push itself takes away"},
+	}, "is signed with a key of bob@example.com that the same push removes"},
 	"a key that ends in the same push": {func(p *committers) string {
 		bad := p.change("bob", dev)
 		p.write("keys/allowed_signers", p.line("ada", "")+"\n"+p.line("bob", `valid-before="20260201Z"`)+"\n")
 		p.commit("ada")
 		return bad
-	}, "is signed with a key of bob@example.com that the push itself takes away"},
+	}, "is signed with a key of bob@example.com that the same push removes"},
 	"an OpenPGP key that is taken away in the same push": {func(p *committers) string {
 		p.change("", dev)
 		bad := p.pgpSign("grace")
 		p.write("quorate.yaml", strings.Replace(strings.Replace(policyText, "  - name: grace@example.com\n    keyFile: keys/grace.asc\n", "", 1), ", grace@example.com", "", 1))
 		p.commit("ada")
 		return bad
-	}, "is signed with a key of grace@example.com that the push itself takes away"},
+	}, "is signed with a key of grace@example.com that the same push removes"},
 	"somebody takes her own key away": {func(p *committers) string {
 		p.write("keys/allowed_signers", p.line("bob", "")+"\n")
 		p.write("quorate.yaml", strings.Replace(policyText, "[ada@example.com, grace", "[grace", 1))
 		return p.commit("ada")
-	}, "is signed with a key of ada@example.com that the push itself takes away"},
+	}, "is signed with a key of ada@example.com that the same push removes"},
 	"a key of one's own": {func(p *committers) string {
 		p.write("keys/allowed_signers", p.line("eve", "")+"\n"+p.line("ada", "")+"\n")
 		return p.commit("eve")
@@ -220,7 +220,7 @@ var pushes = map[string]struct {
 	"a branch that was rewritten": {func(p *committers) string {
 		p.git("commit", "-q", "--amend", "-m", "Other")
 		return p.change("ada", dev)
-	}, "the branch no longer holds commit"},
+	}, "the branch no longer contains commit"},
 	"a mode": {func(p *committers) string {
 		p.git("update-index", "--chmod=+x", prod)
 		p.git(p.signing("bob", "commit", "-q", "-m", "Mode")...)
@@ -349,7 +349,7 @@ func TestNoUserRollsABranchBackToAnOldCommitOfAnotherAuthor(t *testing.T) {
 	p.change("ada", prod)
 	last := p.push().Commit
 	p.git("reset", "-q", "--hard", old)
-	if a := p.push(); !a.Verdict.Refused || a.Commit != last || !strings.Contains(a.Verdict.Reason.Cause(), "no longer holds commit "+last[:10]) {
+	if a := p.push(); !a.Verdict.Refused || a.Commit != last || !strings.Contains(a.Verdict.Reason.Cause(), "no longer contains commit "+last[:10]) {
 		t.Errorf("rolled back: %+v", a)
 	}
 	// Only who runs the service can say that this is meant.

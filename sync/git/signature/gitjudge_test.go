@@ -18,7 +18,7 @@ var lenient = strings.NewReplacer(`["*@example.com", host@example.net]`, `["*"]`
 
 // stricter are the reasons for which we refuse what git takes: git asks whether a key was good when the commit
 // says that it was made, and knows nothing of what a push takes away.
-var stricter = regexp.MustCompile(`backdated@example\.com that expired on|that the push itself takes away|revoked key of|old@example\.com that had expired on 2026-03`)
+var stricter = regexp.MustCompile(`backdated@example\.com that expired on|that the same push removes|revoked key of|old@example\.com that had expired on 2026-03`)
 
 // gitJudge is git verify-commit with the keys of one commit, as of the judgement.
 type gitJudge struct {

@@ -340,7 +340,7 @@ func TestAMemoryThatCannotBeKeptIsSaid(t *testing.T) {
 	}
 	k := newTracker(file)
 	_, report := evaluate(t, k, c, marked("done "+key), planOf(raised), noon)
-	if word, text := report.Status(c.Name, noon); word != commitstatus.Error || !strings.Contains(text, "the record of drift cannot be kept") {
+	if word, text := report.Status(c.Name, noon); word != commitstatus.Error || !strings.Contains(text, "the drift record cannot be saved") {
 		t.Errorf("%s: %s", word, text)
 	}
 }

@@ -137,30 +137,30 @@ func TestAClusterIsKnownAgain(t *testing.T) {
 		want    string // part of what is said; empty if everything may go on
 	}{
 		"nothing happened":                 {func(*world) {}, ""},
-		"credentials of another account":   {func(w *world) { w.account, w.shows, w.has = "222222222222", nil, nil }, "lives in AWS account 111111111111, and these are credentials of account 222222222222: nothing is done; use credentials of 111111111111"},
-		"a deletion with such credentials": {func(w *world) { w.account, w.shows, w.cluster.Policy.Deletion = "222222222222", nil, true }, "lives in AWS account 111111111111"},
-		"other zones in the manifest":      {func(w *world) { w.cluster.Region, w.shows = "eu-west-1", nil }, "lives in us-east-1, and its manifest says eu-west-1"},
+		"credentials of another account":   {func(w *world) { w.account, w.shows, w.has = "222222222222", nil, nil }, "is in AWS account 111111111111, but the credentials are for account 222222222222: nothing is done; use credentials of 111111111111"},
+		"a deletion with such credentials": {func(w *world) { w.account, w.shows, w.cluster.Policy.Deletion = "222222222222", nil, true }, "is in AWS account 111111111111"},
+		"other zones in the manifest":      {func(w *world) { w.cluster.Region, w.shows = "eu-west-1", nil }, "is in us-east-1, but its manifest says eu-west-1"},
 		"an answer without volumes": {func(w *world) {
 			maps.DeleteFunc(w.shows, func(ref topology.Ref, _ string) bool { return ref.Kind == topology.KindVolume })
 		}, "AWS has vol-"},
-		"an answer without a VPC": {func(w *world) { delete(w.shows, vpc()) }, "AWS has vpc-1, and does not list it"},
+		"an answer without a VPC": {func(w *world) { delete(w.shows, vpc()) }, "vpc-1 exists, but AWS does not list it"},
 		"an answer without the volumes of events": {func(w *world) {
 			maps.DeleteFunc(w.shows, func(ref topology.Ref, _ string) bool { return strings.Contains(ref.Name, ".etcd-events.") })
 		}, "AWS has vol-a-events"},
-		"the VPC was deleted under the volumes":  {func(w *world) { w.loses(vpc()) }, `write quorate.dev/lost: "vpc-1"`},
-		"a page of volumes was lost":             {func(w *world) { delete(w.shows, volume("c", "main")) }, "nothing is made in its place"},
+		"the VPC was deleted under the volumes":  {func(w *world) { w.loses(vpc()) }, `set quorate.dev/lost: "vpc-1"`},
+		"a page of volumes was lost":             {func(w *world) { delete(w.shows, volume("c", "main")) }, "so it is not recreated"},
 		"a deletion that is shown nothing":       {func(w *world) { w.shows, w.cluster.Policy.Deletion = nil, true }, "AWS has vol-"},
 		"a volume was deleted":                   {func(w *world) { w.loses(volume("b", "main")) }, `volume/b.etcd-main.ha.example.com: vol-b-main, which had`},
 		"a volume was deleted, and that is said": {func(w *world) { w.loses(volume("b", "main")); w.cluster.Policy.Lost = []string{"vol-b-main"} }, ""},
-		"another one is said to be lost":         {func(w *world) { w.loses(volume("b", "main")); w.cluster.Policy.Lost = []string{"vol-a-main"} }, `write quorate.dev/lost: "vol-b-main"`},
-		"everything was deleted":                 {func(w *world) { w.shows, w.has = nil, nil }, `lived in vpc-1, which is gone; to create it again, write quorate.dev/lost: "vpc-1"`},
+		"another one is said to be lost":         {func(w *world) { w.loses(volume("b", "main")); w.cluster.Policy.Lost = []string{"vol-a-main"} }, `set quorate.dev/lost: "vol-b-main"`},
+		"everything was deleted":                 {func(w *world) { w.shows, w.has = nil, nil }, `was in vpc-1, which is gone; to create it again, set quorate.dev/lost: "vpc-1"`},
 		"it is to be founded again":              {func(w *world) { w.shows, w.has, w.cluster.Policy.Lost = nil, nil, []string{"vpc-1"} }, ""},
 		"it is to be founded again elsewhere": {func(w *world) {
 			w.account, w.shows, w.has, w.cluster.Policy.Lost = "222222222222", nil, nil, []string{"vpc-1"}
 		}, ""},
 		"the VPC is said to be lost, and is not":             {func(w *world) { w.cluster.Policy.Lost = []string{"vpc-1"} }, "remove vpc-1 from the annotation"},
 		"the VPC is said to be lost, and is only not listed": {func(w *world) { w.shows, w.cluster.Policy.Lost = nil, []string{"vpc-1"} }, "AWS has vpc-1"},
-		"the store of another cluster of this name":          {func(w *world) { w.gets(vpc(), "vpc-2") }, "the cluster lives in vpc-1, and this is vpc-2"},
+		"the store of another cluster of this name":          {func(w *world) { w.gets(vpc(), "vpc-2") }, "the cluster is in vpc-1, not in vpc-2"},
 		"what is known was damaged":                          {func(w *world) { w.write(w.file(".quorate/"+w.cluster.Name+"/identity.json"), "{") }, "is damaged; restore"},
 	} {
 		t.Run(story, func(t *testing.T) {
@@ -183,7 +183,7 @@ func TestAVolumeThatWasMadeAnewIsTheOneThatIsKnown(t *testing.T) {
 	w.gets(volume("a", "events"), "vol-new")
 	w.want("")
 	w.loses(volume("a", "events"))
-	w.want(`write quorate.dev/lost: "vol-new"`)
+	w.want(`set quorate.dev/lost: "vol-new"`)
 }
 
 func TestAClusterThatGrowsGetsVolumes(t *testing.T) {
@@ -202,11 +202,11 @@ func TestOfAClusterThatHasNoRecordTheStoreAndItsVolumesTell(t *testing.T) {
 		want    string
 	}{
 		"everything is there":                {func(*world) {}, true, ""},
-		"a volume was deleted":               {func(w *world) { w.loses(volume("b", "main")) }, true, `write quorate.dev/lost: "b.etcd-main.ha.example.com"`},
+		"a volume was deleted":               {func(w *world) { w.loses(volume("b", "main")) }, true, `set quorate.dev/lost: "b.etcd-main.ha.example.com"`},
 		"a volume was not made yet":          {func(w *world) { w.loses(volume("b", "main")) }, false, ""},
 		"no volume is shown":                 {func(w *world) { w.loses(volume("a", "main"), volume("b", "main"), volume("c", "main")) }, true, "a.etcd-main.ha.example.com, which had"},
-		"the trail knows of another home":    {func(w *world) { w.shows, w.trail = nil, Identity{Account: "222222222222", VPC: "vpc-2"} }, false, "lives in AWS account 222222222222"},
-		"the trail knows of a VPC, now gone": {func(w *world) { w.shows, w.trail = nil, Identity{Account: "111111111111", VPC: "vpc-2"} }, false, "lived in vpc-2, which is gone"},
+		"the trail knows of another home":    {func(w *world) { w.shows, w.trail = nil, Identity{Account: "222222222222", VPC: "vpc-2"} }, false, "is in AWS account 222222222222"},
+		"the trail knows of a VPC, now gone": {func(w *world) { w.shows, w.trail = nil, Identity{Account: "111111111111", VPC: "vpc-2"} }, false, "was in vpc-2, which is gone"},
 	} {
 		t.Run(story, func(t *testing.T) {
 			w := newWorld(t).found()
@@ -298,7 +298,7 @@ func TestAVolumeIsMissedWhereverEtcdKeepsItsBackups(t *testing.T) {
 	w.cluster = moved[0]
 	w.write(w.file("backups/main/control/etcd-cluster-created"), "")
 	w.loses(volume("b", "main"))
-	w.want(`write quorate.dev/lost: "b.etcd-main.ha.example.com"`)
+	w.want(`set quorate.dev/lost: "b.etcd-main.ha.example.com"`)
 }
 
 // files keeps Quorate's state in the world's folder.

@@ -108,7 +108,7 @@ func TestAPlanThatIsNeverMadeDoesNotStayPending(t *testing.T) {
 		d.close(7)
 		d.propose(8, "d", map[string]string{"two": cluster("two.example.com")}, fork)
 		after(2 * time.Minute)
-		contains(t, "closed", d.status("b", "quorate/plan"), "error: never planned: the pull request was merged, closed or overtaken")
+		contains(t, "closed", d.status("b", "quorate/plan"), "error: never planned: the pull request was merged, closed or updated")
 		contains(t, "overtaken", d.status("c", "quorate/plan"), "error: never planned")
 		contains(t, "open", d.status("d", "quorate/plan"), "pending: ")
 	})

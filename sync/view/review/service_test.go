@@ -108,7 +108,7 @@ func TestABugInPlanningIsAnError(t *testing.T) {
 		d.propose(7, "b", map[string]string{"one": cluster("one.example.com")})
 		d.serve(t)
 		after(time.Second)
-		contains(t, "roll-up", d.status("b", "quorate/plan"), "error: one.example.com: planning ended in a bug")
+		contains(t, "roll-up", d.status("b", "quorate/plan"), "error: one.example.com: planning failed because of a bug")
 	})
 }
 
