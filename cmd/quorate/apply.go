@@ -28,18 +28,21 @@ func applyCommand() *cobra.Command {
 	var a application
 	c := &cobra.Command{
 		Use:   "apply [PATH…]",
-		Short: "Bring AWS to what manifests say: reconcile until converged, or stuck",
+		Short: "Apply manifests to AWS, and wait until the clusters are ready",
 		Example: `  quorate apply clusters/ha.example.com
   quorate apply clusters --cluster ha.example.com --yes`,
-		Long: `Plan, ask, and apply until AWS is what the manifest says and works, one cluster
-after another. When a reconcile waits (for AWS, a zone or etcd), it says why.
-Stopping it at any point loses nothing: run it again. Exits 0 when converged,
-and 1 when something failed, is forbidden, or has not moved for --stuck.`,
+		Long: `Print the plan, ask for confirmation, and apply it, one cluster at a time, until
+AWS matches the manifests and the cluster is healthy. While it waits (for AWS, a
+zone or etcd), it prints why.
+
+Stopping it at any point loses nothing: run it again to continue. Exits 0 on
+success, and 1 if a step failed, a change is forbidden, or there was no progress
+for the time given by --stuck.`,
 	}
 	chosen.flags(c)
-	c.Flags().BoolVarP(&a.yes, "yes", "y", false, "do not ask before the first change")
-	c.Flags().DurationVar(&a.pause, "pause", 5*time.Second, "pause between reconciles that wait; without this flag, twice as long during a rollout")
-	c.Flags().DurationVar(&a.stuck, "stuck", 20*time.Minute, "give up when nothing has moved for so long")
+	c.Flags().BoolVarP(&a.yes, "yes", "y", false, "apply without asking for confirmation")
+	c.Flags().DurationVar(&a.pause, "pause", 5*time.Second, "interval between reconciles while waiting; if not set, doubled during a rollout")
+	c.Flags().DurationVar(&a.stuck, "stuck", 20*time.Minute, "give up after this long without progress")
 	accessConfig := accessFlags(c, true)
 	c.RunE = func(c *cobra.Command, _ []string) (err error) {
 		a.c = c

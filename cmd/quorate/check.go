@@ -21,24 +21,28 @@ func checkCommand() *cobra.Command {
 	var x checking
 	c := &cobra.Command{
 		Use:     "check [PATH…]",
-		Short:   "Say whether clusters are healthy, and what to do if not",
+		Short:   "Check the health of clusters, and suggest fixes",
 		Example: "  quorate check clusters --cluster ha.example.com --wait 10m",
 		Long: `Check what kops validate cluster checks (instances, nodes, system pods, the
-API's name), and also etcd members, volumes, targets, template versions, failed
-launches, version skew, backups and certificates. Nothing is changed.
+API's DNS name), and also etcd members, volumes, load balancer targets, launch
+template versions, failed launches, version skew, backups and certificates.
+Nothing is changed.
 
-Every finding is ok, a warning, a failure or unknown, with what to do. Unknown
-is never ok: use --without to leave out a check that you give no access to.
+Each result is ok, warning, failure or unknown, and comes with a remedy. Unknown
+does not count as ok: use --without to skip a check for which Quorate has no
+access.
 
 Exits 0 if nothing failed and nothing is unknown, 1 otherwise, and 2 if the
-command line or the manifest is wrong. With --wait it asks until all is well.
-Without valid manifests a cluster is checked with its last accepted settings:
+command line or the manifest is invalid. With --wait it retries until the
+cluster is healthy.
+
+If the manifests are missing or invalid, the last accepted settings are used:
 quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 	}
 	f := c.Flags()
-	f.DurationVar(&x.wait, "wait", 0, "ask again until the cluster is healthy, for at most so long, e.g. 10m")
-	f.DurationVar(&x.every, "every", 10*time.Second, "time between two checks of --wait")
-	f.StringSliceVar(&x.without, "without", nil, "checks to leave out: "+strings.Join(checkup.Checks(), ", "))
+	f.DurationVar(&x.wait, "wait", 0, "retry until the cluster is healthy, for at most this long, e.g. 10m")
+	f.DurationVar(&x.every, "every", 10*time.Second, "interval between retries with --wait")
+	f.StringSliceVar(&x.without, "without", nil, "checks to skip: "+strings.Join(checkup.Checks(), ", "))
 	x.healthFlags(c)
 	cli.AddOutputFlag(c, &x.output, "text", "json")
 	x.judge(c, x.run)

@@ -21,15 +21,16 @@ func doctorCommand() *cobra.Command {
 		Short: "Check that Quorate has the access that it needs to manage clusters",
 		Example: `  quorate doctor clusters --role-arn arn:aws:iam::123456789012:role/quorate
   quorate doctor clusters --plan-only`,
-		Long: `Check the AWS credentials, their permissions, the state store's bucket, the
-lease, the version of kops, the paths to Kubernetes and etcd, and that a plan
-can be made. All problems are listed at once, each with a remedy. Nothing is
-changed: reads are made, and IAM's simulator is asked about writes.
+		Long: `Check the AWS credentials and their permissions, the state store bucket, the
+cluster's lease (its lock), the kops version, the connections to Kubernetes and
+etcd, and that planning works. All problems are listed at once, each with a
+remedy. Nothing is changed: write permissions are tested with the IAM policy
+simulator.
 
 Run it where the service will run, with the same credentials and flags.
 
-Exits 0 if there are at most warnings, 1 if a check failed or could not run,
-and 2 if the command line or a manifest is wrong.`,
+Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
+2 if the command line or a manifest is invalid.`,
 	}
 	d.selection.flags(c)
 	config := accessFlags(c, true)

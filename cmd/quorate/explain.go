@@ -18,14 +18,14 @@ func explainCommand() *cobra.Command {
 	var output string
 	c := &cobra.Command{
 		Use:     "explain [PATH…]",
-		Short:   "Say what clusters are waiting for, since when, and who can unblock them",
+		Short:   "Show what clusters are waiting for, since when, and who can unblock them",
 		Example: "  quorate explain clusters --cluster ha.example.com",
-		Long: `Say what keeps a cluster from matching its manifest and working: a pause, a
+		Long: `Show why a cluster does not match its manifest or is not ready yet: a pause, a
 forbidden change, a control-plane node that is not ready, a blocked drain, or a
-roll. Nothing is changed. To judge a cluster's health, run quorate check.
+rollout in progress. Nothing is changed. For a health check, run quorate check.
 
-Exits 0 whatever it waits for, 1 if the cluster or a part of it could not be
-observed, and 2 if the command line or the manifest is wrong.`,
+Exits 0 even if the cluster is waiting, 1 if some of its state could not be
+read, and 2 if the command line or the manifest is invalid.`,
 	}
 	x.healthFlags(c)
 	cli.AddOutputFlag(c, &output, "text", "json")

@@ -25,12 +25,12 @@ const externalIDUsage = "external ID to send when a role is assumed, if its trus
 func accessFlags(c *cobra.Command, useKeys bool) func() access.Config {
 	var cfg access.Config
 	c.Flags().StringVar(&cfg.Role, "role-arn", "", "IAM role to assume for the cluster's account")
-	c.Flags().StringToStringVar(&cfg.Roles, "cluster-role-arn", nil, "IAM role to assume for one cluster in place of --role-arn, as `CLUSTER=ARN`; may be repeated")
+	c.Flags().StringToStringVar(&cfg.Roles, "cluster-role-arn", nil, "IAM role to assume for one cluster, overriding --role-arn, as `CLUSTER=ARN`; may be repeated")
 	c.Flags().StringVar(&cfg.ExternalID, "external-id", "", externalIDUsage)
-	c.Flags().StringToStringVar(&cfg.ExternalIDs, "cluster-external-id", nil, "external ID for the role of one cluster in place of --external-id, as `CLUSTER=ID`; may be repeated")
-	c.Flags().StringVar(&cfg.Kubeconfig, "kubeconfig", "", "reach Kubernetes through this file's context of the cluster's name, as kops export kubeconfig writes it; or through a folder with a file for each cluster, named after it")
-	c.Flags().BoolVar(&cfg.UseKeys, "keys-from-state", useKeys, "open private keys in the cluster's kops state store, if the role may, and sign certificates with them in memory: to ask the members of etcd, and to reach Kubernetes as an administrator where --kubeconfig does not")
-	c.Flags().StringVar(&cfg.Proxy, "proxy", "", "reach the instances' etcd members through this SOCKS5 proxy, e.g. socks5://127.0.0.1:1080 (ssh -D) (default $QUORATE_PROXY)")
+	c.Flags().StringToStringVar(&cfg.ExternalIDs, "cluster-external-id", nil, "external ID for one cluster's role, overriding --external-id, as `CLUSTER=ID`; may be repeated")
+	c.Flags().StringVar(&cfg.Kubeconfig, "kubeconfig", "", "kubeconfig file with a context named after the cluster (as kops export kubeconfig writes it), or a folder with one file named after each cluster")
+	c.Flags().BoolVar(&cfg.UseKeys, "keys-from-state", useKeys, "use the CA keys in the kops state store, if the role can read them, to issue in-memory client certificates: for etcd health checks, and for admin access to clusters that --kubeconfig does not cover")
+	c.Flags().StringVar(&cfg.Proxy, "proxy", "", "SOCKS5 proxy for connections to etcd members, e.g. socks5://127.0.0.1:1080 (ssh -D) (default $QUORATE_PROXY)")
 	cfg.Proxy = os.Getenv("QUORATE_PROXY")
 	return func() access.Config {
 		cfg.RequireKeys = c.Flags().Changed("keys-from-state")
@@ -51,36 +51,36 @@ func repositoryFlags(c *cobra.Command, r *repositories.Repository) {
 	f := c.Flags()
 	f.StringVar(&r.Git.URL, "repo", "", "repository: a path, or a file, https or ssh URL")
 	f.StringVar(&r.Git.Branch, "branch", "", "branch to follow (default main)")
-	f.StringVar(&r.Git.Tag, "tag", "", "tag to follow, rather than a branch")
-	f.StringVar(&r.Git.Commit, "commit", "", "commit to stay at, all 40 digits, rather than a branch")
-	f.StringVar(&r.Path, "path", "", "folder of the repository that holds the clusters (default all of it)")
+	f.StringVar(&r.Git.Tag, "tag", "", "tag to follow instead of a branch")
+	f.StringVar(&r.Git.Commit, "commit", "", "full commit SHA to pin to instead of following a branch")
+	f.StringVar(&r.Path, "path", "", "folder in the repository that contains the clusters (default the whole repository)")
 	f.StringVar(&r.Git.Auth.SSHKeyFile, "ssh-key", "", "private key for ssh URLs")
 	f.StringVar(&r.Git.Auth.SSHPassphraseFile, "ssh-passphrase-file", "", "file with the passphrase of --ssh-key")
-	f.StringSliceVar(&r.Git.Auth.KnownHosts, "ssh-known-hosts", nil, "files with the host keys of ssh hosts (default $SSH_KNOWN_HOSTS, then those of OpenSSH)")
-	f.StringVar(&r.TokenFile, "git-token-file", "", "file with a token or password for https URLs, read anew each time (default $QUORATE_GIT_TOKEN, then that of the Git host)")
-	f.StringVar(&r.TrustedCommit, "trusted-commit", "", "commit from which on the signature policy counts (default the first head that is seen)")
+	f.StringSliceVar(&r.Git.Auth.KnownHosts, "ssh-known-hosts", nil, "files with the host keys of ssh hosts (default $SSH_KNOWN_HOSTS, then OpenSSH's known_hosts files)")
+	f.StringVar(&r.TokenFile, "git-token-file", "", "file with a token or password for https URLs, re-read on every use (default $QUORATE_GIT_TOKEN, then the Git host's token)")
+	f.StringVar(&r.TrustedCommit, "trusted-commit", "", "commit at which signature verification starts (default the branch head when it is first fetched)")
 	hostFlags(c, r)
 }
 
 // hostFlags say how the service and the repository's Git host speak to each other.
 func hostFlags(c *cobra.Command, r *repositories.Repository) {
 	f := c.Flags()
-	f.StringVar((*string)(&r.Host.Kind), "host", "", "Git host, such as github, gitlab, gitea (also Forgejo), or git, which posts Git notes (default by the repository's URL)")
-	f.StringVar(&r.Host.URL, "host-url", "", "web address of the Git host, if it is not that of the repository")
-	f.StringVar(&r.Host.TokenFile, "host-token-file", "", "file with an access token for the Git host, read anew each time")
+	f.StringVar((*string)(&r.Host.Kind), "host", "", "type of Git host, such as github, gitlab, gitea (also Forgejo), or git, which posts Git notes (default detected from the repository URL)")
+	f.StringVar(&r.Host.URL, "host-url", "", "base URL of the Git host, if it differs from the repository's")
+	f.StringVar(&r.Host.TokenFile, "host-token-file", "", "file with an access token for the Git host, re-read on every use")
 	f.Int64Var(&r.Host.App.ID, "host-app-id", 0, "ID of the GitHub App to authenticate as, instead of a token")
-	f.Int64Var(&r.Host.App.Installation, "host-app-installation", 0, "installation of the GitHub App")
+	f.Int64Var(&r.Host.App.Installation, "host-app-installation", 0, "installation ID of the GitHub App")
 	f.StringVar(&r.Host.App.KeyFile, "host-app-key-file", "", "file with the private key of the GitHub App")
 	f.StringVar(&r.WebhookSecretFile, "webhook-secret-file", "", "file with the secret that webhooks are signed with")
 }
 
 func pullRequestFlags(c *cobra.Command, r *sync.PullRequestConfig) {
 	f := c.Flags()
-	f.BoolVar(&r.PlanForks, "plan-forks", false, "plan pull requests from forks without being asked; otherwise they are validated, and planned when a user with write access comments /quorate plan")
-	f.StringVar(&r.Role, "plan-role-arn", "", "IAM role to assume for the plans of pull requests, such as one that can only read (default that of --role-arn)")
-	f.StringToStringVar(&r.Roles, "plan-cluster-role-arn", nil, "the same as --plan-role-arn for one cluster, as `CLUSTER=ARN`; may be repeated (default that of --cluster-role-arn)")
-	f.DurationVar(&r.MaxAge, "plan-age", 15*time.Minute, "how old the plan of an open pull request may become while nothing is known to have moved")
-	f.IntVar(&r.MaxClusters, "plan-clusters", 20, "clusters that one pull request may touch")
+	f.BoolVar(&r.PlanForks, "plan-forks", false, "plan pull requests from forks automatically; otherwise they are only validated until a user with write access comments /quorate plan")
+	f.StringVar(&r.Role, "plan-role-arn", "", "IAM role to assume when planning pull requests, such as a read-only one (default --role-arn)")
+	f.StringToStringVar(&r.Roles, "plan-cluster-role-arn", nil, "like --plan-role-arn, for one cluster, as `CLUSTER=ARN`; may be repeated (default --cluster-role-arn)")
+	f.DurationVar(&r.MaxAge, "plan-age", 15*time.Minute, "maximum age of an open pull request's plan before it is refreshed, even if nothing changed")
+	f.IntVar(&r.MaxClusters, "plan-clusters", 20, "maximum number of clusters that one pull request may change")
 }
 
 // webFlags are the flags of the UI, the health probes and the metrics.
@@ -103,15 +103,15 @@ func (s *webFlags) config() sync.WebConfig {
 
 func (s *webFlags) register(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&s.listen, "listen", "", "address for /healthz, /readyz, /metrics and the pages of runs, such as :8081 (default none); health and metrics need no sign-in")
-	f.StringVar(&s.public, "public-url", "", "the public address of what --listen shows; statuses then link to the pages of their runs")
-	f.StringVar(&s.signIn.Issuer, "oidc-issuer", "", "URL of the identity provider at which viewers sign in; without it, the pages are shown on this host only (docs/pages.md)")
-	f.StringVar(&s.signIn.ClientID, "oidc-client-id", "", "name of this service at the identity provider")
-	f.StringVar(&s.secretFile, "oidc-client-secret-file", "", "file with its secret there")
-	f.StringVar(&s.signIn.GroupsClaim, "oidc-groups-claim", "groups", "claim that lists a user's groups")
-	f.StringSliceVar(&s.signIn.Viewers, "viewers", nil, "groups that may see the pages; \"*\" is all who can sign in")
+	f.StringVar(&s.listen, "listen", "", "address to serve the web UI, /healthz, /readyz and /metrics on, such as :8081 (default none); health and metrics need no sign-in")
+	f.StringVar(&s.public, "public-url", "", "external URL of the web UI; commit statuses link to it")
+	f.StringVar(&s.signIn.Issuer, "oidc-issuer", "", "OIDC issuer URL for signing in to the web UI; without it, the UI is available only from this host (docs/pages.md)")
+	f.StringVar(&s.signIn.ClientID, "oidc-client-id", "", "OIDC client ID")
+	f.StringVar(&s.secretFile, "oidc-client-secret-file", "", "file with the OIDC client secret")
+	f.StringVar(&s.signIn.GroupsClaim, "oidc-groups-claim", "groups", "OIDC claim that lists a user's groups")
+	f.StringSliceVar(&s.signIn.Viewers, "viewers", nil, "groups that may view the web UI; \"*\" allows every signed-in user")
 	f.StringSliceVar(&s.signIn.Operators, "operators", nil, "groups that may also press Check now, Pause and Resume")
-	f.StringSliceVar(&s.names, "listen-name", nil, "further name that browsers may ask --listen by, besides localhost, addresses and that of --public-url")
+	f.StringSliceVar(&s.names, "listen-name", nil, "additional host name that the web UI accepts, besides localhost, IP addresses and the host of --public-url")
 	cli.AddCheck(c, func() (wrong error) {
 		s.base, wrong = publicURL(s.public)
 		for _, name := range []string{"public-url", "oidc-issuer", "oidc-client-id", "oidc-client-secret-file", "oidc-groups-claim", "viewers", "operators", "listen-name"} {

@@ -26,17 +26,17 @@ func iamPolicyCommand() *cobra.Command {
 	var files *[]string
 	c := &cobra.Command{
 		Use:     "iam-policy --plan | --apply [PATH…]",
-		Short:   "Print the least IAM policy that a role of Quorate needs",
+		Short:   "Print the least-privilege IAM policy that Quorate needs",
 		Example: "  quorate iam-policy --apply clusters --account 123456789012 --dir policies",
-		Long: `Print the least IAM policy that a role needs to plan, or to apply plans, as
-JSON. It lists the calls that this program makes; it needs no access to AWS.
+		Long: `Print, as JSON, the least-privilege IAM policy that Quorate needs to plan
+(--plan) or to apply changes (--apply). It needs no access to AWS.
 
-Paths narrow it to the clusters of these manifests and to what they name.
-Without manifests, --cluster, --region and --state-store do that. Without any of
-them it is for every cluster that the account has or will have.
+With paths, the policy is limited to the clusters in those manifests and the
+resources that they reference. Without manifests, limit it with --cluster,
+--region and --state-store. Otherwise it covers every cluster in the account.
 
-A managed policy has at most 6,144 characters, so applying needs several. They
-are printed one after another, or with --dir each into a file of its own.`,
+A managed policy is limited to 6,144 characters, so --apply produces several.
+They are printed one after another, or with --dir written to separate files.`,
 		RunE: func(c *cobra.Command, paths []string) error {
 			if r.paths = append(paths, *files...); len(r.paths) > 0 && r.cluster != "" {
 				return errors.New("--cluster is for where there is no manifest yet; leave it out, or the paths")
@@ -46,12 +46,12 @@ are printed one after another, or with --dir each into a file of its own.`,
 	}
 	files = fileFlag(c)
 	f := c.Flags()
-	f.BoolVar(&r.plan, "plan", false, "for a role that plans, and can change nothing")
-	f.BoolVar(&r.apply, "apply", false, "for a role that also carries plans out")
-	f.StringVar(&r.cluster, "cluster", "", "name of the cluster, where there is no manifest yet")
-	f.StringVar(&r.where, "region", "", "region of that cluster")
-	f.StringVar(&r.account, "account", "", "the account's twelve digits")
-	f.StringVar(&r.dir, "dir", "", "folder to write each policy into, as quorate-plan-1.json and so on, rather than to print them")
+	f.BoolVar(&r.plan, "plan", false, "print the policy for a read-only role that only plans")
+	f.BoolVar(&r.apply, "apply", false, "print the policy for a role that also applies changes")
+	f.StringVar(&r.cluster, "cluster", "", "cluster name, if there is no manifest yet")
+	f.StringVar(&r.where, "region", "", "region of the cluster named by --cluster")
+	f.StringVar(&r.account, "account", "", "12-digit AWS account ID")
+	f.StringVar(&r.dir, "dir", "", "write the policies to this folder (quorate-plan-1.json and so on) instead of printing them")
 	stateStoreFlag(c, &r.store)
 	c.MarkFlagsOneRequired("plan", "apply")
 	c.MarkFlagsMutuallyExclusive("plan", "apply")

@@ -30,25 +30,25 @@ func importCommand() *cobra.Command {
 	i := importing{}
 	c := &cobra.Command{
 		Use:     "import --state-store s3://BUCKET/PREFIX --cluster NAME",
-		Short:   "Write the manifests of a cluster that kops made",
+		Short:   "Export the manifests of an existing kops cluster",
 		Example: "  quorate import --state-store s3://state.example.com --cluster ha.example.com --dir clusters",
-		Long: `Write the manifests of a cluster in a kops state store, as their user wrote
-them, into a folder named after the cluster. Nothing in the store or in AWS is
-changed, and keys and secrets are not opened.
+		Long: `Export the manifests of an existing cluster from its kops state store into a
+folder named after the cluster, without the defaults that kops fills in. Nothing
+in the state store or in AWS is changed, and keys and secrets are not read.
 
-Exits 1 if the manifests need a correction; the files are written all the same.`,
+Exits 1 if the manifests need a correction; the files are still written.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return i.run(c.Context(), c) },
 	}
 	f := c.Flags()
 	f.StringVar(&i.state, "state-store", "", "state store: s3://bucket/prefix, or a folder with a copy of one")
 	f.StringVar(&i.name, "cluster", "", "cluster to import (default: list them)")
-	f.StringVar(&i.dir, "dir", ".", "folder to make the cluster's folder in")
-	f.StringVar(&i.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"), "region to ask first where the bucket is")
-	f.BoolVar(&i.force, "force", false, "write over files that differ")
+	f.StringVar(&i.dir, "dir", ".", "folder in which to create the cluster's folder")
+	f.StringVar(&i.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"), "region in which to look up the bucket's location")
+	f.BoolVar(&i.force, "force", false, "overwrite existing files that differ")
 	f.StringVar(&i.role, "role-arn", "", "IAM role to assume for the state store's account")
 	f.StringVar(&i.externalID, "external-id", "", externalIDUsage)
-	f.StringSliceVar(&i.overrides, "lifecycle-overrides", nil, "the overrides that kops update cluster runs with, such as IAMRole=ExistsAndWarnIfChanges (default: $KOPS_LIFECYCLE_OVERRIDES)")
+	f.StringSliceVar(&i.overrides, "lifecycle-overrides", nil, "lifecycle overrides that you use with kops update cluster, such as IAMRole=ExistsAndWarnIfChanges (default: $KOPS_LIFECYCLE_OVERRIDES)")
 	return c
 }
 

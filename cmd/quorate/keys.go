@@ -50,11 +50,12 @@ func secretCommand() *cobra.Command {
 	var x chosen
 	c := &cobra.Command{
 		Use:     "secret",
-		Short:   "Write a secret of a cluster into its state store",
+		Short:   "Store a secret in a cluster's state store",
 		Example: "  quorate secret encryptionconfig --from encryption.yaml clusters/ha.example.com",
-		Long: `Write a secret that a manifest needs and Git must not have. The cluster need not
-exist yet. The next reconcile carries out what follows, except for dockerconfig:
-instances read that when they boot, so ask for a roll with quorate.dev/roll-at.`,
+		Long: `Store a secret that a manifest needs but that must not be in Git. The cluster
+does not have to exist yet. The next reconcile applies the secret, except for
+dockerconfig: instances read that at boot, so replace them by setting
+quorate.dev/roll-at.`,
 	}
 	x.clusterFlags(c)
 	cobra.CheckErr(errors.Join(c.Flags().MarkHidden("keys-from-state"), c.Flags().MarkHidden("kubeconfig"), c.Flags().MarkHidden("proxy"))) // it asks no instance
@@ -84,15 +85,16 @@ func rotateCommand() *cobra.Command {
 	var x chosen
 	c := &cobra.Command{
 		Use:     "rotate",
-		Short:   "Take one step in the rotation of a cluster's certificate authorities",
+		Short:   "Rotate a cluster's certificate authorities, one step at a time",
 		Example: "  quorate rotate add clusters/ha.example.com --keyset kubernetes-ca",
-		Long: `Rotate keysets in three steps: add makes a new key pair that is trusted, promote
-lets it sign, and distrust ends the trust in older ones. A step only edits the
-state store; the service or quorate apply then replaces the instances.
+		Long: `Rotate keysets in three steps: add creates a new key pair and trusts it, promote
+makes it the signing key, and distrust stops trusting the older ones. Each step
+only edits the state store; the service or quorate apply then replaces the
+instances.
 
-Members of etcd that do not trust each other lose quorum, so a step is refused
-until the plan has no changes and the control plane is ready. A step that was
-taken already changes nothing.`,
+etcd loses quorum if its members do not trust each other, so a step is refused
+until the plan has no changes and the control plane is ready. Repeating a step
+changes nothing.`,
 	}
 	x.clusterFlags(c)
 	only := c.Flags().String("keyset", "", "rotate only this keyset, such as kubernetes-ca or service-account (default: all)")

@@ -13,8 +13,8 @@ func addKopsFlags(root *cobra.Command) {
 	flags := []struct{ name, variable, usage string }{
 		{"kops-dir", access.KopsDirVariable, "directory to search first for kops and kops-VERSION"},
 		{"kops-sources", access.KopsSourcesVariable, "where else to find kops: bundled (beside quorate), path, download, or none; by default " + access.DefaultKopsSources},
-		{"kops-mirror", access.KopsMirrorVariable, "URL to download kops from, in place of its GitHub releases"},
-		{"kops-sha256", access.KopsDigestsVariable, "digests of the only kops binaries that may run, separated by commas"},
+		{"kops-mirror", access.KopsMirrorVariable, "URL to download kops from, instead of its GitHub releases"},
+		{"kops-sha256", access.KopsDigestsVariable, "comma-separated SHA-256 digests of the kops binaries that are allowed to run"},
 	}
 	for _, f := range flags {
 		root.PersistentFlags().Var(&environmentFlag{variable: f.variable}, f.name, f.usage+" ($"+f.variable+")")

@@ -23,25 +23,25 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-const findingTheStore = `The cluster is found in --state-store. Without that flag its manifest is
-searched for in the current folder or in --file, and need not be valid. Without
-a manifest, stateStore of quorate.yaml or $KOPS_STATE_STORE is used. Neither Git
-nor a running service is needed.`
+const findingTheStore = `The state store comes from --state-store, or else from the cluster's manifest in
+the current folder or --file (which does not have to be valid), or else from
+stateStore in quorate.yaml or $KOPS_STATE_STORE. You need neither Git nor a
+running service.`
 
 func pauseCommand() *cobra.Command {
 	var target pauseTarget
 	var reason string
 	c := &cobra.Command{
 		Use:     "pause CLUSTER --reason TEXT",
-		Short:   "Stop changing a cluster now, in every Quorate process",
+		Short:   "Pause all changes to a cluster",
 		Example: "  quorate pause ha.example.com --reason 'incident 4711'\n  quorate pause ha.example.com --reason 'incident 4711' --state-store s3://state.example.com",
-		Long: `Pause a cluster until quorate resume. No service and no quorate apply starts
-another change or disruption. A node that is already being replaced is brought
-to a safe point. The service records the pause in the audit log.
+		Long: `Pause a cluster until quorate resume. Neither the service nor quorate apply
+starts another change. A node replacement in progress continues until it is safe
+to stop. The service records the pause in the audit log.
 
 ` + findingTheStore,
 	}
-	c.Flags().StringVar(&reason, "reason", "", "why, for those who find the cluster paused (required)")
+	c.Flags().StringVar(&reason, "reason", "", "reason for the pause, shown in the cluster's status (required)")
 	cli.AddCheck(c, func() error {
 		if strings.TrimSpace(reason) == "" {
 			return errors.New("--reason is required: say why, for those who find the cluster paused")
@@ -70,11 +70,11 @@ func resumeCommand() *cobra.Command {
 	var target pauseTarget
 	c := &cobra.Command{
 		Use:     "resume CLUSTER",
-		Short:   "End a pause",
+		Short:   "Resume changes to a paused cluster",
 		Example: "  quorate resume ha.example.com",
 		Long: `End the pause of a cluster, whether it came from quorate pause, the UI or a
 comment. A running service continues within its poll interval. Exits 1 if the
-annotation quorate.dev/paused still pauses the cluster: only a commit ends that.
+annotation quorate.dev/paused is still set: remove that in a commit.
 
 ` + findingTheStore,
 	}
@@ -114,8 +114,8 @@ type locatedCluster struct {
 func (t *pauseTarget) register(c *cobra.Command, run func(context.Context, io.Writer, locatedCluster) error) {
 	f := c.Flags()
 	t.files = f.StringSliceP("file", "f", nil, "manifest or folder of manifests (default the current folder)")
-	f.StringVar(&t.stateStore, "state-store", "", "kops state store of the cluster, s3://BUCKET; then no manifest is needed")
-	f.StringVar(&t.region, "region", "", "region in which to ask where the bucket is (default that of the manifest, then $AWS_REGION, then us-east-1)")
+	f.StringVar(&t.stateStore, "state-store", "", "kops state store of the cluster, s3://BUCKET; with it, no manifest is needed")
+	f.StringVar(&t.region, "region", "", "region in which to look up the bucket's location (default the manifest's region, then $AWS_REGION, then us-east-1)")
 	f.StringVar(&t.access.Role, "role-arn", "", "IAM role to assume for the cluster's account")
 	f.StringVar(&t.access.ExternalID, "external-id", "", externalIDUsage)
 	c.Args = func(_ *cobra.Command, args []string) error {

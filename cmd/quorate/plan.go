@@ -21,15 +21,16 @@ func planCommand() *cobra.Command {
 		Short: "Compare manifests with AWS and print what would change, in order",
 		Example: `  quorate plan clusters/ha.example.com
   quorate plan clusters --cluster ha.example.com --cost`,
-		Long: `Compare manifests (by default those below the current folder) with AWS, and
-print every change in order. It makes only describing calls and dry runs. Exits
-0 without changes, 2 with changes, and 1 on an error or a forbidden change.
+		Long: `Compare manifests (by default those under the current folder) with AWS, and
+print every change in the order in which it would be applied. It makes only
+read-only calls and dry runs. Exits 0 without changes, 2 with changes, and 1 on
+an error or a forbidden change.
 
-AWS access is the SDK's default chain: environment, shared files, IAM roles, and
-AWS_ENDPOINT_URL for another endpoint.`,
+Credentials come from the AWS SDK's default chain: environment variables, shared
+config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`,
 	}
 	p.selection.flags(c)
-	c.Flags().BoolVar(&p.bill, "cost", false, "list in text what each resource costs a month, now and after")
+	c.Flags().BoolVar(&p.bill, "cost", false, "show each resource's monthly cost before and after the change (text output)")
 	accessConfig := accessFlags(c, false)
 	cli.AddOutputFlag(c, &p.output, "text", "json", "markdown")
 	c.RunE = func(c *cobra.Command, _ []string) error {

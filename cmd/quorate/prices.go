@@ -50,11 +50,11 @@ func pricesCommand() *cobra.Command {
 	var regions []string
 	refresh := &cobra.Command{
 		Use:     "refresh --region REGION",
-		Short:   "Fetch list prices from AWS's pricing API, for plans to use in place of the bundled ones",
+		Short:   "Download current AWS list prices for cost estimates",
 		Example: "  quorate prices refresh --region eu-central-1",
-		Long: `Fetch the list prices of regions from AWS's pricing API, and keep them in
-quorate/prices.json of the user's configuration. Other regions stay as they are.
-The credentials need pricing:GetProducts.`,
+		Long: `Download list prices from the AWS Pricing API, and save them as
+quorate/prices.json in your configuration folder. Prices of other regions are
+kept. The credentials need pricing:GetProducts.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return refreshPrices(c, regions) },
 	}

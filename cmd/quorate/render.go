@@ -18,11 +18,11 @@ func renderCommand() *cobra.Command {
 		Use:     "render [PATH…]",
 		Short:   "Print manifests with their templates expanded",
 		Example: "  quorate render clusters/dev\n  quorate render clusters --cluster dev.example.com",
-		Long: `Print the manifests (by default those below the current folder) as Quorate reads
-them: what kops toolbox template makes of a cluster's templates, and then its
-other files. Invalid manifests are printed too, because problems in templates
-name lines of this output for one cluster. Problems go to standard error, and
-an error makes the command exit 1.`,
+		Long: `Print the manifests (by default those under the current folder) as Quorate reads
+them: first a cluster's templates, expanded as by kops toolbox template, then
+its other files. Invalid manifests are printed too, because errors in templates
+refer to line numbers in this output for a single cluster. Problems go to
+standard error. Exits 1 on an error.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			m, err := readManifests(c.Context(), stateStore(chosen.store, chosen.paths[0]), nil, chosen.paths...)
 			if err != nil {

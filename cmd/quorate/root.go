@@ -17,10 +17,10 @@ var version = ""
 func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "quorate",
-		Short: "Keep highly available Kubernetes clusters on AWS equal to what Git says",
-		Long: `Quorate reads kops v1alpha2 manifests, works out the AWS resources each cluster
-should have, compares them with what AWS has, and applies ordered changes: one
-control-plane zone at a time, never losing etcd quorum.`,
+		Short: "Keep highly available kops clusters on AWS in sync with Git",
+		Long: `Quorate reads kops v1alpha2 manifests, compares them with what exists in AWS,
+and applies the difference. It replaces control-plane nodes one zone at a time,
+without losing etcd quorum.`,
 	}
 	root.Version = versionText()
 	root.SetVersionTemplate("quorate {{.Version}}\n")
@@ -29,7 +29,7 @@ control-plane zone at a time, never losing etcd quorum.`,
 		commands []*cobra.Command
 	}{
 		{"Plan and apply manifests:", []*cobra.Command{importCommand(), validateCommand(), renderCommand(), planCommand(), applyCommand(), upgradeCommand(), topologyCommand(), pricesCommand()}},
-		{"Run the service, and read its audit trail:", []*cobra.Command{runCommand(), historyCommand(), auditCommand()}},
+		{"Run the service, and read its audit log:", []*cobra.Command{runCommand(), historyCommand(), auditCommand()}},
 		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), explainCommand()}},
 		{"Stop and continue changes:", []*cobra.Command{pauseCommand(), resumeCommand()}},
 		{"Edit keys and secrets:", []*cobra.Command{secretCommand(), rotateCommand()}},

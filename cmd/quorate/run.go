@@ -19,20 +19,20 @@ func runCommand() *cobra.Command {
 		Use:     "run --repo URL | --repositories FILE",
 		Short:   "Watch Git repositories and reconcile their clusters",
 		Example: "  quorate run --plan-only --repo https://github.com/acme/clusters.git --listen 127.0.0.1:8081",
-		Long: `Watch a branch or tag of a Git repository and keep every cluster below --path
-equal to its manifests: a push is applied, and drift is corrected on a schedule.
-Results are posted as commit statuses, or without a Git host as Git notes (read
-them with: git log --notes=quorate).
+		Long: `Watch a branch or tag of a Git repository, and keep every cluster under --path
+in sync with its manifests: pushes are applied, and drift is corrected on a
+schedule. Results are posted as commit statuses or, without a Git host, as Git
+notes (git log --notes=quorate).
 
 With --plan-only it changes nothing, and posts what it would do. A role with the
-policy of quorate iam-policy --plan is then enough.
+policy from quorate iam-policy --plan is then enough.
 
-A SIGTERM lets the AWS calls in progress finish, posts, and exits. A kill at any
-point loses nothing: the next start reads Git and AWS, and continues.
+On SIGTERM it finishes the AWS calls in progress, posts its statuses, and exits.
+It is also safe to kill: the next start reads Git and AWS, and continues.
 
-An https token comes from $QUORATE_GIT_TOKEN, a file, or the Git host's
-credential; ssh uses the agent or --ssh-key, and known_hosts. Several
-repositories are listed in a file, each with its own credentials.`,
+For HTTPS, the token comes from $QUORATE_GIT_TOKEN, a file, or the Git host's
+credentials. SSH uses the agent or --ssh-key, and known_hosts. To watch several
+repositories, each with its own credentials, use --repositories.`,
 		Args: cobra.NoArgs,
 	}
 	serviceFlags(c, &cfg)
@@ -74,16 +74,16 @@ func serviceFlags(c *cobra.Command, cfg *sync.Config) {
 	repositoryFlags(c, &cfg.Repository)
 	pullRequestFlags(c, &cfg.PullRequests)
 	f := c.Flags()
-	f.StringVar(&cfg.RepositoriesFile, "repositories", "", "file that lists several repositories, rather than --repo; see docs/watching.md")
-	f.StringVar(&cfg.StateDir, "state", "", "cache folder for Git mirrors and pages; it may be deleted at any time (default in the user's cache)")
-	f.StringVar(&cfg.StateStore, "state-store", "", "state store of the clusters, s3://BUCKET: where to find the service's state if Git is down and --state is empty")
-	f.DurationVar(&cfg.Schedule.Poll, "poll", 30*time.Second, "time between polls of the repository")
-	f.StringVar(&cfg.Schedule.Drift, "drift", "*/10 * * * *", "cron schedule of the checks for drift")
-	f.DurationVar(&cfg.Schedule.Soon, "soon", 5*time.Second, "time until a cluster that waits is reconciled again; without this flag, twice as long during a rollout")
+	f.StringVar(&cfg.RepositoriesFile, "repositories", "", "file that lists several repositories, instead of --repo; see docs/watching.md")
+	f.StringVar(&cfg.StateDir, "state", "", "cache folder for Git mirrors and the UI; safe to delete at any time (default in the user's cache folder)")
+	f.StringVar(&cfg.StateStore, "state-store", "", "state store of the clusters, s3://BUCKET; used to find the service's state if Git is down and the --state folder is empty")
+	f.DurationVar(&cfg.Schedule.Poll, "poll", 30*time.Second, "interval between polls of the repository")
+	f.StringVar(&cfg.Schedule.Drift, "drift", "*/10 * * * *", "cron schedule for drift checks")
+	f.DurationVar(&cfg.Schedule.Soon, "soon", 5*time.Second, "interval between reconciles of a waiting cluster; if not set, doubled during a rollout")
 	f.IntVar(&cfg.Parallel, "parallel", 4, "number of clusters to reconcile at once")
-	f.BoolVar(&cfg.PlanOnly, "plan-only", false, "post what would be done to the clusters, and how they drift, and change nothing")
-	f.StringVar(&cfg.NotifyFile, "notify-file", "", "file that lists who is notified, a line for each: slack, teams, webhook or email, a space, and the address (default the lines in $QUORATE_NOTIFY)")
-	f.StringVar(&cfg.WebhookAddress, "webhook-listen", "", "address for the Git host's webhooks, such as :8080 (default none)")
+	f.BoolVar(&cfg.PlanOnly, "plan-only", false, "report planned changes and drift, but change nothing")
+	f.StringVar(&cfg.NotifyFile, "notify-file", "", "file of notification targets, one per line: slack, teams, webhook or email, then a space and the address (default the lines in $QUORATE_NOTIFY)")
+	f.StringVar(&cfg.WebhookAddress, "webhook-listen", "", "address to listen on for the Git host's webhooks, such as :8080 (default none)")
 }
 
 // checkPlanRoles keeps pull requests from a role that can write, if the operator has asked for a separate one.

@@ -53,7 +53,7 @@ func (s *selection) flags(c *cobra.Command) {
 
 // fileFlag takes manifests as kops and kubectl do, besides the arguments: scripts say it so.
 func fileFlag(c *cobra.Command) *[]string {
-	return c.Flags().StringSliceP("file", "f", nil, "manifest or folder of manifests, the same as a PATH")
+	return c.Flags().StringSliceP("file", "f", nil, "manifest file or folder; same as a PATH argument")
 }
 
 // names are those of the clusters that can be read.

@@ -12,7 +12,7 @@ import (
 
 // stateStoreFlag is kops's --state, for manifests without configBase.
 func stateStoreFlag(c *cobra.Command, store *string) {
-	c.Flags().StringVar(store, "state-store", "", "state store of clusters whose manifests have no configBase: s3://BUCKET (default stateStore of quorate.yaml, then $KOPS_STATE_STORE)")
+	c.Flags().StringVar(store, "state-store", "", "state store (s3://BUCKET) for manifests without configBase (default stateStore in quorate.yaml, then $KOPS_STATE_STORE)")
 }
 
 // stateStore is what the flag says or, without it, the rules of the repository that the manifests are in.

@@ -36,18 +36,21 @@ func statusCommand() *cobra.Command {
 	var patience time.Duration
 	c := &cobra.Command{
 		Use:     "status [PATH…]",
-		Short:   "Show all clusters in one table: what each waits for, and who can unblock it",
+		Short:   "Show the status of all clusters in one table",
 		Example: "  quorate status clusters\n  quorate status clusters --wait 1h\n  quorate status --server https://quorate.example.com --token-file token",
-		Long: `Show each cluster's version, commit, healthy etcd members and state, those first
-that wait for a person. It asks AWS, etcd and Kubernetes, or with --server a
-running service, and changes nothing. quorate explain says more. Exits 1 if a
-cluster could not be observed, or is not ready after --wait.`,
+		Long: `Show each cluster's version, commit, healthy etcd members and state. Clusters
+that need attention come first. The data comes from AWS, etcd and Kubernetes, or
+with --server from a running service. Nothing is changed. For details, run
+quorate explain.
+
+Exits 1 if a cluster's state could not be read, or if it is not ready after
+--wait.`,
 	}
 	x.healthFlags(c)
 	cli.AddOutputFlag(c, &output, "text", "json")
-	c.Flags().DurationVar(&patience, "wait", 0, "wait until all clusters are ready, at most so long; what they wait for is told on standard error")
-	c.Flags().StringVar(&service.url, "server", "", "ask the service at this `URL`; needs no manifests and no access to AWS")
-	c.Flags().StringVar(&service.tokenFile, "token-file", "", "file with an ID token, if --server has sign-in (default $QUORATE_TOKEN)")
+	c.Flags().DurationVar(&patience, "wait", 0, "wait at most this long for all clusters to be ready; progress goes to standard error")
+	c.Flags().StringVar(&service.url, "server", "", "get the status from the service at this `URL`; needs no manifests or AWS access")
+	c.Flags().StringVar(&service.tokenFile, "token-file", "", "file with an OIDC ID token, if --server requires sign-in (default $QUORATE_TOKEN)")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		observe := x.statuses
 		if service.url != "" {

@@ -22,10 +22,10 @@ func topologyCommand() *cobra.Command {
 	var chosen selection
 	c := &cobra.Command{
 		Use:     "topology [PATH…]",
-		Short:   "Print the AWS resources that a manifest asks for, without AWS",
+		Short:   "Print the AWS resources that a manifest describes",
 		Example: "  quorate topology clusters/ha.example.com --output json",
-		Long: `Print the AWS resources that a manifest asks for, without AWS. A manifest does
-not name its account; AWS_ACCOUNT_ID in the environment does.`,
+		Long: `Print the AWS resources that a manifest describes, without calling AWS.
+Manifests do not contain the account ID; set AWS_ACCOUNT_ID to supply it.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cluster, warnings, err := chosen.cluster(c.Context(), c.ErrOrStderr())
 			if err != nil {

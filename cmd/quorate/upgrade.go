@@ -21,19 +21,21 @@ func upgradeCommand() *cobra.Command {
 	var u upgrading
 	c := &cobra.Command{
 		Use:   "upgrade [PATH…]",
-		Short: "Edit manifests to the Kubernetes patch and the images that kops recommends",
+		Short: "Update manifests to the Kubernetes patch release and images that kops recommends",
 		Example: `  quorate upgrade clusters/dev
   quorate upgrade clusters/dev --kubernetes-version 1.35`,
-		Long: `Edit manifests (by default those below the current folder) to the Kubernetes
-patch and the images that their kops channel recommends. Comments and layout are
-kept; for a template, the file that holds the value is edited. Nothing is
-downgraded, and custom images are left alone. It needs no AWS access, and
-changes no cluster: commit the edits. Exits 1 if an edit cannot be made.`,
+		Long: `Update manifests (by default those under the current folder) to the Kubernetes
+patch release and the images that their kops channel recommends. Comments and
+formatting are kept; for a template, the file that contains the value is edited.
+Nothing is downgraded, and custom images are left alone.
+
+It only edits files, and needs no AWS access: commit the edits to apply them.
+Exits 1 if an edit cannot be made.`,
 		RunE: func(c *cobra.Command, _ []string) error { return u.run(c.Context(), c) },
 	}
 	u.flags(c)
 	c.Flags().StringVar(&u.version, "kubernetes-version", "", "upgrade to this version, such as 1.35.4, or 1.35 for the patch that the channel recommends")
-	c.Flags().BoolVar(&u.dryRun, "dry-run", false, "print the changes, and edit no file")
+	c.Flags().BoolVar(&u.dryRun, "dry-run", false, "print the changes without editing files")
 	cli.AddOutputFlag(c, &u.output, "text", "json")
 	return c
 }

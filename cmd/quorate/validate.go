@@ -16,11 +16,12 @@ func validateCommand() *cobra.Command {
 	chosen := selection{sketched: true}
 	c := &cobra.Command{
 		Use:     "validate [PATH…]",
-		Short:   "Check manifests, without AWS, and print every problem",
+		Short:   "Validate manifests without calling AWS",
 		Example: "  quorate validate clusters",
-		Long: `Check manifests (by default those below the current folder) and quorate.yaml,
-without AWS. Print every problem at once, also those that kops finds, with file,
-line, column and YAML path. Exits 1 on an error; warnings alone exit 0.`,
+		Long: `Check manifests (by default those under the current folder) and quorate.yaml,
+without calling AWS. All problems, including those that kops finds, are printed
+with file, line, column and YAML path. Exits 1 on an error, and 0 if there are
+only warnings.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			m, err := chosen.read(c.Context())
 			if err != nil {

@@ -142,14 +142,14 @@ func TestAClusterIsKnownAgain(t *testing.T) {
 		"other zones in the manifest":      {func(w *world) { w.cluster.Region, w.shows = "eu-west-1", nil }, "is in us-east-1, but its manifest says eu-west-1"},
 		"an answer without volumes": {func(w *world) {
 			maps.DeleteFunc(w.shows, func(ref topology.Ref, _ string) bool { return ref.Kind == topology.KindVolume })
-		}, "AWS has vol-"},
+		}, "vol-a-events exists, but AWS does not list it"},
 		"an answer without a VPC": {func(w *world) { delete(w.shows, vpc()) }, "vpc-1 exists, but AWS does not list it"},
 		"an answer without the volumes of events": {func(w *world) {
 			maps.DeleteFunc(w.shows, func(ref topology.Ref, _ string) bool { return strings.Contains(ref.Name, ".etcd-events.") })
-		}, "AWS has vol-a-events"},
+		}, "vol-a-events exists, but AWS does not list it"},
 		"the VPC was deleted under the volumes":  {func(w *world) { w.loses(vpc()) }, `set quorate.dev/lost: "vpc-1"`},
 		"a page of volumes was lost":             {func(w *world) { delete(w.shows, volume("c", "main")) }, "so it is not recreated"},
-		"a deletion that is shown nothing":       {func(w *world) { w.shows, w.cluster.Policy.Deletion = nil, true }, "AWS has vol-"},
+		"a deletion that is shown nothing":       {func(w *world) { w.shows, w.cluster.Policy.Deletion = nil, true }, "vol-a-events exists, but AWS does not list it"},
 		"a volume was deleted":                   {func(w *world) { w.loses(volume("b", "main")) }, `volume/b.etcd-main.ha.example.com: vol-b-main, which had`},
 		"a volume was deleted, and that is said": {func(w *world) { w.loses(volume("b", "main")); w.cluster.Policy.Lost = []string{"vol-b-main"} }, ""},
 		"another one is said to be lost":         {func(w *world) { w.loses(volume("b", "main")); w.cluster.Policy.Lost = []string{"vol-a-main"} }, `set quorate.dev/lost: "vol-b-main"`},
@@ -159,7 +159,7 @@ func TestAClusterIsKnownAgain(t *testing.T) {
 			w.account, w.shows, w.has, w.cluster.Policy.Lost = "222222222222", nil, nil, []string{"vpc-1"}
 		}, ""},
 		"the VPC is said to be lost, and is not":             {func(w *world) { w.cluster.Policy.Lost = []string{"vpc-1"} }, "remove vpc-1 from the annotation"},
-		"the VPC is said to be lost, and is only not listed": {func(w *world) { w.shows, w.cluster.Policy.Lost = nil, []string{"vpc-1"} }, "AWS has vpc-1"},
+		"the VPC is said to be lost, and is only not listed": {func(w *world) { w.shows, w.cluster.Policy.Lost = nil, []string{"vpc-1"} }, "vpc-1 exists, but AWS does not list it"},
 		"the store of another cluster of this name":          {func(w *world) { w.gets(vpc(), "vpc-2") }, "the cluster is in vpc-1, not in vpc-2"},
 		"what is known was damaged":                          {func(w *world) { w.write(w.file(".quorate/"+w.cluster.Name+"/identity.json"), "{") }, "is damaged; restore"},
 	} {
@@ -284,7 +284,7 @@ func TestADeletionThatIsTakenBackDoesNotTrustAnEmptyAnswer(t *testing.T) {
 	w.want("")
 	w.cluster.Policy.Deletion = false
 	delete(w.shows, volume("b", "main"))
-	w.want("AWS has vol-b-main")
+	w.want("vol-b-main exists, but AWS does not list it")
 }
 
 func TestAVolumeIsMissedWhereverEtcdKeepsItsBackups(t *testing.T) {
