@@ -59,6 +59,9 @@ type Cluster struct {
 	ConfigBase string
 	// API is the public name of the API servers; empty for a cluster without DNS.
 	API string
+	// StoredManifests are the YAML documents that the state store has, and RenderedManifests those that kops would write there.
+	// Both are empty before the store was read.
+	StoredManifests, RenderedManifests []string
 	// Warnings are sentences about what kops made of the manifests that stop nothing.
 	Warnings []string
 

@@ -79,3 +79,19 @@ func (c Cluster) KopsVersionProblem(message string) Problem {
 	}
 	return c.manifest.Source.Problem(Error, path, message)
 }
+
+// Annotations are those of quorate.dev, by instance group. The Cluster's are under "".
+func (c Cluster) Annotations() map[string]map[string]string {
+	all := map[string]map[string]string{}
+	add := func(group string, metadata kopsspec.Metadata) {
+		own := maps.Clone(metadata.Annotations)
+		if maps.DeleteFunc(own, func(name, _ string) bool { return !strings.HasPrefix(name, annotationPrefix) }); len(own) > 0 {
+			all[group] = own
+		}
+	}
+	add("", c.manifest.Metadata)
+	for _, g := range c.manifest.groups {
+		add(g.Name(), g.Metadata)
+	}
+	return all
+}

@@ -37,6 +37,8 @@ type Settings struct {
 	// Digest is that of the manifests, and Rolling the rolling update settings of each group.
 	Digest  string                                  `json:"digest,omitempty"`
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
+	// Annotations are [Cluster.Annotations]. The state store has the rest of the manifests.
+	Annotations map[string]map[string]string `json:"annotations,omitempty"`
 	// Inventory has the names of what the manifests ask for, and of what earlier ones asked for and AWS still has. Only
 	// these are ever deleted. It is set when the settings are saved.
 	Inventory []string `json:"inventory,omitempty"`

@@ -15,7 +15,7 @@ import (
 
 // evaluateRules is nil for a plan that has nothing to approve, or that is not carried out anyway.
 func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion.Decision {
-	if len(planned.Steps) == 0 && !planned.Plan.Relaxes() || holdReason(Result{Planned: planned}).Code != "" {
+	if len(planned.Steps) == 0 && !planned.Plan.Relaxes() && len(planned.Plan.Security) == 0 || holdReason(Result{Planned: planned}).Code != "" {
 		return nil
 	}
 	c, commit := req.Cluster, req.Commit
@@ -32,7 +32,7 @@ func (r Result) BlockedByRules() bool { return r.Decision != nil && r.Decision.A
 // whyBlocked is what the rules say, and what is wrong besides.
 func (r Result) whyBlocked() condition.Condition {
 	why := r.Decision.Reason
-	if r.Planned.Plan.Empty() {
+	if r.Planned.Plan.Empty() && r.Planned.Plan.Relaxes() {
 		why = why.Suffix("; the commit lets rolls and repairs do more")
 	}
 	if len(r.Report.Repairs) > 0 {

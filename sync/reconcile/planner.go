@@ -166,6 +166,7 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned, known nodes) error {
 	if planned.compared {
 		planned.Plan.Relax(planned.Cluster.Topology, c.Rolling, planned.accepted.Rolling)
+		planned.classifySecurity(c)
 	}
 	for ref, why := range planned.Identity.Refused {
 		planned.Plan.Refuse(ref, why)

@@ -61,6 +61,7 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 	case mode == Apply:
 		next = c.Settings()
 		next.Inventory = planned.nextInventory()
+		next.Annotations = c.Annotations()
 		next.Images = planned.imagePins()
 		next.KopsVersion = kopsVersionIn(planned.Cluster.Topology)
 	case next.Name == "":

@@ -104,7 +104,21 @@ func (r *reader) environment(at string, e environmentDocument, earlier []Environ
 	for i, a := range e.Approvals {
 		out.Approvals = append(out.Approvals, r.approval(fmt.Sprintf("%s.approvals[%d]", at, i), a))
 	}
+	coverSecurity(out.Approvals)
 	return out
+}
+
+// coverSecurity gives security changes the approvals of destructive ones, unless an entry names security itself. Rules that
+// guard against losing a cluster must not let it be given away because they lack a word.
+func coverSecurity(approvals []Approval) {
+	if slices.ContainsFunc(approvals, func(a Approval) bool { return a.appliesTo(diff.RiskSecurity) }) {
+		return
+	}
+	for i, a := range approvals {
+		if a.appliesTo(diff.RiskDestructive) {
+			approvals[i].Risks = append(a.Risks, diff.RiskSecurity)
+		}
+	}
 }
 
 // zone must be said wherever a clock is read: a window at 9 means nothing without.

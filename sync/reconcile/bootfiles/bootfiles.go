@@ -83,6 +83,7 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 	if c, err = furnished(c, result, zone); err != nil {
 		return c, state, err
 	}
+	c.StoredManifests, c.RenderedManifests = manifestsAmong(request.Store, nil), manifestsAmong(result.Files, request.Store)
 	c.SecretsDigest = request.secretsDigest(result.Secrets)
 	if err := f.notAgain(ctx, c, state); err != nil {
 		return c, state, err

@@ -1,6 +1,7 @@
 package bootfiles
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -88,4 +89,17 @@ func filesOf(g rendering.Group) []topology.BootFile {
 		files = append(files, topology.BootFile{Path: path, Content: g.Files[path]})
 	}
 	return files
+}
+
+// manifestsAmong picks the Cluster, the InstanceGroups and the addon objects from the files of a state store. As with kops replace,
+// the addon objects of the earlier files stay if there are no new ones.
+func manifestsAmong(files, earlier map[string]string) []string {
+	texts := []string{files["config"], cmp.Or(files["clusteraddons/default"], earlier["clusteraddons/default"])}
+	for path, text := range files {
+		if strings.HasPrefix(path, "instancegroup/") {
+			texts = append(texts, text)
+		}
+	}
+	slices.Sort(texts)
+	return texts
 }

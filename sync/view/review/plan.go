@@ -163,7 +163,7 @@ func described(c change, p reconcile.Planned) row {
 // summary is the status of a plan that may be carried out.
 func summary(r row, p reconcile.Planned) string {
 	shown := p.Render()
-	parts := []string{r.risk.String() + ": " + shown.Summary()}
+	parts := []string{p.Plan.RiskLabel() + ": " + shown.Summary()}
 	if shown.Irreversible() {
 		parts = append(parts, "cannot be undone")
 	}

@@ -1,0 +1,117 @@
+package diff
+
+import (
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// redacted stands for a secret value in a [SecurityFinding].
+const redacted = "(redacted)"
+
+const (
+	secretWord = `(?:password|passwd|passphrase|token|secret|credentials?|licen[cs]e|(?:api|access|secret|private|licen[cs]e|auth)[-_]?key)`
+	// secretText ends at what a shell would act on, so that a pull request cannot hide a command by calling it a password.
+	secretText = "[^\\s\"'`$;|&<>()\\\\]+"
+)
+
+var (
+	secretKey = regexp.MustCompile(`(?i)` + secretWord + `$|[-_](key|pass|pwd)$|^(auth|pass|pwd)$`)
+	// secretsInText keep their first and second group.
+	secretsInText = []*regexp.Regexp{
+		regexp.MustCompile(`(-----BEGIN [A-Z ]*PRIVATE KEY-----\s*)(?:[A-Za-z0-9+/=]{16,}\s+)+(?:[A-Za-z0-9+/=]+\s+)?(-----END)?`),
+		regexp.MustCompile(`(?i)((?:` + secretWord + `|[-_]key|\b(?:auth|key))["']?[ \t]*[=:][ \t]*["']?|--?[a-z-]*` + secretWord + `[ \t]+["']?|\b(?:Bearer|Basic) )` + secretText + `()`),
+		regexp.MustCompile(`((?:^|://|\s)[\w.-]+:)[^\s/@:$;|&]+(@[\w.-]+(?:$|[^\w.:-]|:\d+(?:$|[^\w])))`),
+		regexp.MustCompile(`()\b(?:gh[pousr]_\w{20,}|glpat-[\w-]{20,}|xox[a-z]-[\w-]{10,}|eyJ[\w-]{10,}\.[\w-]+\.[\w-]+)()`),
+	}
+)
+
+// showValue formats the value of a field as YAML, or a text as it is, without secret values.
+func showValue(path []string, value any) string {
+	if fields, isMap := value.(map[string]any); value == nil || isMap && fields == nil {
+		return ""
+	}
+	key := ""
+	if len(path) > 0 {
+		key = path[len(path)-1]
+	}
+	value = redactValue(key, value)
+	if text, is := value.(string); is {
+		return text
+	}
+	var b strings.Builder
+	encoder := yaml.NewEncoder(&b)
+	encoder.SetIndent(2)
+	if encoder.Encode(value) != nil || encoder.Close() != nil {
+		return fmt.Sprint(value)
+	}
+	return strings.TrimSuffix(b.String(), "\n")
+}
+
+// redactValue returns a copy of the value of a field.
+func redactValue(key string, value any) any {
+	switch value := value.(type) {
+	case map[string]any:
+		return redactFields(value)
+	case []any:
+		items := make([]any, len(value))
+		for i, item := range value {
+			items[i] = redactValue(key, item)
+			if flag, _ := value[max(i-1, 0)].(string); i > 0 && strings.HasPrefix(flag, "-") { // args: [--token, VALUE]
+				items[i] = redactValue(flag, item)
+			}
+		}
+		return items
+	case string:
+		if secretKey.MatchString(key) {
+			return redacted
+		}
+		return redactText(value)
+	case map[any]any: // some key is not a text
+		fields := map[string]any{}
+		for k, v := range value {
+			fields[fmt.Sprint(k)] = v
+		}
+		return redactFields(fields)
+	}
+	return value
+}
+
+func redactFields(original map[string]any) map[string]any {
+	fields := maps.Clone(original)
+	// A file asset is shown decoded: a reviewer cannot read base64, and it could hold a private key.
+	if text, err := base64.StdEncoding.DecodeString(textAt(fields, "content")); fields["isBase64"] == true && err == nil && utf8.Valid(text) {
+		delete(fields, "content")
+		fields["content (decoded)"] = string(text)
+	}
+	for key, value := range fields {
+		switch {
+		case original["kind"] == "Secret" && (key == "data" || key == "stringData"):
+			entries, _ := value.(map[string]any)
+			names := map[string]any{}
+			for name := range entries {
+				names[name] = redacted
+			}
+			fields[key] = names
+		case key == "kubectl.kubernetes.io/last-applied-configuration": // it repeats the data of a Secret
+			fields[key] = redacted
+		case key == "value": // of an environment variable
+			fields[key] = redactValue(textAt(original, "name"), value)
+		default:
+			fields[key] = redactValue(key, value)
+		}
+	}
+	return fields
+}
+
+func redactText(text string) string {
+	for _, secret := range secretsInText {
+		text = secret.ReplaceAllString(text, "${1}"+redacted+"${2}")
+	}
+	return text
+}

@@ -1,0 +1,119 @@
+package diff
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// grantingKinds only grant or run something, so removing an object of one narrows access. Removing any other object, such as a
+// NetworkPolicy or an admission webhook, may widen it.
+var grantingKinds = strings.Fields(workloadKinds + ` batch/Job batch/CronJob /Pod /Service /Secret networking.k8s.io/Ingress
+	rbac.authorization.k8s.io/Role rbac.authorization.k8s.io/RoleBinding rbac.authorization.k8s.io/ClusterRole rbac.authorization.k8s.io/ClusterRoleBinding`)
+
+// classifyObjects reports each addon object with a sensitive change as one finding that shows the whole object.
+func classifyObjects(have, want map[string]map[string]any) (findings []SecurityFinding) {
+	for _, key := range unionKeys(have, want) {
+		before, after := have[key], want[key]
+		object := after
+		if after == nil {
+			object = before
+		}
+		kind := groupKind(object)
+		if reflect.DeepEqual(before, after) || after == nil && slices.Contains(grantingKinds, kind) {
+			continue
+		}
+		if len(classifier{kind: kind}.compare(before, after)) == 0 && (kind != "/ConfigMap" || !configuresCode(object, want)) {
+			continue
+		}
+		f := SecurityFinding{Path: objectTitle(object), Before: showValue(nil, before), After: showValue(nil, after)}
+		f.Category, f.Summary = describeObject(before, after)
+		f.Summary = f.Path + " " + f.Summary
+		findings = append(findings, f)
+	}
+	return findings
+}
+
+// groupKind is "apps/Deployment", or "/Pod" in the core group.
+func groupKind(object map[string]any) string {
+	group, _, named := strings.Cut(textAt(object, "apiVersion"), "/")
+	if !named {
+		group = ""
+	}
+	return group + "/" + textAt(object, "kind")
+}
+
+func objectTitle(object map[string]any) string {
+	name := strings.TrimPrefix(textAt(object, "metadata", "namespace")+"/"+textAt(object, "metadata", "name"), "/")
+	return strings.TrimSpace(textAt(object, "kind") + " " + name)
+}
+
+// configuresCode reports whether a ConfigMap may be read by a system component, as aws-auth and coredns are, or by another addon.
+func configuresCode(configMap map[string]any, objects map[string]map[string]any) bool {
+	if strings.HasPrefix(textAt(configMap, "metadata", "namespace"), "kube-") {
+		return true
+	}
+	for _, other := range objects {
+		if groupKind(other) != "/ConfigMap" && strings.Contains(fmt.Sprint(other["spec"]), textAt(configMap, "metadata", "name")) {
+			return true
+		}
+	}
+	return false
+}
+
+// describeObject returns the category, and what the object does.
+func describeObject(before, after map[string]any) (category, predicate string) {
+	verb := "is changed"
+	if after == nil {
+		return unclassified, "is removed"
+	} else if before == nil {
+		verb = "is added"
+	}
+	if role := textAt(after, "roleRef", "name"); role != "" {
+		var subjects []string
+		for _, s := range asList(after["subjects"]) {
+			subjects = append(subjects, cmp.Or(textAt(s, "name"), "nobody"))
+		}
+		return privilegedObject, "grants " + role + " to " + strings.Join(subjects, ", ")
+	}
+	var privileges, images []string
+	visitFields(after, func(key string, value any) {
+		switch {
+		case value == true && slices.Contains([]string{"privileged", "hostPID", "hostIPC", "hostNetwork"}, key), key == "hostPath":
+			privileges = append(privileges, key)
+		case key == "capabilities" && valueAt(value, "add") != nil:
+			privileges = append(privileges, "added capabilities")
+		case key == "image":
+			images = append(images, redactText(fmt.Sprint(value)))
+		}
+	})
+	slices.Sort(privileges)
+	switch kind := groupKind(after); {
+	case len(privileges) > 0:
+		return privilegedObject, "runs with access to the node: " + strings.Join(slices.Compact(privileges), ", ")
+	case len(images) > 0:
+		return codeOnNodes, "runs " + strings.Join(images, ", ")
+	case slices.Contains([]string{"/Service", "networking.k8s.io/Ingress", "networking.k8s.io/NetworkPolicy"}, kind):
+		return networkAccess, verb
+	case strings.HasPrefix(kind, "rbac.") || textAt(after, "metadata", "namespace") == "" || strings.HasPrefix(textAt(after, "metadata", "namespace"), "kube-"):
+		return privilegedObject, verb
+	}
+	return unclassified, verb
+}
+
+// visitFields calls visit for each field at any depth, in the order of their keys.
+func visitFields(value any, visit func(key string, value any)) {
+	switch value := value.(type) {
+	case map[string]any:
+		for _, key := range unionKeys(value, nil) {
+			visit(key, value[key])
+			visitFields(value[key], visit)
+		}
+	case []any:
+		for _, item := range value {
+			visitFields(item, visit)
+		}
+	}
+}

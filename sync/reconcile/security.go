@@ -1,0 +1,18 @@
+package reconcile
+
+import (
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
+)
+
+// classifySecurity compares the manifests with those in the state store, so that a pull request, quorate plan and the reconcile
+// after the merge all find the same. Manifests that were allowed to proceed have no findings: restoring them widens nothing.
+func (p *Planned) classifySecurity(c desired.Cluster) {
+	if p.accepted.Digest == c.Digest {
+		return
+	}
+	p.Plan.ClassifySecurity(
+		diff.Manifests{Documents: p.Cluster.StoredManifests, Annotations: p.accepted.Annotations},
+		diff.Manifests{Documents: p.Cluster.RenderedManifests, Annotations: c.Annotations()},
+	)
+}
