@@ -18,6 +18,9 @@ var launchTemplateFields = []field{
 	exactTags,
 }
 
+// OpaqueUserData begins the values of a change of user data that cannot be described by its settings.
+const OpaqueUserData = "the content of template "
+
 // userDataChange never prints the text: it is long, and an adopted cluster's may
 // hold what does not belong on a pull request.
 func userDataChange(want, have topology.LaunchTemplate) []FieldChange {
@@ -25,7 +28,7 @@ func userDataChange(want, have topology.LaunchTemplate) []FieldChange {
 		return nil
 	}
 	change := FieldChange{
-		Path: "userData", Have: "the content of template " + have.Digest(), Want: "the content of template " + want.Digest(), Effect: InPlace,
+		Path: "userData", Have: OpaqueUserData + have.Digest(), Want: OpaqueUserData + want.Digest(), Effect: InPlace,
 	}
 	if want.UserDataPending != "" {
 		change.Want = "not known yet: " + want.UserDataPending

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A SecurityFinding is a change of the manifests that widens access, weakens a protection, or that nobody has classified.
+// A SecurityFinding is a change of the manifests that widens access, weakens a protection, or that is not classified.
 type SecurityFinding struct {
 	// Category is a short noun phrase, such as "network access".
 	Category string `json:"category"`

@@ -46,6 +46,18 @@ func (p Plan) CostChange() string {
 	return difference(c)
 }
 
+// KnownCostChange is what the plan adds to the bill of a month, as "+$12.30". It is empty if that is nothing or unknown, and for
+// a saving that only appears because something new has no price.
+func (p Plan) KnownCostChange() string {
+	c := p.Cost
+	change := cents(c.After.Total() - c.Now.Total())
+	addsUnpriced := slices.ContainsFunc(c.Rows(), func(r prices.Row) bool { return !r.Known() && r.Now == nil })
+	if change == 0 || nothingKnown(c.After) || nothingKnown(c.Now) || change < 0 && addsUnpriced {
+		return ""
+	}
+	return signedMoney(c)
+}
+
 // unpricedChange reports that the plan adds, changes or removes something whose price is unknown.
 func unpricedChange(c prices.Comparison) bool {
 	return slices.ContainsFunc(c.Rows(), func(r prices.Row) bool { return !r.Known() && (r.Now == nil || r.After == nil) })
@@ -61,14 +73,18 @@ func step(c prices.Comparison) string {
 }
 
 func difference(c prices.Comparison) string {
-	change, of := money(c.Currency, c.After.Total()-c.Now.Total()), ""
-	if c.After.Total() >= c.Now.Total() {
-		change = "+" + change
-	}
 	if unpricedChange(c) {
-		of = " of what is known"
+		return signedMoney(c) + " of what is known"
 	}
-	return change + of
+	return signedMoney(c)
+}
+
+func signedMoney(c prices.Comparison) string {
+	change := money(c.Currency, c.After.Total()-c.Now.Total())
+	if c.After.Total() >= c.Now.Total() {
+		return "+" + change
+	}
+	return change
 }
 
 // signsOf are the symbols of the currencies that AWS bills in.
@@ -112,17 +128,18 @@ func textCost(b *strings.Builder, c prices.Comparison) {
 	}
 }
 
-// markdownCost writes the sentence, with the lines folded away.
-func markdownCost(b *strings.Builder, p Plan) {
-	line := p.costLine()
-	if line == "" {
-		return
-	}
-	fmt.Fprintf(b, "\n<details><summary>%s</summary>\n\n| now | after | resource | what | note |\n| ---: | ---: | --- | --- | --- |\n", cell(line))
+// markdownCost lists the known prices that change.
+func markdownCost(p Plan) string {
+	b := &strings.Builder{}
 	for _, r := range p.Cost.Rows() {
-		fmt.Fprintf(b, "| %s | %s | `%s` | %s | %s |\n", side(p.Cost, r.Now), side(p.Cost, r.After), Code(owner(r.Ref)), cell(r.What), cell(r.Note))
+		if now, after := side(p.Cost, r.Now), side(p.Cost, r.After); r.Known() && now != after {
+			fmt.Fprintf(b, "| %s | %s | `%s` | %s |\n", Prose(now), Prose(after), Code(owner(r.Ref)), Prose(r.What))
+		}
 	}
-	b.WriteString("\n</details>\n")
+	if b.Len() == 0 {
+		return ""
+	}
+	return "\n| now | after | resource | cost a month of |\n| ---: | ---: | --- | --- |\n" + b.String() + "\n" + Prose(p.costLine()) + "\n"
 }
 
 type jsonCost struct {

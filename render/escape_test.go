@@ -11,9 +11,9 @@ func TestForeignTextStaysTextInMarkdown(t *testing.T) {
 		"a | b", `a \| b`, `a \\| b`, "<img src=x>", "[x](https://evil.example)", `\[x](https://evil.example)`,
 		"@ada", "&#64;ada", "&lt;b>", "acme/clusters#1", "https://evil.example", "``` \n# Title\n", "\r\n> quote",
 	} {
-		got := cell(foreign)
+		got := Prose(foreign)
 		if strings.ContainsAny(got, "\r\n<`") || regexp.MustCompile(`@\w|#\w|://|&#|&lt;b>`).MatchString(got) {
-			t.Errorf("cell(%q) = %q", foreign, got)
+			t.Errorf("Prose(%q) = %q", foreign, got)
 		}
 		for _, text := range []string{got, Code(foreign)} {
 			if strings.ContainsAny(text, "\n`") || unescaped(text, '|') {
@@ -21,7 +21,7 @@ func TestForeignTextStaysTextInMarkdown(t *testing.T) {
 			}
 		}
 		if unescaped(got, '[') {
-			t.Errorf("cell(%q) = %q: it may begin a link", foreign, got)
+			t.Errorf("Prose(%q) = %q: it may begin a link", foreign, got)
 		}
 	}
 }

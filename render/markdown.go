@@ -3,92 +3,183 @@ package render
 import (
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Markdown writes the plan as a table for a pull request, in the order of the steps.
+// Markdown writes the plan for a pull request: its [Summary], and then its [Details].
 func Markdown(w io.Writer, p Plan) error {
-	b := &strings.Builder{}
-	fmt.Fprintf(b, "### %s in %s: %s\n", cell(p.Cluster), cell(p.Region), p.Summary())
-	for _, warning := range p.allWarnings() {
-		fmt.Fprintf(b, "\n> **Warning:** %s\n", cell(warning))
-	}
-	sentences, annotation := p.firstPlanText()
-	for _, sentence := range sentences {
-		fmt.Fprintf(b, "\n%s\n", sentence)
-	}
-	if annotation != "" {
-		fmt.Fprintf(b, "\n`%s`\n", annotation)
-	}
-	if len(p.Lines) > 0 {
-		b.WriteString("\n| # | effect | resource | change | why |\n| --- | --- | --- | --- | --- |\n")
-	}
-	for i, l := range p.Lines {
-		why := cell(l.reason())
-		if cause := p.FirstPlan.cause(l.Change.Ref); cause != "" {
-			why += "<br>" + cause
-		}
-		if l.Irreversible {
-			why += "<br>**Cannot be undone:** " + irreversibleNote
-		}
-		fmt.Fprintf(b, "| %d | %s | `%s` | %s | %s |\n", i+1, l.Change.Effect, Code(l.Change.Ref.String()), fieldCells(l.Change.Fields), why)
-	}
-	markdownRollout(b, p.Rollout)
-	for _, k := range p.Kept {
-		fmt.Fprintf(b, "\n`%s` stays: %s\n", Code(k.Ref.String()), cell(k.Reason))
-	}
-	markdownUnmanaged(b, p.Unmanaged)
-	for _, n := range p.Notes {
-		fmt.Fprintf(b, "\n`%s`: %s\n", Code(n.Ref.String()), cell(n.Text))
-	}
-	for _, m := range p.Instances {
-		fmt.Fprintf(b, "\nInstance %s is terminated.\n", cell(instance(m)))
-	}
-	for _, l := range p.aged() {
-		fmt.Fprintf(b, "\n%s\n", cell(l.String()))
-	}
-	markdownCost(b, p)
-	_, err := io.WriteString(w, b.String())
+	_, err := io.WriteString(w, Summarize(p).Markdown(p.Cluster)+Details(p))
 	return err
 }
 
-func markdownUnmanaged(b *strings.Builder, unmanaged []diff.Unmanaged) {
-	if len(unmanaged) == 0 {
-		return
+// Details is the rest of the plan in Markdown, in folded sections. The most important come first, because a Git host limits
+// the length of a comment.
+func Details(p Plan) string {
+	b := &strings.Builder{}
+	fold := func(title, body string) {
+		if body != "" {
+			fmt.Fprintf(b, "\n<details><summary>%s</summary>\n\n%s\n</details>\n", title, body)
+		}
 	}
-	fmt.Fprintf(b, "\n<details><summary>Unmanaged (not in the manifests, and kept): %d</summary>\n\n", len(unmanaged))
-	for _, u := range unmanaged {
-		fmt.Fprintf(b, "- `%s`\n", Code(u.String()))
-	}
-	b.WriteString("\n</details>\n")
+	fold("Security changes", fenceDiff(securityDiff(p.Security)))
+	fold("Settings", markdownSettings(p.settings()))
+	fold("Rollout order", markdownRollout(p.Rollout))
+	fold("AWS resources: "+p.Summary(), markdownChanges(p)+markdownCost(p))
+	fold("Notes", markdownNotes(p))
+	return b.String()
 }
 
-func fieldCells(fields []diff.FieldChange) string {
-	var lines []string
-	for _, f := range fields {
-		if f.Have == "" && f.Want == "" { // "and 3 more"
-			lines = append(lines, cell(f.Path))
+// markdownSettings is a diff that Git hosts colour. Every line has a prefix, so no value can close the block.
+func markdownSettings(settings []diff.Setting) string {
+	b := &strings.Builder{}
+	for i, s := range settings {
+		if i == 0 || s.Group != settings[i-1].Group {
+			object := "Cluster"
+			if s.Group != "" {
+				object = "InstanceGroup " + printable.Line(s.Group)
+			}
+			fmt.Fprintf(b, "@@ %s @@\n", object)
+		}
+		writeDiff(b, s.Path, s.Have, s.Want)
+	}
+	return fenceDiff(b.String())
+}
+
+func fenceDiff(lines string) string {
+	if lines == "" {
+		return ""
+	}
+	return "```diff\n" + lines + "```\n"
+}
+
+// securityDiff shows each finding in full.
+func securityDiff(findings []diff.SecurityFinding) string {
+	b := &strings.Builder{}
+	for _, f := range findings {
+		fmt.Fprintf(b, "@@ %s: %s @@\n", printable.Line(f.Category), printable.Line(f.Summary))
+		writeDiff(b, f.Path, f.Before, f.After)
+	}
+	return b.String()
+}
+
+func writeDiff(b *strings.Builder, path, have, want string) {
+	for _, side := range [][2]string{{"-", have}, {"+", want}} {
+		sign, value := side[0], strings.TrimRight(side[1], "\n")
+		if value == "" {
 			continue
 		}
-		have, want := shown(f.Have, f.Want)
-		lines = append(lines, fmt.Sprintf("`%s`: `%s` → `%s`", Code(f.Path), Code(have), Code(want)))
-		if f.CutsAccess() {
-			lines = append(lines, "**Destructive:** "+cell(f.Reason.String()))
+		if !strings.Contains(value, "\n") {
+			fmt.Fprintf(b, "%s %s: %s\n", sign, printable.Line(path), printable.Keep(value))
+			continue
+		}
+		fmt.Fprintf(b, "%s %s: |\n", sign, printable.Line(path))
+		for line := range strings.SplitSeq(value, "\n") {
+			fmt.Fprintf(b, "%s   %s\n", sign, printable.Keep(strings.ReplaceAll(line, "\t", "  ")))
 		}
 	}
-	return strings.Join(lines, "<br>")
+}
+
+func markdownChanges(p Plan) string {
+	if len(p.Lines) == 0 {
+		return ""
+	}
+	b := &strings.Builder{}
+	for i, l := range p.Lines {
+		fmt.Fprintf(b, "%d. %s `%s`\n", i+1, l.Change.Effect, Code(l.Change.Ref.String()))
+		details := fieldLines(l.Change.Fields)
+		if l.Change.Reason.Code != "" && l.Change.Effect != diff.Delete {
+			details = append(details, Prose(l.reason()))
+		}
+		if cause := p.FirstPlan.cause(l.Change.Ref); cause != "" {
+			details = append(details, Prose(cause))
+		}
+		if l.Irreversible {
+			details = append(details, "**Cannot be undone:** "+irreversibleNote)
+		}
+		for _, line := range details {
+			fmt.Fprintf(b, "%*s- %s\n", len(fmt.Sprint(i+1))+2, "", line)
+		}
+	}
+	for _, m := range p.Instances {
+		fmt.Fprintf(b, "1. terminate instance %s\n", Prose(instance(m)))
+	}
+	return b.String()
+}
+
+// internalField matches the fields whose values are hashes, or that the rollout order shows.
+var internalField = regexp.MustCompile(`^(template|etcdSetup|follows|` + diff.InstancesField + `)$|[hH]ash$`)
+
+func fieldLines(fields []diff.FieldChange) (lines []string) {
+	for _, f := range fields {
+		have, want := shown(f.Have, f.Want)
+		switch {
+		case internalField.MatchString(f.Path):
+		case f.Have == "" && f.Want == "": // "and 3 more"
+			lines = append(lines, Prose(f.Path))
+		case strings.HasPrefix(f.Have, diff.OpaqueUserData):
+			lines = append(lines, "`userData` changes")
+		default:
+			lines = append(lines, fmt.Sprintf("`%s`: `%s` → `%s`", Code(f.Path), Code(have), Code(want)))
+		}
+		if f.CutsAccess() {
+			lines = append(lines, "**Destructive:** "+Prose(f.Reason.String()))
+		}
+	}
+	return lines
+}
+
+// markdownNotes lists what is no change, and the warnings that the summary has no room for.
+func markdownNotes(p Plan) string {
+	notes, annotation := p.firstPlanText()
+	if annotation != "" {
+		notes[len(notes)-1] += " `" + annotation + "`"
+	}
+	if all := append(p.blockers(), p.allWarnings()...); len(all) > maxRowLines {
+		for _, text := range all {
+			if !slices.Contains(notes, Prose(text)) {
+				notes = append(notes, Prose(text))
+			}
+		}
+	}
+	for _, k := range p.Kept {
+		notes = append(notes, fmt.Sprintf("`%s` stays: %s", Code(k.Ref.String()), Prose(k.Reason)))
+	}
+	for _, u := range p.Unmanaged {
+		notes = append(notes, fmt.Sprintf("Unmanaged (not in the manifests, and kept): `%s`", Code(u.String())))
+	}
+	var texts []string
+	refs := map[string][]string{}
+	for _, n := range p.Notes {
+		if refs[n.Text] == nil {
+			texts = append(texts, n.Text)
+		}
+		refs[n.Text] = append(refs[n.Text], "`"+Code(n.Ref.String())+"`")
+	}
+	for _, text := range texts {
+		notes = append(notes, printable.Some(refs[text], maxRowLines, ", ")+": "+Prose(text))
+	}
+	for _, l := range p.aged() {
+		notes = append(notes, Prose(l.String()))
+	}
+	if len(notes) == 0 {
+		return ""
+	}
+	return "- " + strings.Join(notes, "\n- ") + "\n"
 }
 
 // escapes make text from a manifest or from AWS plain inside a table cell: it must not end the
 // cell, start a link or an element, or mention a user or an issue. A backslash would take
 // away the meaning of the one that is put behind it, and an entity stands for any character.
-var escapes = strings.NewReplacer(`\`, `\\`, "|", `\|`, "\n", " ", "\r", " ", "&", "&amp;", "<", "&lt;", "[", `\[`,
+var escapes = strings.NewReplacer(`\`, `\\`, "*", `\*`, "~", `\~`, "$", `\$`, "|", `\|`, "\n", " ", "\r", " ", "&", "&amp;", "<", "&lt;", "[", `\[`,
 	"@", "@\u200b", "#", "#\u200b", "://", ":\u200b//", "`", "'")
 
-func cell(text string) string { return escapes.Replace(printable.Line(text)) }
+// Prose escapes a text for a line of Markdown, also in a table.
+func Prose(text string) string { return escapes.Replace(printable.Line(text)) }
 
 // codeEscapes keep a backslash away from the pipe behind it: the pair would end the cell.
 var codeEscapes = strings.NewReplacer(`\|`, `\ \|`, "|", `\|`, "\n", " ", "\r", " ", "`", "'")

@@ -19,9 +19,15 @@ import (
 type Plan struct {
 	Cluster, Region string
 	Lines           []Line
-	Kept            []diff.Kept
-	Unmanaged       []diff.Unmanaged
-	Leftovers       []Leftover
+	// Risk is the class of the riskiest change.
+	Risk diff.Risk
+	// DeletesCluster is set for a plan of [diff.Teardown].
+	DeletesCluster bool
+	// Blockers are what the plan would wait for if it started now. They may also be among the Warnings.
+	Blockers  []string
+	Kept      []diff.Kept
+	Unmanaged []diff.Unmanaged
+	Leftovers []Leftover
 	// Security lists the security-sensitive changes of the manifests.
 	Security []diff.SecurityFinding
 	// Instances end with the cluster.
@@ -172,6 +178,7 @@ type jsonChange struct {
 type jsonPlan struct {
 	Cluster   string           `json:"cluster"`
 	Region    string           `json:"region"`
+	Overview  Summary          `json:"overview"`
 	Changes   []jsonChange     `json:"changes"`
 	Rollout   *Rollout         `json:"rollout,omitempty"`
 	Instances []string         `json:"instances,omitempty"`
@@ -190,7 +197,7 @@ type jsonPlan struct {
 // JSON writes the plan as one indented object; lists are never null.
 func JSON(w io.Writer, p Plan) error {
 	out := jsonPlan{
-		Cluster: p.Cluster, Region: p.Region, Changes: []jsonChange{}, Kept: p.Kept, Notes: p.Notes, Leftover: p.aged(), Warnings: p.allWarnings(),
+		Cluster: p.Cluster, Region: p.Region, Overview: Summarize(p), Changes: []jsonChange{}, Kept: p.Kept, Notes: p.Notes, Leftover: p.aged(), Warnings: p.allWarnings(),
 		Unmanaged: p.Unmanaged, Cost: costJSON(p.Cost), Summary: map[string]int{}, FirstPlan: p.FirstPlan, Security: p.Security,
 	}
 	for _, l := range p.Lines {

@@ -156,8 +156,8 @@ func TestHostileTextStaysTextInMarkdown(t *testing.T) {
 			t.Errorf("%q came through:\n%s", bad, text)
 		}
 	}
-	if rows := strings.Count(text, "\n| 1 |"); rows != 1 {
-		t.Errorf("the table has %d first rows:\n%s", rows, text)
+	if rows := strings.Count(text, "\n1. "); rows != 1 {
+		t.Errorf("the list has %d first items:\n%s", rows, text)
 	}
 }
 
@@ -196,5 +196,29 @@ func TestAChangeWithoutAPriceIsNotCalledFree(t *testing.T) {
 		if p.CostChange() != want || !strings.Contains(p.costLine(), want) {
 			t.Errorf("%s: %q and %q, want %q", after, p.CostChange(), p.costLine(), want)
 		}
+	}
+}
+
+func TestAnUnpricedMachineTypeIsNoSaving(t *testing.T) {
+	p := Plan{Lines: night().Lines[:1], Cost: prices.Comparison{
+		Region: "r", Currency: "USD",
+		Now:   prices.Bill{{What: "network", Monthly: 30}, {What: "t3.medium", Monthly: 70}},
+		After: prices.Bill{{What: "network", Monthly: 30}, {What: "p9.huge", Monthly: math.NaN()}},
+	}}
+	if got := Summarize(p).lines("Cost"); !strings.HasPrefix(got[0], "Unknown") {
+		t.Errorf("the cost is %q", got)
+	}
+}
+
+func TestMergedSummariesNameTheClustersThatDiffer(t *testing.T) {
+	var dev, prod Summary
+	dev.Add("Risk", "rolling")
+	dev.Add("Cost", "No change.")
+	prod.Add("Risk", "rolling")
+	prod.Add("Blockers", "a budget")
+	prod.Add("Cost", "+$9")
+	want := []Row{{"Risk", []string{"rolling"}}, {"Blockers", []string{"prod: a budget"}}, {"Cost", []string{"dev: No change.", "prod: +$9"}}}
+	if d := cmp.Diff(want, Merge([]string{"dev", "prod"}, []Summary{dev, prod}).Rows); d != "" {
+		t.Error(d)
 	}
 }

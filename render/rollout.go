@@ -53,6 +53,9 @@ type Stage struct {
 	Within int `json:"within"`
 }
 
+// GateOpen is [Stage.Now] if the instance could be replaced at this moment.
+const GateOpen = "it may go"
+
 // Going is an instance that is to be replaced.
 type Going struct {
 	ID   string `json:"id"`
@@ -191,36 +194,23 @@ func textRollout(b *strings.Builder, r Rollout) {
 	}
 }
 
-// markdownRollout writes it as a table.
-func markdownRollout(b *strings.Builder, r Rollout) {
+// markdownRollout lists the stages.
+func markdownRollout(r Rollout) string {
+	b := &strings.Builder{}
 	if r.UpgradeStep != nil {
-		fmt.Fprintf(b, "\n**%s**\n", cell(r.UpgradeStep.String()))
+		fmt.Fprintf(b, "**%s**\n\n", Prose(r.UpgradeStep.String()))
 	}
-	if len(r.Stages) == 0 {
-		return
-	}
-	fmt.Fprintf(b, "\n#### %s\n\n| # | group | instances | gate | margin and pace | time |\n| --- | --- | --- | --- | --- | --- |\n", r.title())
 	for i, s := range r.Stages {
-		var going, pace []string
-		for _, line := range s.going() {
-			going = append(going, cell(line))
+		facts := []string{printable.Count(len(s.Instances)+s.Warm, string(s.Role)+" instance") + " in " + strings.Join(s.Zones, ", "), About(s.Seconds)}
+		if margin, has := (Rollout{Stages: []Stage{s}}).LowestMargin(); has {
+			facts = append(facts, fmt.Sprintf("etcd at %d of %d members", margin.During, margin.Voters))
 		}
-		for _, m := range s.Margins {
-			pace = append(pace, "etcd "+cell(m.String()))
+		if s.Pace != nil && len(s.Instances) > 0 {
+			facts = append(facts, s.Pace.String())
 		}
-		if s.Pace != nil {
-			pace = append(pace, s.Pace.String())
-		}
-		gate := cell(s.Gate)
-		if s.Now != "" {
-			gate += "<br>now: " + cell(s.Now)
-		}
-		fmt.Fprintf(b, "| %d | `%s`<br>%s | %s | %s | %s | %s |\n", i+1, Code(s.Group.String()), cell(strings.Join(s.Zones, ", ")),
-			strings.Join(going, "<br>"), gate, strings.Join(pace, "<br>"), s.takes())
+		fmt.Fprintf(b, "%d. `%s`: %s\n", i+1, Code(s.Group.Name), Prose(strings.Join(facts, "; ")))
 	}
-	if r.Members != "" {
-		fmt.Fprintf(b, "\n%s\n", cell(r.Members))
-	}
+	return b.String()
 }
 
 // Seconds are whole ones of a duration.

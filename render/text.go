@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/diff"
@@ -20,11 +21,16 @@ type Painter func(effect diff.Effect, text string) string
 // Plain paints nothing.
 func Plain(_ diff.Effect, text string) string { return text }
 
-// Text writes the plan for a terminal: one line for each change in the order they
+// Text writes the plan for a terminal: its [Summary], and one line for each change in the order they
 // happen, the fields that differ beneath, and the reason where it says more than
 // that a parent comes first.
 func Text(w io.Writer, p Plan, paint Painter) error {
 	b := &strings.Builder{}
+	if len(p.Lines)+len(p.Security) > p.counts()[diff.Forbid] {
+		summary := Summarize(p)
+		summary.Rows = slices.DeleteFunc(summary.Rows, func(r Row) bool { return r.Label == "Warnings" || r.Label == "Refused" }) // they follow in full
+		summary.writeText(b, p.Cluster)
+	}
 	fmt.Fprintf(b, "Plan for %s in %s: %s\n", p.Cluster, p.Region, p.Summary())
 	for _, warning := range p.allWarnings() {
 		fmt.Fprintf(b, "  warning: %s\n", printable.Line(warning))
@@ -34,6 +40,12 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 		if cause := p.FirstPlan.cause(l.Change.Ref); cause != "" {
 			fmt.Fprintf(b, "      %s\n", cause)
 		}
+	}
+	if len(p.Security) > 0 {
+		b.WriteString("  Security changes:\n")
+	}
+	for line := range strings.Lines(securityDiff(p.Security)) {
+		b.WriteString("      " + line)
 	}
 	textRollout(b, p.Rollout)
 	for _, k := range p.Kept {

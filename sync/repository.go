@@ -63,12 +63,14 @@ type repository struct {
 	reviews   *review.Service
 	approvals *approval.Store
 	blocked   *sync.Map // of blockedPlan, by cluster name
-	leased    *sync.Map // the commit that this term last held each cluster's lease for
+	// observed has the reconcile.LiveFacts of each cluster's last reconcile, for the plans of pull requests.
+	observed *sync.Map
+	leased   *sync.Map // the commit that this term last held each cluster's lease for
 }
 
 // openRepository opens a repository and its documents, without contacting Git.
 func (s *Service) openRepository(of repositories.Repository, slots Slots, session *state.Session) (*repository, error) {
-	r := &repository{Repository: of, service: s, dir: s.cfg.StateDir, log: s.log, slots: slots, session: session, blocked: &sync.Map{}, leased: &sync.Map{}}
+	r := &repository{Repository: of, service: s, dir: s.cfg.StateDir, log: s.log, slots: slots, session: session, blocked: &sync.Map{}, observed: &sync.Map{}, leased: &sync.Map{}}
 	if r.Name != "" {
 		r.dir, r.log = filepath.Join(r.dir, "repositories", r.Name), s.log.With("repository", r.Name)
 	}

@@ -68,7 +68,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 			return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: provider.KopsSchema(ctx)}
 		},
 		Plan: func(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
-			planned, err := s.planPullRequest(ctx, provider, r.approvals.WithRollouts(c), trustedStore, r.openMergedAPI(c))
+			planned, err := s.planPullRequest(ctx, provider, r.approvals.WithRollouts(c), trustedStore, r.liveFacts(c))
 			if err != nil {
 				return planned, err
 			}
@@ -82,7 +82,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 }
 
 // pullRequestAccess is read-only, and has no access to Kubernetes: a manifest names the address of its API and the store
-// of its CA, and a pull request can name any. See [repository.openMergedAPI] for minor upgrades.
+// of its CA, and a pull request can name any. See [repository.liveFacts].
 func (s *Service) pullRequestAccess() *access.Provider {
 	own := s.cfg.Access
 	roles := maps.Collect(maps.All(own.Roles))
@@ -90,31 +90,35 @@ func (s *Service) pullRequestAccess() *access.Provider {
 	return access.New(access.Config{Role: cmp.Or(s.cfg.PullRequests.Role, own.Role), Roles: roles, Proxy: own.Proxy, Environment: own.Environment, ReadOnly: true})
 }
 
-type upgradeAPIOpener = func(context.Context) (reconcile.UpgradeAPI, error)
-
-// openMergedAPI connects to the merged cluster with the name of a proposed one. The pull request decides no address and no credential.
-func (r *repository) openMergedAPI(proposed desired.Cluster) upgradeAPIOpener {
-	return func(ctx context.Context) (reconcile.UpgradeAPI, error) {
-		for _, ref := range r.refs() {
-			if merged, found := ref.clusters()[proposed.Name]; found && merged.Region == proposed.Region {
+// liveFacts are those of the merged cluster with the name of a proposed one.
+func (r *repository) liveFacts(proposed desired.Cluster) reconcile.LiveFacts {
+	for _, ref := range r.refs() {
+		if merged, found := ref.clusters()[proposed.Name]; found && merged.Region == proposed.Region {
+			last, _ := r.observed.Load(merged.Name)
+			live, _ := last.(reconcile.LiveFacts)
+			live.OpenAPI = func(ctx context.Context) (reconcile.UpgradeAPI, error) {
 				return r.service.access.OpenUpgradeAPI(ctx, merged)
 			}
+			return live
 		}
-		return nil, errors.New("this service knows no merged cluster of that name and region")
 	}
+	return reconcile.LiveFacts{OpenAPI: func(context.Context) (reconcile.UpgradeAPI, error) {
+		return nil, errors.New("this service knows no merged cluster of that name and region")
+	}}
 }
 
 // maxPullRequestClients bounds the clusters whose clients are cached for pull requests.
 const maxPullRequestClients = 100
 
 // planPullRequest reads the cluster's state store only if the branch names it, too.
-func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider, c desired.Cluster, trustedStore bool, api upgradeAPIOpener) (reconcile.Planned, error) {
+func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider, c desired.Cluster, trustedStore bool, live reconcile.LiveFacts) (reconcile.Planned, error) {
 	provider.Trim(maxPullRequestClients)
 	planner, err := provider.Planner(ctx, c)
 	if err != nil {
 		return reconcile.Planned{}, err
 	}
-	planner.Prices, planner.OpenUpgradeAPI = s.cfg.Prices, api
+	planner.Prices = s.cfg.Prices
+	planner.UseLiveFacts(ctx, live)
 	if trustedStore {
 		return planner.Plan(ctx, c)
 	}
@@ -192,6 +196,7 @@ func (r *repository) resultHandler() func(schedule.Reason, desired.Cluster, reco
 			delete(changed, c.Name)
 		}
 		mu.Unlock()
+		r.observed.Store(c.Name, reconcile.LiveFacts{ControlPlane: result.Report.Status})
 		if settled {
 			r.reviews.Moved(c.Name)
 		}

@@ -26,7 +26,7 @@ func (p Planner) order(ctx context.Context, planned *Planned, known nodes) {
 		}
 	}
 	now := order.Status{}
-	if controlPlane > 0 && !planned.Plan.Stops() && !planned.Stopped() {
+	if controlPlane > 0 && p.Status != nil && !planned.Plan.Stops() && !planned.Stopped() {
 		seen, doubt := p.status(ctx, *planned)
 		if doubt == "" {
 			planned.Status, now = &seen, seen.Order()

@@ -52,7 +52,8 @@ type Planner struct {
 	Identity *identity.Checker
 	// Store opens the cluster's folder of Quorate's state.
 	Store func(context.Context, desired.Cluster) (*state.Store, error)
-	// Status observes the control plane, and CanProbeEtcd reports whether there is a client certificate for that.
+	// Status observes the control plane, or is nil if nothing is known of it.
+	// CanProbeEtcd reports whether there is a client certificate for that.
 	Status       Status
 	CanProbeEtcd bool
 	// Now is the clock by which the plan is carried out.
@@ -96,6 +97,8 @@ type Planned struct {
 	// Warnings are sentences that stop nothing: what the preflight could not ask or did not
 	// like, and what a rehearsal of evictions found.
 	Warnings []string
+	// Blockers are the Warnings that a rollout would wait for.
+	Blockers []string
 	// PreflightOverride is the annotation that would override the preflight, if that has refused the plan.
 	PreflightOverride string
 	// Overridden are the refusals of the preflight that the manifests override.
@@ -197,20 +200,18 @@ func (p Planner) check(ctx context.Context, c desired.Cluster, planned *Planned,
 	changes := changesOf(*planned)
 	if p.checked != nil && p.checked.changes.covers(changes) {
 		if !planned.Plan.Empty() {
-			planned.Warnings, planned.Overridden = slices.Clone(p.checked.warnings), p.checked.overridden
+			planned.Warnings, planned.Blockers, planned.Overridden = slices.Clone(p.checked.warnings), p.checked.blockers, p.checked.overridden
 		}
 		return nil
 	}
 	if err := p.preflight(ctx, c, planned); err != nil {
 		return err
 	}
-	warnings, rehearsed := p.checkUpgrade(ctx, c, *planned, known)
-	if !rehearsed {
-		warnings = append(warnings, p.rehearse(ctx, planned.withAddonRolls(), known)...)
+	if rehearsed := p.checkUpgrade(ctx, c, planned, known); !rehearsed {
+		p.rehearse(ctx, planned, known)
 	}
-	planned.Warnings = append(planned.Warnings, warnings...)
 	if p.checked != nil && len(planned.Plan.Forbidden()) == 0 {
-		*p.checked = planChecks{changes, slices.Clone(planned.Warnings), planned.Overridden}
+		*p.checked = planChecks{changes, slices.Clone(planned.Warnings), planned.Blockers, planned.Overridden}
 	}
 	return nil
 }
@@ -370,6 +371,7 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 	}
 	out := render.Plan{Cluster: p.Plan.Cluster, Region: p.Plan.Region, Kept: p.Plan.Kept, Notes: p.Plan.Notes, Warnings: slices.Concat(warnings, p.Cluster.Warnings, p.Plan.Warnings, p.Warnings), Cost: p.Cost, Rollout: p.Rollout, Instances: p.Plan.Instances, At: p.At}
 	out.FirstPlan, out.Unmanaged, out.Security = p.FirstPlan, p.Plan.Unmanaged, p.Plan.Security
+	out.Risk, out.DeletesCluster, out.Blockers = p.Plan.Risk(), p.Plan.EndsCluster(), p.listBlockers()
 	for _, addon := range p.Cluster.Addons() {
 		out.Notes = append(slices.Clip(out.Notes), diff.Note{Ref: topology.StoreFile{Path: "clusteraddons/default"}.Ref(), Text: "installs as an addon: " + addon})
 	}

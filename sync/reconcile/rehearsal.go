@@ -61,11 +61,10 @@ func (n nodes) versions(instances []topology.Instance) []topology.Instance {
 
 // rehearse says what reviewers should know before instances are replaced: which pods could not be moved from
 // them, or that none will be. A Kubernetes that does not answer is no reason to have no plan.
-func (p Planner) rehearse(ctx context.Context, planned Planned, n nodes) []string {
-	var notes []string
+func (p Planner) rehearse(ctx context.Context, planned *Planned, n nodes) {
 	var undrained, names []string
 	var groups []kube.NodeGroup
-	for _, change := range planned.Plan.Changes {
+	for _, change := range planned.Plan.WithAddonRolls().Changes {
 		group, ok := change.Drains()
 		switch going := n.replacedBy(change); {
 		case !ok || group.Role == topology.ControlPlane || group.Role == topology.Bastion:
@@ -76,10 +75,10 @@ func (p Planner) rehearse(ctx context.Context, planned Planned, n nodes) []strin
 		}
 	}
 	if len(undrained) > 0 {
-		notes = append(notes, "no access to Kubernetes: whether the instances of "+strings.Join(undrained, ", ")+
+		planned.Warnings = append(planned.Warnings, "no access to Kubernetes: whether the instances of "+strings.Join(undrained, ", ")+
 			" can be drained is unknown, and without it they are terminated undrained; give --keys-from-state or --kubeconfig")
 	}
-	return append(notes, rehearseGroups(ctx, p.Kubernetes, names, groups)...)
+	planned.rehearseGroups(ctx, p.Kubernetes, names, groups)
 }
 
 // replacedBy returns the nodes of the instances that a change terminates.
@@ -94,23 +93,40 @@ func (n nodes) replacedBy(change diff.Change) []kube.Node {
 }
 
 // rehearseGroups rehearses all groups at once, so that the pods are listed once.
-func rehearseGroups(ctx context.Context, api Kubernetes, names []string, groups []kube.NodeGroup) []string {
+func (p *Planned) rehearseGroups(ctx context.Context, api Kubernetes, names []string, groups []kube.NodeGroup) {
 	if len(groups) == 0 {
-		return nil
+		return
 	}
 	found, err := api.Rehearse(ctx, groups)
 	if err != nil {
-		return []string{fmt.Sprintf("whether the instances of %s can be drained is unknown: %v", strings.Join(names, ", "), err)}
+		p.Warnings = append(p.Warnings, fmt.Sprintf("whether the instances of %s can be drained is unknown: %v", strings.Join(names, ", "), err))
+		return
 	}
-	var notes []string
 	for i, obstacles := range found {
 		for _, o := range obstacles {
 			verb := "would be blocked now"
 			if o.Never {
 				verb = "can never end"
 			}
-			notes = append(notes, fmt.Sprintf("the roll of %s %s: %s", names[i], verb, o))
+			p.Blockers = append(p.Blockers, fmt.Sprintf("the roll of %s %s: %s", names[i], verb, o))
 		}
 	}
-	return notes
+	p.Warnings = append(p.Warnings, p.Blockers...)
+}
+
+// listBlockers says what the plan would wait for if it started now.
+func (p Planned) listBlockers() []string {
+	var blockers []string
+	if p.Cluster.Policy.Paused != "" {
+		blockers = append(blockers, "the cluster is paused: "+p.Cluster.Policy.Paused)
+	}
+	for _, blocked := range p.Plan.Blocked {
+		blockers = append(blockers, blocked.String())
+	}
+	for _, s := range p.Rollout.Stages {
+		if len(s.Instances) > 0 && len(s.Margins) > 0 && s.Margins[0].Voters == 1 && !p.Cluster.Rolling[s.Group].AllowDowntime {
+			blockers = append(blockers, `the only control-plane node is not replaced until the Cluster has the annotation quorate.dev/allow-downtime: "true"`)
+		}
+	}
+	return append(blockers, p.Blockers...)
 }

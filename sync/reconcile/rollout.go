@@ -132,7 +132,7 @@ func gateNow(seen *controlplane.Status, group topology.Ref, first bool) string {
 	}
 	verdict := seen.MayGo(group)
 	if verdict.Answer == quorum.Proceed {
-		return "it may go"
+		return render.GateOpen
 	}
 	return fmt.Sprintf("%s: %s", verdict.Answer, verdict.Reason)
 }

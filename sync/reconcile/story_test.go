@@ -296,7 +296,7 @@ func TestGiteaTellsTheWholeStory(t *testing.T) {
 	s.until(head, planOf, "success: in place: ")
 	t.Logf("push to plan status: %s", time.Since(pushed).Round(time.Millisecond))
 	s.until(head, planOfAll, "success: ")
-	s.shows(first, "what a merge would do", "| `"+storyCluster+"` | planned | in place |", "Of commit `"+head[:12])
+	s.shows(first, "### "+storyCluster+": create the cluster", "Commit `"+head[:7])
 
 	// It is merged and applied, and the status moves.
 	merged := s.merge(first)
@@ -327,7 +327,7 @@ func TestGiteaTellsTheWholeStory(t *testing.T) {
 	head = s.push("wider", strings.Replace(large, "maxSize: 6", "maxSize: 7", 1), true)
 	third := s.propose("wider")
 	s.until(head, planOf, "success: ")
-	s.shows(third, "| `"+storyCluster+"` | planned |", "Of commit `"+head[:12])
+	s.shows(third, "### "+storyCluster+": ", "| Risk | ", "Commit `"+head[:7])
 	if now := s.sim.out(); now != inProgress {
 		t.Errorf("the roll did not wait for the plan: %s", now)
 	}

@@ -29,25 +29,22 @@ const upgradeCheckTimeout = 30 * time.Second
 
 // checkUpgrade warns of what a minor upgrade would break or wait for: removed APIs that are in use, and whatever blocks the
 // drain of any worker, also of those that only a later upgrade step replaces. It reports whether it could reach Kubernetes.
-func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned Planned, seen nodes) (warnings []string, reached bool) {
+func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *Planned, seen nodes) (reached bool) {
 	if !planned.minorUpgrade || planned.Plan.Empty() {
-		return nil, false
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, upgradeCheckTimeout)
 	defer cancel()
 	wanted, _ := topology.Minor(c.KubernetesVersion)
 	api, err := p.OpenUpgradeAPI(ctx)
-	known := seen.known
-	if err = cmp.Or(err, seen.err); err == nil && known == nil { // the plan of a pull request has not asked
-		known, err = api.Nodes(ctx)
-	}
-	if err != nil {
-		return []string{fmt.Sprintf("whether APIs that Kubernetes 1.%d removes are in use, and whether disruption budgets would block the upgrade, is unknown: %v", wanted, err)}, false
+	if err = cmp.Or(err, seen.err); err != nil {
+		planned.Warnings = append(planned.Warnings, fmt.Sprintf("whether APIs that Kubernetes 1.%d removes are in use, and whether disruption budgets would block the upgrade, is unknown: %v", wanted, err))
+		return false
 	}
 	var servers []string
 	workers := map[string]kube.NodeGroup{}
 	for _, m := range planned.State.Instances {
-		node, joined := known[m.ID]
+		node, joined := seen.known[m.ID]
 		switch {
 		case m.Gone() || m.Warm():
 		case m.Role == topology.ControlPlane || m.Role == topology.APIServer:
@@ -61,8 +58,9 @@ func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned Pl
 	for _, name := range names {
 		groups = append(groups, workers[name])
 	}
-	blocked := rehearseGroups(ctx, api, names, groups)
-	return append(describeRemovedAPIs(api.ReadDeprecations(ctx, servers), wanted, len(servers)), blocked...), true
+	planned.Warnings = append(planned.Warnings, describeRemovedAPIs(api.ReadDeprecations(ctx, servers), wanted, len(servers))...)
+	planned.rehearseGroups(ctx, api, names, groups)
+	return true
 }
 
 // describeRemovedAPIs leaves out the APIs that the wanted minor version still serves.

@@ -227,6 +227,6 @@ func (s changeSet) covers(other changeSet) bool {
 
 // planChecks are the warnings of the preflight and the rehearsal, and the changes that they were run for.
 type planChecks struct {
-	changes              changeSet
-	warnings, overridden []string
+	changes                        changeSet
+	warnings, blockers, overridden []string
 }

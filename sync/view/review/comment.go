@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/approval/rules"
@@ -35,12 +36,22 @@ func (f finding) comment() string {
 	var b strings.Builder
 	state, why := f.verdict()
 	f.showing().mark(&b)
-	fmt.Fprintf(&b, "### Quorate: %s\n\n%s\n", title(state), span(why.String()))
-	f.table(&b)
+	if len(f.rows) == 0 || len(f.touched.errors()) > 0 {
+		fmt.Fprintf(&b, "### Quorate: %s\n\n%s\n", title(state), span(why.String()))
+	}
+	if len(f.touched.broken) > 0 {
+		fmt.Fprintf(&b, "\nNot planned, because the manifests are invalid: %s.\n", spans(f.touched.broken))
+	}
+	groups := f.groupByHeadline()
+	for _, rows := range groups {
+		f.writeSummary(&b, rows)
+	}
 	f.problems(&b)
 	f.ruled(&b)
-	for _, r := range f.sorted() {
-		r.fold(&b, max(2000, roomForPlans/len(f.rows)))
+	// All summaries come before any details, so that the host's limit on a comment never hides one.
+	room := max(500, (roomForPlans-b.Len())/max(1, len(f.rows)))
+	for _, r := range slices.Concat(groups...) {
+		r.writeDetails(&b, room, len(f.rows) > 1)
 	}
 	f.footer(&b)
 	return b.String()
@@ -48,25 +59,42 @@ func (f finding) comment() string {
 
 func title(state commitstatus.State) string {
 	return map[commitstatus.State]string{
-		commitstatus.Success: "what a merge would do", commitstatus.Pending: "not planned yet",
-		commitstatus.Failure: "this must not be merged as it is", commitstatus.Error: "no plan could be made",
+		commitstatus.Success: "no cluster changes", commitstatus.Pending: "not planned yet",
+		commitstatus.Failure: "fix this before merging", commitstatus.Error: "planning failed",
 	}[state]
 }
 
-func (f finding) table(b *strings.Builder) {
-	if len(f.rows)+len(f.touched.broken) == 0 {
-		return
-	}
-	b.WriteString("\n| cluster | | risk | steps | rollout | etcd at the narrowest | cost a month |\n| --- | --- | --- | ---: | --- | --- | ---: |\n")
-	for _, r := range f.sorted() {
-		risk, steps := r.risk.String(), fmt.Sprint(r.steps)
-		if r.plan == "" {
-			risk, steps = "unknown", "–"
+// groupByHeadline puts the clusters with the same change together. Those that cannot be merged come first, then the riskiest.
+func (f finding) groupByHeadline() (groups [][]row) {
+	rows := f.sorted()
+	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Or(severity(b.state)-severity(a.state), cmp.Compare(b.risk, a.risk)) })
+	for _, r := range rows {
+		if i := slices.IndexFunc(groups, func(g []row) bool { return g[0].summary.Headline == r.summary.Headline && g[0].state == r.state }); i >= 0 {
+			groups[i] = append(groups[i], r)
+		} else {
+			groups = append(groups, []row{r})
 		}
-		fmt.Fprintf(b, "| %s | %s | %s | %s | %s | %s | %s |\n", span(r.name), r.word, risk, steps, cmp.Or(duration(r.seconds), "–"), cmp.Or(r.margin, "–"), cmp.Or(r.cost, "–"))
 	}
-	for _, name := range f.touched.broken {
-		fmt.Fprintf(b, "| %s | not valid | unknown | – | – | – | – |\n", span(name))
+	return groups
+}
+
+func (f finding) writeSummary(b *strings.Builder, rows []row) {
+	var names, notes []string
+	var summaries []render.Summary
+	for _, r := range rows {
+		if r.state == commitstatus.Success && r.risk != diff.RiskNothing {
+			r.summary.Add("Needs", strings.Join(f.rules.Requirements(r.file, r.risks, f.at), " "))
+		}
+		names, summaries = append(names, r.name), append(summaries, r.summary)
+		for _, note := range r.notes {
+			if !slices.Contains(notes, note) {
+				notes = append(notes, note)
+			}
+		}
+	}
+	b.WriteString("\n" + render.Merge(names, summaries).Markdown(strings.Join(names, ", ")))
+	for _, note := range notes {
+		fmt.Fprintf(b, "\n%s\n", render.Prose(printable.Shorten(note, maxNote)))
 	}
 }
 
@@ -78,7 +106,7 @@ func (f finding) problems(b *strings.Builder) {
 	if len(all) == 0 {
 		return
 	}
-	fmt.Fprintf(b, "\n**%d problems in the manifests**\n\n", len(all))
+	fmt.Fprintf(b, "\n**%s in the manifests**\n\n", printable.Count(len(all), "problem"))
 	for _, p := range all[:min(len(all), maxListed)] {
 		place := p.File
 		if p.Line > 0 {
@@ -104,7 +132,7 @@ func (f finding) ruled(b *strings.Builder) {
 		return
 	}
 	if len(f.touched.ruled) == 0 {
-		fmt.Fprintf(b, "\n%s is valid, and means the same to every cluster as before.\n", span(rules.File))
+		fmt.Fprintf(b, "\n%s is valid, and no cluster gets different rules.\n", span(rules.File))
 		return
 	}
 	b.WriteString("\n**The rules change**\n\n")
@@ -121,41 +149,40 @@ func (f finding) ruled(b *strings.Builder) {
 	if more := len(f.touched.ruled) - maxListed; more > 0 {
 		fmt.Fprintf(b, "- %s\n", printable.More(more))
 	}
-	b.WriteString("\nThey count from the merge on, also for what is in progress then. The present ones count beside them until they allow this change, as they would the riskiest one.\n")
+	b.WriteString("\nThe new rules apply from the merge, also to rollouts in progress. The current rules stay in force as well, until this change has met their strictest requirements.\n")
 }
 
-// fold hides a plan behind its summary, cut at a line if it is longer than its room.
-func (r row) fold(b *strings.Builder, room int) {
-	fmt.Fprintf(b, "\n<details><summary><code>%s</code>: %s</summary>\n", element(r.name), element(r.why.String()))
-	for _, note := range r.notes {
-		fmt.Fprintf(b, "\n> `%s`\n", render.Code(printable.Shorten(note, maxNote)))
+// writeDetails cuts the folded sections at a line if they are longer than room, in bytes. Among several clusters, each has a
+// fold of its own around them.
+func (r row) writeDetails(b *strings.Builder, room int, several bool) {
+	if r.body == "" {
+		return
 	}
-	if r.body != "" {
-		b.WriteString("\n" + host.Cut(r.body, room, func(kept, lines int) string {
-			return fmt.Sprintf("**Cut here**, after %d of %d lines. %s.", kept, lines, r.rest())
-		}))
-		fmt.Fprintf(b, "\nPlan `%.12s`, of what AWS had at %s (`%.12s`).", r.plan, clock(r.at), r.seen)
-		if r.link != "" {
-			fmt.Fprintf(b, " [The page of this plan](<%s>)", r.link)
-		}
-		b.WriteString("\n")
+	body := host.Cut(r.body, room, func(kept, lines int) string {
+		return fmt.Sprintf("**Truncated** after %d of %d lines. %s.", kept, lines, r.rest())
+	})
+	if several {
+		body = fmt.Sprintf("\n<details><summary>Details of <code>%s</code></summary>\n%s\n</details>\n", element(r.name), body)
 	}
-	b.WriteString("\n</details>\n")
+	b.WriteString(body)
 }
 
 // rest says where all of the plan is.
 func (r row) rest() string {
 	if r.link != "" {
-		return fmt.Sprintf("[All of it](<%s>)", r.link)
+		return fmt.Sprintf("[See the full plan](<%s>)", r.link)
 	}
-	return fmt.Sprintf("All of it: `quorate plan` %s, at this commit", span(r.path))
+	return fmt.Sprintf("For the full plan, run `quorate plan` on %s at this commit", span(r.path))
 }
 
-// footer says what the findings are bound to.
+// footer says which commit was planned.
 func (f finding) footer(b *strings.Builder) {
-	fmt.Fprintf(b, "\nOf commit `%.12s`, to be merged into `%s` at `%.12s`; %s. A new commit, here or there, is planned again.\n",
-		f.pr.Head, render.Code(clip(f.pr.Base)), f.pr.BaseCommit, clock(f.at))
-	b.WriteString("\n<sub>Say `/quorate plan`, `explain`, `pause REASON`, `resume`, `roll GROUP` or `approve`.</sub>\n")
+	link := ""
+	if f.all != "" {
+		link = fmt.Sprintf(" [Full plan](<%s>).", f.all)
+	}
+	fmt.Fprintf(b, "\n<sub>Commit `%.7s` into `%s`, planned %s.%s Commands: `/quorate plan`, `explain`, `pause REASON`, `resume`, `roll GROUP`, `approve`.</sub>\n",
+		f.pr.Head, render.Code(clip(f.pr.Base)), clock(f.at), link)
 }
 
 func clock(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }

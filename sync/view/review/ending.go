@@ -10,16 +10,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// inventory says in sentences what dies with a cluster, what is kept of it, and what an operator must see to.
+// inventory says in sentences what is deleted with a cluster, what is kept, and what an operator must remove.
 func inventory(p reconcile.Planned) []string {
-	dies := map[topology.Kind]int{}
+	deleted := map[topology.Kind]int{}
 	for _, c := range p.Plan.Changes {
-		dies[c.Ref.Kind]++
+		deleted[c.Ref.Kind]++
 	}
-	all := []string{fmt.Sprintf("The cluster will be deleted. What goes with it, all listed below: %s.", tally(dies, len(p.Plan.Instances)))}
-	if n := dies[topology.KindVolume]; n > 0 {
-		all = append(all, fmt.Sprintf("A snapshot of each of its %d etcd volumes is made first, and kept.", n))
-	}
+	all := []string{fmt.Sprintf("The cluster will be deleted, with %s.", tally(deleted, len(p.Plan.Instances)))}
 	var shared, inTheWay, left []string
 	for ref, r := range p.State.Topology.All() {
 		if topology.Owner(r) == topology.Shared {
@@ -38,13 +35,13 @@ func inventory(p reconcile.Planned) []string {
 		title string
 		of    []string
 	}{
-		{"Shared, and stays", shared}, {"Blocks the deletion; remove it yourself", inTheWay}, {"Has the cluster's tag and is kept; remove it yourself", left},
+		{"Shared, and kept", shared}, {"Blocks the deletion; remove it yourself", inTheWay}, {"Has the cluster's tag and is kept; remove it yourself", left},
 	} {
 		if len(group.of) > 0 {
 			all = append(all, group.title+": "+printable.Some(group.of, 10, ", ")+".")
 		}
 	}
-	return append(all, "It begins with the merge. The folder goes in a second pull request, when the status says that the cluster is deleted.")
+	return append(all, "The deletion starts with the merge. Remove the folder in a second pull request, once the status says that the cluster is deleted.")
 }
 
 // tally counts by kind, in the order of kinds.

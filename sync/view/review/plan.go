@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -29,14 +31,12 @@ type row struct {
 	name, path string
 	state      commitstatus.State
 	why        condition.Condition // of the status; a success has a text and no code
-	word       string              // of the table
+	file       string              // of the Cluster document, which selects the rules
 	risk       diff.Risk
-	steps      int
-	seconds    int
-	margin     string
-	cost       string
-	notes      []string // sentences above the plan
-	body       string   // the plan in markdown
+	risks      []diff.Risk // of all changes; each needs its approvals
+	summary    render.Summary
+	notes      []string // sentences below the summary
+	body       string   // the folded details, in Markdown
 	full       string   // and as quorate plan prints it
 	// link is where its page is, and all where those of all plans of the commit shownOf are; empty if nowhere.
 	link, all, shownOf string
@@ -107,24 +107,21 @@ func (s *Service) planOne(ctx context.Context, c change) (made row) {
 
 // failedRow is of a cluster that could not be planned, which must never count as success.
 func failedRow(c change, why condition.Condition) row {
-	return row{name: c.name, path: c.path, state: commitstatus.Error, why: why, word: "no plan", notes: []string{why.String()}, again: true}
+	return row{name: c.name, path: c.path, state: commitstatus.Error, why: why, summary: render.Summary{Headline: "planning failed"}, notes: []string{why.String()}, again: true}
 }
 
 func plannedRow(c change, p reconcile.Planned) row {
 	r := described(c, p)
-	r.risk, r.state, r.word = p.Plan.Risk(), commitstatus.Success, "planned"
-	r.why = noCondition(summary(r, p))
+	r.risk, r.risks, r.state = p.Plan.Risk(), slices.Collect(maps.Keys(p.Plan.Risks())), commitstatus.Success
+	r.why = noCondition(statusText(r, p))
 	if p.Plan.EndsCluster() {
 		r.notes = append(r.notes, inventory(p)...)
-	}
-	if p.Cluster.Policy.Paused != "" {
-		r.notes = append(r.notes, "The cluster is paused: nothing of this begins before that ends.")
 	}
 	if c.stale {
 		r.notes = append(r.notes, "The branch has changed this cluster since the pull request was begun: bring the branch into it to see what a merge would do.")
 	}
 	if forbidden := p.Plan.Forbidden(); len(forbidden) > 0 {
-		r.state, r.word = commitstatus.Failure, "refused"
+		r.state = commitstatus.Failure
 		r.why = forbidden[0].Reason.Prefix("refused: " + forbidden[0].Ref.String() + ": ")
 	}
 	return r
@@ -133,70 +130,47 @@ func plannedRow(c change, p reconcile.Planned) row {
 // goneRow is of a cluster whose manifest goes. Nothing is destroyed by that.
 func goneRow(c change, left reconcile.Planned) row {
 	r := described(c, left)
-	r.risk, r.steps, r.seconds, r.margin, r.cost = diff.RiskNothing, 0, 0, "", ""
+	r.summary = render.Summary{Headline: "remove the manifests"}
 	if left.Gone() {
-		r.state, r.word, r.why = commitstatus.Success, "ended", noCondition(left.Ended())
-		r.notes = append(r.notes, "The cluster was deleted before, and nothing of it is left: removing the folder destroys nothing.")
+		r.state, r.why = commitstatus.Success, noCondition(left.Ended())
+		r.notes = append(r.notes, "The cluster is already deleted, so removing its manifests destroys nothing.")
 		return r
 	}
-	r.state, r.word = commitstatus.Failure, "left alone"
+	r.state = commitstatus.Failure
 	r.why = condition.Of(condition.ManifestWouldGo, "resources", len(left.Plan.Changes), "instances", len(left.Plan.Instances))
 	first := "To delete the cluster, first commit the annotation quorate.dev/deletion with its name, and remove the folder when it is deleted."
 	if c.want.Policy.Deletion {
 		first = "Its deletion is not finished: remove the folder when the status says that it is."
 	}
-	r.notes = append(r.notes, "Removing the folder destroys nothing. What is below would stay, unmanaged.", first)
+	r.notes = append(r.notes, "Removing the folder destroys nothing: the resources listed below would keep running, unmanaged.", first)
 	return r
 }
 
 func described(c change, p reconcile.Planned) row {
 	shown := p.Render()
-	var body, full strings.Builder
-	_ = render.Markdown(&body, shown) // a builder takes everything
-	_ = render.Text(&full, shown, render.Plain)
+	var full strings.Builder
+	_ = render.Text(&full, shown, render.Plain) // a builder returns no error
 	return row{
-		name: c.name, path: c.path, steps: len(shown.Lines) - len(p.Plan.Forbidden()), seconds: p.Rollout.Seconds, margin: margin(p.Rollout), cost: shown.CostChange(),
-		body: body.String(), full: full.String(), plan: p.Plan.Digest(), seen: observed(p),
+		name: c.name, path: c.path, file: c.want.File, summary: render.Summarize(shown), body: render.Details(shown), full: full.String(),
+		plan: p.Plan.Digest(), seen: observed(p),
 	}
 }
 
-// summary is the status of a plan that may be carried out.
-func summary(r row, p reconcile.Planned) string {
+// statusText is the commit status of a plan that can be applied.
+func statusText(r row, p reconcile.Planned) string {
+	const maxHeadline = 80 // a host shows 140 characters
 	shown := p.Render()
-	parts := []string{p.Plan.RiskLabel() + ": " + shown.Summary()}
+	parts := []string{p.Plan.RiskLabel() + ": " + printable.Shorten(r.summary.Headline, maxHeadline)}
 	if shown.Irreversible() {
 		parts = append(parts, "cannot be undone")
 	}
-	if r.seconds > 0 {
-		parts = append(parts, duration(r.seconds))
+	if p.Rollout.Seconds > 0 {
+		parts = append(parts, render.About(p.Rollout.Seconds))
 	}
-	if r.margin != "" {
-		parts = append(parts, "etcd "+r.margin)
-	}
-	if r.cost != "" && r.cost != "unchanged" {
-		parts = append(parts, r.cost+" a month")
+	if cost := shown.KnownCostChange(); cost != "" {
+		parts = append(parts, cost+" a month")
 	}
 	return strings.Join(parts, "; ")
-}
-
-// margin is the narrowest moment of the rollout, empty if no member of etcd goes.
-func margin(r render.Rollout) string {
-	var all []render.Margin
-	for _, stage := range r.Stages {
-		all = append(all, stage.Margins...)
-	}
-	if len(all) == 0 {
-		return ""
-	}
-	worst := slices.MinFunc(all, func(a, b render.Margin) int { return (a.During - a.Majority) - (b.During - b.Majority) })
-	return fmt.Sprintf("%d of %d, majority %d", worst.During, worst.Voters, worst.Majority)
-}
-
-func duration(seconds int) string {
-	if seconds == 0 {
-		return ""
-	}
-	return render.About(seconds)
 }
 
 // observed stands for what AWS had: 64 hex digits of SHA-256 over resources, ids and instances.

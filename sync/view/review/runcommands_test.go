@@ -247,8 +247,8 @@ func TestAnApprovalIsOfAPlanThatWasShownBefore(t *testing.T) {
 				}
 				d.say(7, "bob", "/quorate plan")
 				after(time.Minute)
-				contains(t, "written again", d.remark(7, "plan"), "Of commit `"+hash(c.head)[:12])
-				if got := d.remark(7, "plan"); strings.Contains(got, "| planned | nothing |") {
+				contains(t, "written again", d.remark(7, "plan"), "Commit `"+hash(c.head)[:7])
+				if got := d.remark(7, "plan"); strings.Contains(got, ": no changes") {
 					t.Errorf("what somebody made up stands there:\n%s", got)
 				}
 			})

@@ -279,7 +279,7 @@ func (s *Service) between(ctx context.Context, pr host.PullRequest, mayPlan bool
 
 // find plans what may be planned.
 func (s *Service) find(ctx context.Context, pr host.PullRequest, p *pull) finding {
-	f := finding{pull: p, pr: pr}
+	f := finding{pull: p, pr: pr, rules: s.readRules(pr.BaseCommit)}
 	if !s.mayPlan(pr, p) && len(p.touched.changes) > 0 && p.refused.Code == "" {
 		f.blocked = condition.Of(condition.ForkNotPlanned)
 	}
@@ -328,10 +328,13 @@ func (s *Service) tell(ctx context.Context, p *pull, f finding) error {
 }
 
 // stateStore is what quorate.yaml says at a commit of where clusters are kept.
-func (s *Service) stateStore(commit string) string {
-	data, _ := s.cfg.Repository.File(commit, rules.File) // without one, each manifest names its store
+func (s *Service) stateStore(commit string) string { return s.readRules(commit).StateStore }
+
+// readRules returns no rules for a commit without a valid quorate.yaml.
+func (s *Service) readRules(commit string) rules.Rules {
+	data, _ := s.cfg.Repository.File(commit, rules.File)
 	read, _ := rules.Read(data)
-	return read.StateStore
+	return read
 }
 
 // rulesChange tells what the step from one quorate.yaml to another means to clusters, whose manifests are named by cluster.

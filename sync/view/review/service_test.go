@@ -30,9 +30,9 @@ func TestAPullRequestThatAddsAClusterIsPlannedAndSaidOnce(t *testing.T) {
 		if got := d.looked(); got != "two.example.com" {
 			t.Errorf("AWS was checked for %q", got)
 		}
-		contains(t, "cluster", d.status("b", "quorate/plan/two.example.com"), "success: in place: ", " create")
-		contains(t, "roll-up", d.status("b", "quorate/plan"), "success: two.example.com: in place")
-		contains(t, "comment", d.remark(7, "plan"), "| `two.example.com` | planned | in place |", "<details>", "`vpc/two.example.com`", "Of commit `bbbbbbbbbbbb`", "at `aaaaaaaaaaaa`")
+		contains(t, "cluster", d.status("b", "quorate/plan/two.example.com"), "in place: create the cluster with 3 control-plane nodes")
+		contains(t, "roll-up", d.status("b", "quorate/plan"), "success: two.example.com: ", "in place")
+		contains(t, "comment", d.remark(7, "plan"), "### two.example.com: create the cluster", "| **Needs** | No approval. |", "<details>", "`vpc/two.example.com`", "Commit `bbbbbbb` into `main`")
 		after(10 * time.Minute)
 		if got := d.looked(); got != "" || d.written() != 1 {
 			t.Errorf("an unchanged pull request cost checks %q, and %d comments", got, d.written())
@@ -63,7 +63,7 @@ func TestProblemsAreCommentedWithTheirPlacesAndFail(t *testing.T) {
 		contains(t, "roll-up", d.status("b", "quorate/plan"), "failure: ")
 		contains(t, "fork", d.status("f", "quorate/plan"), "failure: ")
 		contains(t, "cluster", d.status("b", "quorate/plan/one.example.com"), "failure: no plan: its manifests are not valid")
-		contains(t, "comment", d.remark(7, "plan"), "this must not be merged as it is", "`one/cluster.yaml:", "networkCIDR", "| `one.example.com` | not valid |")
+		contains(t, "comment", d.remark(7, "plan"), "fix this before merging", "`one/cluster.yaml:", "networkCIDR", "the manifests are invalid: `one.example.com`")
 		if got := d.looked(); got != "" {
 			t.Errorf("AWS was checked for %q", got)
 		}
@@ -93,7 +93,7 @@ func TestAFailedObservationOfAWSIsNeverGreenAndIsTriedAgain(t *testing.T) {
 		after(500 * time.Millisecond)
 		contains(t, "cluster", d.status("b", "quorate/plan/one.example.com"), "error: no plan: ", "RequestLimitExceeded")
 		contains(t, "roll-up", d.status("b", "quorate/plan"), "error: one.example.com: no plan")
-		contains(t, "comment", d.remark(7, "plan"), "no plan could be made", "| `one.example.com` | no plan | unknown |")
+		contains(t, "comment", d.remark(7, "plan"), "### one.example.com: planning failed", "RequestLimitExceeded")
 		mended.Store(true)
 		after(5 * time.Second)
 		contains(t, "later", d.status("b", "quorate/plan"), "success: ")
@@ -129,7 +129,7 @@ func TestAPlanIsMadeAgainWhenItsGroundMoved(t *testing.T) {
 		if got := d.looked(); got != "one.example.com" {
 			t.Errorf("the branch changed the first: %q", got)
 		}
-		contains(t, "comment", d.remark(7, "plan"), "The branch has changed this cluster since", "at `cccccccccccc`")
+		contains(t, "comment", d.remark(7, "plan"), "The branch has changed this cluster since")
 		s.Moved("two.example.com")
 		after(time.Second)
 		if got := d.looked(); got != "two.example.com" {
@@ -208,10 +208,10 @@ func TestRemovedFoldersAndDeletionsShowWhatTheyMean(t *testing.T) {
 		after(time.Second)
 		contains(t, "gone", d.status("b", "quorate/plan/one.example.com"), "failure: removing the folder destroys nothing")
 		contains(t, "ends", d.status("b", "quorate/plan/two.example.com"), "success: destructive: ")
-		contains(t, "comment", d.remark(7, "plan"), "| `one.example.com` | left alone | nothing |", "first commit the annotation quorate.dev/deletion",
-			"| `two.example.com` | planned | destructive |", "What goes with it, all listed below: ", " 1 vpc, ", " 6 volume, ", ", 0 instances.",
-			"A snapshot of each of its 6 etcd volumes is made first, and kept.", "Blocks the deletion; remove it yourself: network-interface eni-1.",
-			"The folder goes in a second pull request", "`vpc/two.example.com`")
+		contains(t, "comment", d.remark(7, "plan"), "### one.example.com: remove the manifests", "first commit the annotation quorate.dev/deletion",
+			"### two.example.com: delete the cluster", "| Risk | destructive: ", "The cluster will be deleted, with ", " 1 vpc, ", " 6 volume, ", ", 0 instances.",
+			"Not possible. A snapshot of each etcd volume is kept.", "Blocks the deletion; remove it yourself: network-interface eni-1.",
+			"Remove the folder in a second pull request", "`vpc/two.example.com`")
 		id := d.say(7, "ada", "/quorate approve")
 		after(time.Minute)
 		contains(t, "approval", d.remark(7, fmt.Sprintf("answer-%d", id)), "there is no plan of `one.example.com` that could be carried out")
@@ -237,7 +237,7 @@ func TestTheSecondPullRequestOfADeletionSaysThatNothingIsLeft(t *testing.T) {
 		s.Moved("two.example.com")
 		after(time.Minute)
 		contains(t, "in time", d.status("b", "quorate/plan"), "success: two.example.com: deleted; 0 snapshots")
-		contains(t, "in time", d.remark(7, "plan"), "| `two.example.com` | ended | nothing |", "removing the folder destroys nothing.")
+		contains(t, "in time", d.remark(7, "plan"), "### two.example.com: remove the manifests", "The cluster is already deleted")
 	})
 }
 
@@ -247,7 +247,7 @@ func TestPlansHaveTheirPages(t *testing.T) {
 		d := newDesk(t)
 		one := cluster("one.example.com")
 		many := map[string]string{}
-		for i := range 9 {
+		for i := range 13 {
 			many[fmt.Sprint(i)] = cluster(fmt.Sprintf("c%d.example.com", i))
 		}
 		d.push("a", map[string]string{"one": one})
@@ -268,7 +268,7 @@ func TestPlansHaveTheirPages(t *testing.T) {
 		if got := d.link("b", "quorate/plan/c1.example.com"); got != at+"/c1.example.com" || d.link("b", "quorate/plan") != at {
 			t.Errorf("the statuses link to %s and %s", got, d.link("b", "quorate/plan"))
 		}
-		contains(t, "comment", d.remark(7, "plan"), "**Cut here**, after ", "[All of it](<"+at+"/c1.example.com>)", "[The page of this plan](<"+at+"/c8.example.com>)")
+		contains(t, "comment", d.remark(7, "plan"), "**Truncated** after ", "[See the full plan](<"+at+"/c1.example.com>)", "[Full plan](<"+at+">)")
 		mu.Lock()
 		page := pages[at+"/c1.example.com"]
 		mu.Unlock()
@@ -288,14 +288,15 @@ func TestWithoutAPageTheCommentSaysHowToGetAllOfAPlan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDesk(t)
 		many := map[string]string{}
-		for i := range 9 {
+		for i := range 13 {
 			many[fmt.Sprint(i)] = cluster(fmt.Sprintf("c%d.example.com", i))
 		}
 		d.push("a", nil)
 		d.propose(7, "b", many)
 		d.serve(t)
 		after(time.Second)
-		contains(t, "comment", d.remark(7, "plan"), "All of it: `quorate plan` `3`, at this commit.")
+		contains(t, "comment", d.remark(7, "plan"), "For the full plan, run `quorate plan` on `3` at this commit.",
+			"### c0.example.com, c1.example.com, c10.example.com, ", "c9.example.com: create the cluster")
 		if got := d.link("b", "quorate/plan"); got != "" {
 			t.Errorf("the status links to %s", got)
 		}
@@ -385,7 +386,7 @@ func TestAChangeOfTheRulesSaysWhichClustersItMeans(t *testing.T) {
 			t.Errorf("what cannot be read changes rules:\n%s", text)
 		}
 		contains(t, "as before", d.status("d", "quorate/plan"), "success: no cluster is touched; quorate.yaml is valid, and means the same as before")
-		contains(t, "as before", d.remark(9, "plan"), "`quorate.yaml` is valid, and means the same to every cluster as before.")
+		contains(t, "as before", d.remark(9, "plan"), "`quorate.yaml` is valid, and no cluster gets different rules.")
 	})
 }
 
@@ -400,7 +401,7 @@ func TestTheCommentIsKeptWhenTheHostRecovers(t *testing.T) {
 		after(time.Second)
 		d.fail(nil)
 		after(time.Minute)
-		contains(t, "comment", d.remark(7, "plan"), "`one.example.com`")
+		contains(t, "comment", d.remark(7, "plan"), "### one.example.com: ")
 		if got := d.looked(); got != "one.example.com" {
 			t.Errorf("AWS was checked for %q", got)
 		}

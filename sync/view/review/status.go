@@ -25,6 +25,8 @@ type finding struct {
 	pr host.PullRequest
 	// blocked says why it is not planned until a user with write access asks for it.
 	blocked condition.Condition
+	// rules are those of the branch.
+	rules rules.Rules
 	// all is where the pages of the plans are; empty if nowhere.
 	all string
 }
@@ -89,7 +91,7 @@ func (f finding) success() string {
 		return r.name + ": " + r.why.String()
 	}
 	riskiest := slices.MaxFunc(f.sorted(), func(a, b row) int { return cmp.Compare(a.risk, b.risk) })
-	return fmt.Sprintf("%d clusters are planned; the riskiest change is %s, of %s", len(f.rows), riskiest.risk, riskiest.name)
+	return fmt.Sprintf("%d clusters are planned; the riskiest is %s: %s", len(f.rows), riskiest.name, riskiest.why)
 }
 
 // ruling says in a few words for whom the rules are others then.

@@ -1,0 +1,379 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Summary answers a reviewer's questions about a plan, in order. Its texts are plain and printable.
+type Summary struct {
+	// Headline names the change; see [Plan.Headline].
+	Headline string `json:"headline"`
+	// Rows is empty for a plan without changes and warnings.
+	Rows []Row `json:"rows,omitempty"`
+}
+
+// A Row is one answer, in one or more sentences.
+type Row struct {
+	Label string   `json:"label"`
+	Lines []string `json:"lines"`
+}
+
+// maxRowLines bounds the sentences of a row. The rest is in the plan.
+const maxRowLines = 3
+
+// Summarize leaves out the rows that have nothing to say.
+func Summarize(p Plan) Summary {
+	s := Summary{Headline: p.Headline()}
+	blockers := p.blockers()
+	switch {
+	case p.counts()[diff.Forbid] > 0: // nothing of such a plan is applied
+		s.Add("Refused", p.refusals()...)
+		s.Add("Security", p.securityLines()...)
+	case len(p.Lines)+len(p.Security) > 0:
+		s.Add("Risk", p.riskLine())
+		s.Add("Replaces", p.replacesLine())
+		s.Add("Deletes", p.deletesLines()...)
+		s.Add("Availability", p.availabilityLine())
+		s.Add("Rollback", p.rollbackLine())
+		s.Add("Blockers", blockers...)
+		s.Add("Security", orElse(p.securityLines(), p.accessLine())...)
+		s.Add("Cost", p.costSummary())
+	}
+	s.Add("Warnings", slices.DeleteFunc(p.allWarnings(), func(w string) bool { return slices.Contains(blockers, w) })...)
+	return s
+}
+
+// Add appends a row, unless its lines are empty.
+func (s *Summary) Add(label string, lines ...string) {
+	row := Row{Label: label}
+	for _, line := range lines {
+		if line = printable.Line(line); line != "" && !slices.Contains(row.Lines, line) {
+			row.Lines = append(row.Lines, line)
+		}
+	}
+	if more := len(row.Lines) - maxRowLines; more > 1 {
+		row.Lines = append(row.Lines[:maxRowLines], printable.More(more)+" below")
+	}
+	if len(row.Lines) > 0 {
+		s.Rows = append(slices.Clip(s.Rows), row)
+	}
+}
+
+func orElse(lines []string, otherwise string) []string {
+	if len(lines) == 0 {
+		return []string{otherwise}
+	}
+	return lines
+}
+
+func (p Plan) refusals() (lines []string) {
+	for _, l := range p.Lines {
+		if l.Change.Effect == diff.Forbid {
+			lines = append(lines, l.Change.Ref.String()+": "+l.reason())
+		}
+	}
+	return lines
+}
+
+var riskMeanings = map[diff.Risk]string{
+	diff.RiskMetadata:    "only tags change",
+	diff.RiskInPlace:     "no running node is touched",
+	diff.RiskRolling:     "workers can be replaced or terminated",
+	diff.RiskQuorum:      "etcd members are replaced or added",
+	diff.RiskDestructive: "something that may be in use is removed",
+}
+
+func (p Plan) riskLine() string {
+	switch {
+	case p.Risk == diff.RiskNothing:
+		return ""
+	case len(p.Security) > 0:
+		return fmt.Sprintf("⚠ %s, %s: review the security changes below", diff.RiskSecurity, p.Risk)
+	}
+	return fmt.Sprintf("%s: %s", p.Risk, riskMeanings[p.Risk])
+}
+
+// countNodes counts the instances of the rollout by role: those that get a successor, and those that do not.
+func (p Plan) countNodes() (replaced, removed map[topology.Role]int) {
+	replaced, removed = map[topology.Role]int{}, map[topology.Role]int{}
+	for _, l := range p.Lines {
+		group, drains := l.Change.Drains()
+		if !drains {
+			continue
+		}
+		n := len(slices.DeleteFunc(slices.Clone(l.Change.Old), func(m diff.OldInstance) bool { return m.Warm() }))
+		surplus := 0
+		if l.Change.Effect == diff.Delete {
+			surplus = n
+		} else if i := slices.IndexFunc(l.Change.Fields, func(f diff.FieldChange) bool { return f.Path == diff.SurplusField }); i >= 0 {
+			surplus = len(strings.Split(l.Change.Fields[i].Have, ", "))
+		}
+		replaced[group.Role] += n - surplus
+		removed[group.Role] += surplus
+	}
+	return replaced, removed
+}
+
+// nameNodes lists counts in the order in which roles are rolled.
+func nameNodes(counts map[topology.Role]int) (parts []string) {
+	for _, role := range []struct {
+		role topology.Role
+		name string
+	}{{topology.Bastion, "bastion"}, {topology.ControlPlane, "control-plane node"}, {topology.APIServer, "API server node"}, {topology.Worker, "worker"}} {
+		if n := counts[role.role]; n > 1 && role.role == topology.ControlPlane {
+			parts = append(parts, printable.Count(n, role.name)+" (one zone at a time)")
+		} else if n > 0 {
+			parts = append(parts, printable.Count(n, role.name))
+		}
+	}
+	return parts
+}
+
+func (p Plan) isOutage() bool { return p.DeletesCluster || p.anyChange(diff.Change.Stops) }
+
+func (p Plan) replacesLine() string {
+	replaced, _ := p.countNodes()
+	parts := nameNodes(replaced)
+	switch {
+	case p.isOutage() || p.createsCluster():
+		return ""
+	case len(parts) == 0 && p.anyChange(diff.Change.MovesKarpenter):
+		return "Karpenter replaces its nodes at its own pace."
+	case len(parts) == 0:
+		return "No nodes."
+	}
+	text := strings.Join(parts, ", then ") + "."
+	if p.Rollout.Seconds > 0 {
+		text += " Takes " + About(p.Rollout.Seconds) + "."
+	}
+	if step := p.Rollout.UpgradeStep; step != nil {
+		text += " That is " + step.String() + "."
+	}
+	return text
+}
+
+func (p Plan) deletesLines() (lines []string) {
+	if p.DeletesCluster {
+		return []string{printable.Count(len(p.Lines), "resource") + " and " + printable.Count(len(p.Instances), "instance") + "."}
+	}
+	if _, removed := p.countNodes(); len(nameNodes(removed)) > 0 {
+		lines = append(lines, strings.Join(nameNodes(removed), " and ")+", drained first.")
+	}
+	var refs []topology.Ref
+	for _, l := range p.Lines {
+		if l.Change.Destroys() {
+			refs = append(refs, l.Change.Ref)
+		}
+		for _, f := range l.Change.Fields {
+			if f.CutsAccess() {
+				lines = append(lines, l.Change.Ref.String()+": "+f.Reason.String())
+			}
+		}
+	}
+	return append(lines, printable.Some(refs, maxRowLines, ", "))
+}
+
+// LowestMargin is the moment of the rollout with the fewest spare etcd members. It is false if no member is replaced.
+func (r Rollout) LowestMargin() (Margin, bool) {
+	var all []Margin
+	for _, stage := range r.Stages {
+		all = append(all, stage.Margins...)
+	}
+	if len(all) == 0 {
+		return Margin{}, false
+	}
+	return slices.MinFunc(all, func(a, b Margin) int { return (a.During - a.Majority) - (b.During - b.Majority) }), true
+}
+
+func (p Plan) availabilityLine() string {
+	margin, touchesEtcd := p.Rollout.LowestMargin()
+	var sentences []string
+	switch {
+	case p.isOutage():
+		return "The API and all workloads go down."
+	case p.createsCluster() || p.anyChange(startsControlPlane):
+		return ""
+	case touchesEtcd && margin.During < margin.Majority:
+		sentences = append(sentences, "The API is down while the control-plane node is replaced: etcd has no member to spare.")
+	case touchesEtcd:
+		sentences = append(sentences, fmt.Sprintf("etcd stays at %d of %d members or better. No API downtime is expected.", margin.During, margin.Voters))
+	}
+	replaced, removed := p.countNodes()
+	unavailable := 0
+	for _, s := range p.Rollout.Stages {
+		if s.Pace != nil && s.Role == topology.Worker && len(s.Instances) > 0 {
+			unavailable = max(unavailable, s.Pace.Unavailable)
+		}
+	}
+	switch {
+	case replaced[topology.Worker] > 0 && unavailable > 0:
+		sentences = append(sentences, "Pods are evicted, with up to "+printable.Count(unavailable, "worker")+" of a group out of service.")
+	case replaced[topology.Worker] > 0:
+		sentences = append(sentences, "Pods are evicted; each new worker starts before an old one is drained.")
+	case removed[topology.Worker] > 0:
+		sentences = append(sentences, "Pods are evicted, and must fit on the remaining workers.")
+	}
+	if len(sentences) == 0 && (p.Risk == diff.RiskDestructive || p.anyChange(diff.Change.Destroys)) {
+		return "Whatever still uses the removed resources stops working."
+	}
+	if len(sentences) == 0 && p.anyChange(func(c diff.Change) bool { return c.Ref.Kind == topology.KindSecurityGroupRule && c.Effect == diff.Delete }) {
+		return "No downtime is expected, except for clients that only the deleted security group rules allow."
+	}
+	return cmp.Or(strings.Join(sentences, " "), "No downtime is expected.")
+}
+
+func (p Plan) rollbackLine() string {
+	replaced, _ := p.countNodes()
+	changesVolume := func(matches func(diff.Change) bool) bool {
+		return p.anyChange(func(c diff.Change) bool { return c.Ref.Kind == topology.KindVolume && matches(c) })
+	}
+	switch {
+	case p.DeletesCluster:
+		return "Not possible. A snapshot of each etcd volume is kept."
+	case p.createsCluster():
+		return ""
+	case p.Irreversible() && slices.ContainsFunc(p.versionPhrases(), func(s string) bool { return strings.Contains(s, "Kubernetes") }):
+		return "Not possible after the first control-plane node: Kubernetes cannot be downgraded."
+	case p.Irreversible():
+		return "Not possible once it has started: etcd cannot be downgraded."
+	case changesVolume(func(c diff.Change) bool { return c.Effect == diff.Create }):
+		return "Not possible: etcd members cannot be removed again."
+	case changesVolume(func(c diff.Change) bool { return c.Has("sizeGiB") }):
+		return "Not possible: a volume cannot shrink again."
+	case p.anyChange(diff.Change.Destroys):
+		return "A revert creates the deleted resources again, but not their data or addresses."
+	case len(nameNodes(replaced)) > 0:
+		return "A group rolls back if its new nodes are unhealthy. After that, revert the commit."
+	}
+	return "Revert the commit."
+}
+
+// blockers are what the plan would wait for if it started now.
+func (p Plan) blockers() []string {
+	lines := slices.Clone(p.Blockers)
+	for _, s := range p.Rollout.Stages {
+		if s.Now != "" && s.Now != GateOpen {
+			lines = append(lines, "the control plane is not ready: "+s.Now)
+		}
+	}
+	if _, annotation := p.firstPlanText(); annotation != "" {
+		lines = append(lines, "this is the first plan of an existing cluster, and it is disruptive; confirm it with the annotation "+annotation)
+	}
+	return lines
+}
+
+func (p Plan) securityLines() (lines []string) {
+	for _, f := range p.Security {
+		lines = append(lines, f.Summary+".")
+	}
+	return lines
+}
+
+// accessLine is for a plan without security findings.
+func (p Plan) accessLine() string {
+	switch {
+	case p.isOutage():
+		return ""
+	case p.createsCluster():
+		return "Nothing sensitive was found."
+	case p.anyChange(func(c diff.Change) bool {
+		return c.Ref.Kind == topology.KindSecurityGroupRule || c.Ref.Kind == topology.KindIAMRole
+	}):
+		return "Security group rules or IAM roles change, but no field of the manifests widens access."
+	}
+	return "No change in access."
+}
+
+func (p Plan) costSummary() string {
+	c := p.Cost
+	switch change := p.CostChange(); {
+	case change == "":
+		return ""
+	case change == "unchanged":
+		return "No change."
+	case p.KnownCostChange() == "":
+		return "Unknown: some prices are missing. To fetch them: quorate prices refresh --region " + c.Region
+	case unpricedChange(c):
+		return signedMoney(c) + " a month, plus items whose price is unknown."
+	}
+	return signedMoney(c) + " a month, to " + money(c.Currency, c.After.Total()) + "."
+}
+
+// writeText aligns the rows below the headline.
+func (s Summary) writeText(b *strings.Builder, cluster string) {
+	fmt.Fprintf(b, "%s: %s\n\n", cluster, s.Headline)
+	for _, row := range s.Rows {
+		fmt.Fprintf(b, "  %-13s %s\n", row.Label, strings.Join(row.Lines, "\n"+strings.Repeat(" ", 16)))
+	}
+	if len(s.Rows) > 0 {
+		b.WriteString("\n")
+	}
+}
+
+// Markdown is a heading and a table, whose header is the first row.
+func (s Summary) Markdown(clusters string) string {
+	b := &strings.Builder{}
+	fmt.Fprintf(b, "### %s: %s\n", Prose(clusters), Prose(s.Headline))
+	for i, row := range s.Rows {
+		var lines []string
+		for _, line := range row.Lines {
+			lines = append(lines, Prose(printable.Shorten(line, maxLineLength)))
+		}
+		if i == 0 {
+			fmt.Fprintf(b, "\n| %s | %s |\n| :-- | :-- |\n", row.Label, strings.Join(lines, "<br>"))
+		} else {
+			fmt.Fprintf(b, "| **%s** | %s |\n", row.Label, strings.Join(lines, "<br>"))
+		}
+	}
+	return b.String()
+}
+
+// maxLineLength has room for the longest condition with its remedy.
+const maxLineLength = 600
+
+// Merge summarizes clusters that have the same headline. Where a row differs, each line names its clusters.
+func Merge(clusters []string, summaries []Summary) Summary {
+	merged := Summary{Headline: summaries[0].Headline}
+	var labels []string
+	for _, s := range summaries {
+		at := 0
+		for _, row := range s.Rows {
+			if !slices.Contains(labels, row.Label) {
+				labels = slices.Insert(labels, at, row.Label)
+			}
+			at = slices.Index(labels, row.Label) + 1
+		}
+	}
+	for _, label := range labels {
+		row, owners := Row{Label: label}, map[string][]string{}
+		for i, s := range summaries {
+			for _, line := range s.lines(label) {
+				if owners[line] == nil {
+					row.Lines = append(row.Lines, line)
+				}
+				owners[line] = append(owners[line], clusters[i])
+			}
+		}
+		for i, line := range row.Lines {
+			if len(owners[line]) < len(clusters) {
+				row.Lines[i] = strings.Join(owners[line], ", ") + ": " + line
+			}
+		}
+		merged.Rows = append(merged.Rows, row)
+	}
+	return merged
+}
+
+func (s Summary) lines(label string) []string {
+	if i := slices.IndexFunc(s.Rows, func(r Row) bool { return r.Label == label }); i >= 0 {
+		return s.Rows[i].Lines
+	}
+	return nil
+}
