@@ -84,7 +84,7 @@ func convertRemains(o *observation) {
 	for _, s := range o.remains.snapshots {
 		tags, reason := ec2Tags(s.Tags), "it carries the cluster's tag; remove it if it is not needed"
 		if tags[topology.TagRetired] != "" {
-			reason = "kept of an etcd volume when the cluster was deleted: " + aws.ToString(s.Description)
+			reason = "final snapshot of an etcd volume of the deleted cluster: " + aws.ToString(s.Description)
 		}
 		o.addLeftover(candidate{KindSnapshot, aws.ToString(s.SnapshotId), tags, aws.ToTime(s.StartTime)}, reason)
 	}
@@ -107,7 +107,7 @@ func (o *observation) leftoverClaims() {
 		var reason string
 		switch claim := tags[tagClaimName]; {
 		case claim != "":
-			reason = fmt.Sprintf("Kubernetes made it for the claim %s/%s", tags[tagClaimNamespace], claim)
+			reason = fmt.Sprintf("Kubernetes created it for the claim %s/%s", tags[tagClaimNamespace], claim)
 		case !ofEtcd && v.State == ec2types.VolumeStateAvailable:
 			reason = "it outlived its instance, as deleteOnTermination: false asks"
 		default:
@@ -128,7 +128,7 @@ func (o *observation) leftoverServiceBalancers() {
 			continue
 		}
 		o.block(candidate{topology.KindLoadBalancer, aws.ToString(l.LoadBalancerName), tags, aws.ToTime(l.CreatedTime)},
-			"Kubernetes made it for "+service+"; it is never removed: delete it, for it holds addresses in the cluster's subnets")
+			"Kubernetes created it for "+service+"; it is never removed: delete it, because it uses addresses in the cluster's subnets")
 	}
 }
 
@@ -145,7 +145,7 @@ func (o *observation) leftoverGroups() {
 		own := vpc != nil && topology.Owner(vpc) == topology.Owned
 		switch name := aws.ToString(g.GroupName); {
 		case tagged:
-			o.block(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}, "Kubernetes made the group "+name+"; it is never removed: delete it with the load balancer that uses it")
+			o.block(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}, "Kubernetes created the group "+name+"; it is never removed: delete it with the load balancer that uses it")
 		case own:
 			o.block(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}, "the group "+name+" in the cluster's VPC does not belong to the cluster; delete it")
 		}
@@ -167,7 +167,7 @@ func (o *observation) leftoverInterfaces() {
 		case !ofBalancer:
 			o.block(found, fmt.Sprintf("it holds an address in the cluster's network (%s); delete what it belongs to", aws.ToString(n.Description)))
 		case !o.balancerStands(balancer):
-			o.block(found, fmt.Sprintf("it is of the load balancer %s: AWS takes it away when that is gone", balancer))
+			o.block(found, fmt.Sprintf("it belongs to the load balancer %s, and AWS removes it when that is deleted", balancer))
 		}
 	}
 }

@@ -166,7 +166,7 @@ func (o *observation) state() (State, error) {
 	}
 	t, err := topology.New(slices.Collect(maps.Values(o.resources))...)
 	if err != nil {
-		return State{}, fmt.Errorf("what AWS has does not fit together: %w", err)
+		return State{}, fmt.Errorf("the resources in AWS are inconsistent: %w", err)
 	}
 	return State{Topology: t, Bindings: o.bindings, Instances: o.instances, Leftovers: o.leftovers, Lacking: o.lacking, Facts: o.facts()}, nil
 }

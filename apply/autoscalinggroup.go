@@ -118,7 +118,7 @@ func (g autoScalingGroups) takeUp(ctx context.Context, t task[topology.AutoScali
 		return "", err
 	}
 	if slices.ContainsFunc(found.Tags, func(t asgtypes.TagDescription) bool { return owns(g.cluster, t.Key, t.Value) }) {
-		return "", condition.Wait(condition.Of(condition.LeftToNext, "why", "the group is there already, or still going away"))
+		return "", condition.Wait(condition.Of(condition.LeftToNext, "why", "the group already exists, or is still being deleted"))
 	}
 	return "", strange(t.want.Ref(), conflict)
 }

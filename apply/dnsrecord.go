@@ -52,7 +52,7 @@ func (d dnsRecords) takeUp(ctx context.Context, t task[topology.DNSRecord], conf
 	case have.AliasTarget == nil && t.want.Alias.IsZero(), sameAlias(have.AliasTarget, set.AliasTarget):
 		return zone + "/" + t.want.Ref().Name, nil
 	}
-	return "", fmt.Errorf("a record %s of type %s is there already and leads elsewhere; remove it or choose another name: %w", t.want.Name, t.want.Type, conflict)
+	return "", fmt.Errorf("a record %s of type %s already exists and points elsewhere; remove it or choose another name: %w", t.want.Name, t.want.Type, conflict)
 }
 
 func sameAlias(a, b *dnstypes.AliasTarget) bool {

@@ -137,7 +137,7 @@ func TestAStrangersRecordIsNotOverwritten(t *testing.T) {
 	w.hostedZone(t, testZone.Name, "")
 	alias := anAlias(w.balancer(t))
 	w.write(t, alias.Name, "192.0.2.1")
-	if err := w.tryCreate(t, alias); err == nil || !strings.Contains(err.Error(), "is there already and leads elsewhere") {
+	if err := w.tryCreate(t, alias); err == nil || !strings.Contains(err.Error(), "already exists and points elsewhere") {
 		t.Errorf("got %v", err)
 	}
 	w.wantRecords(t, "api.example.org 192.0.2.1")

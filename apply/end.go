@@ -90,7 +90,7 @@ func (r *run) endStrays(ctx context.Context) []Outcome {
 func (r *run) retire(ctx context.Context, c diff.Change) error {
 	have, ok := c.Have.(topology.Volume)
 	if !ok || !r.in.Plan.EndsCluster() {
-		return errors.New("an etcd volume goes only when its cluster is deleted")
+		return errors.New("an etcd volume is deleted only with its cluster")
 	}
 	if err := r.applier.checkPause.Allow(ctx, disruption.Start); err != nil {
 		return err

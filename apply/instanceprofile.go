@@ -73,7 +73,7 @@ func (p instanceProfiles) setRole(ctx context.Context, want topology.InstancePro
 	_, err := p.clients.IAM.AddRoleToInstanceProfile(ctx, &iam.AddRoleToInstanceProfileInput{InstanceProfileName: &want.Name, RoleName: &role})
 	if awsapi.Code(err) == "LimitExceeded" {
 		// The answer to an earlier try was lost, or another caller was faster.
-		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the profile holds a role already"))
+		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the instance profile already has a role"))
 	}
 	return settling(err, profileNew)
 }

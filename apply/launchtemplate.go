@@ -79,7 +79,7 @@ func (l launchTemplates) takeUp(ctx context.Context, t task[topology.LaunchTempl
 	if len(out.LaunchTemplates) == 0 {
 		return "", strange(t.want.Ref(), conflict)
 	}
-	return "", condition.Wait(condition.Of(condition.LeftToNext, "why", "the template is there already"))
+	return "", condition.Wait(condition.Of(condition.LeftToNext, "why", "the launch template already exists"))
 }
 
 // change makes a new version. Groups that follow the newest or the default

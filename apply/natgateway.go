@@ -47,7 +47,7 @@ func (e env) lifeOfNAT(ctx context.Context, id string) (life, error) {
 	}
 	switch gateway := out.NatGateways[0]; gateway.State {
 	case ec2types.NatGatewayStateFailed:
-		return dead, fmt.Errorf("AWS could not make NAT gateway %s: %s: %s", id, aws.ToString(gateway.FailureCode), aws.ToString(gateway.FailureMessage))
+		return dead, fmt.Errorf("AWS could not create NAT gateway %s: %s: %s", id, aws.ToString(gateway.FailureCode), aws.ToString(gateway.FailureMessage))
 	case ec2types.NatGatewayStateDeleting, ec2types.NatGatewayStateDeleted:
 		return dead, nil
 	}

@@ -125,7 +125,7 @@ func (r retirer) mark(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	return condition.Wait(condition.Of(condition.LeftToNext, "why", "it is attached to nothing any more, and a snapshot of it is next"))
+	return condition.Wait(condition.Of(condition.LeftToNext, "why", "it is now detached, and a snapshot is taken next"))
 }
 
 // unmark makes worthless what was taken of a volume that was attached meanwhile.

@@ -65,5 +65,5 @@ func removed(err error, reason condition.Condition) error {
 // strange is the error for a name that is taken by something without the cluster's
 // ownership tag, which is never touched.
 func strange(ref topology.Ref, err error) error {
-	return fmt.Errorf("something named %s is there already and does not carry the cluster's ownership tag; remove it or tag it: %w", ref.Name, err)
+	return fmt.Errorf("something named %s already exists without the cluster's ownership tag; remove it or tag it: %w", ref.Name, err)
 }

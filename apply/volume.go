@@ -24,7 +24,7 @@ func (e env) volumes() row {
 		fields: []field[topology.Volume]{{"type sizeGiB iops throughput", v.modify, later}},
 		// No plan asks for it, and this is the second lock on that door.
 		remove: func(context.Context, task[topology.Volume]) error {
-			return errors.New("an etcd volume goes only when its cluster is deleted")
+			return errors.New("an etcd volume is deleted only with its cluster")
 		},
 	})
 }
@@ -62,7 +62,7 @@ func (v volumes) lifeOf(ctx context.Context, id string) (life, error) {
 	}
 	switch out.Volumes[0].State {
 	case ec2types.VolumeStateError:
-		return dead, fmt.Errorf("AWS could not make volume %s; with encryption this mostly means that its key cannot be used", id)
+		return dead, fmt.Errorf("AWS could not create volume %s; with encryption this usually means that its key cannot be used", id)
 	case ec2types.VolumeStateDeleting, ec2types.VolumeStateDeleted:
 		return dead, nil
 	}

@@ -66,7 +66,7 @@ func (v vpcs) setDNS(ctx context.Context, t task[topology.VPC]) error {
 // addIPv6 checks first whether a block is on its way: AWS would add another one.
 func (v vpcs) addIPv6(ctx context.Context, t task[topology.VPC]) error {
 	if !t.want.AmazonIPv6 {
-		return errors.New("the IPv6 block of a VPC is never taken away, because that would cut off whatever has an address in it")
+		return errors.New("the IPv6 block of a VPC is never removed, because that would disconnect everything that uses it")
 	}
 	out, err := v.api.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: []string{t.id}})
 	if err != nil {

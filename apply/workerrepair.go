@@ -151,7 +151,7 @@ func (r *run) judgeWorkers(ctx context.Context, whole bool) iter.Seq[controlplan
 				j = r.control.RequireImage(ctx, controlplane.Judgement{Group: group, Facts: facts.Group, Advice: facts.Judge()})
 			}
 			if j.Advice.Verb == repair.End && r.in.Paused.Code != "" {
-				j.Advice.Verb, j.Advice.Reason = repair.Wait, j.Advice.Reason.Suffix("; but not while the cluster is paused").By(condition.Author)
+				j.Advice.Verb, j.Advice.Reason = repair.Wait, j.Advice.Reason.Suffix("; it is not replaced while the cluster is paused").By(condition.Author)
 			}
 			if !yield(j) {
 				return

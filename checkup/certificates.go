@@ -46,9 +46,9 @@ func certificates(f Facts) []Finding {
 			continue
 		}
 		c := s.Certificate.Value
-		found = append(found, ends(s.Group.Name, "the API server's certificate", c.NotAfter, f.At, servingSoon, servingNow, "replace the control-plane node: it gets another when it boots (quorate.dev/roll-at, or a change of its template)")...)
+		found = append(found, ends(s.Group.Name, "the API server's certificate", c.NotAfter, f.At, servingSoon, servingNow, "replace the control-plane node, which gets a new certificate when it boots (quorate.dev/roll-at, or a change of its template)")...)
 		if f.Authority.Known() && !signedBy(c, f.Authority.Value) {
-			found = append(found, failure(s.Group.Name, "the API server shows a certificate that no authority in the state store signed", "see who made it: it was issued by "+c.Issuer.String()))
+			found = append(found, failure(s.Group.Name, "the API server shows a certificate that no CA in the state store signed", "see who made it: it was issued by "+c.Issuer.String()))
 		}
 	}
 	if !f.Authority.Known() {

@@ -25,14 +25,14 @@ func dns(f Facts) []Finding {
 	for _, want := range records {
 		have, there := topology.Find[topology.DNSRecord](f.State.Topology, want.Ref())
 		unfilled := slices.ContainsFunc(have.Values, func(v string) bool { return slices.Contains(placeholders, v) })
-		action := "see whether the pods of dns-controller run in kube-system, and may write to the hosted zone"
+		action := "check that dns-controller is running in kube-system, and may write to the hosted zone"
 		switch {
 		case !there:
-			found = append(found, failure(want.Name, "there is no record of type "+want.Type, "quorate apply makes it"))
+			found = append(found, failure(want.Name, "there is no record of type "+want.Type, "quorate apply creates it"))
 		case unfilled && want.Name == f.Cluster.API:
-			found = append(found, failure(want.Name, "it still leads to kops's placeholder, "+have.Values[0], action))
+			found = append(found, failure(want.Name, "it still points to kops's placeholder, "+have.Values[0], action))
 		case unfilled:
-			found = append(found, warning(want.Name, "it still leads to kops's placeholder, "+have.Values[0], action))
+			found = append(found, warning(want.Name, "it still points to kops's placeholder, "+have.Values[0], action))
 		}
 	}
 	if len(found) == 0 {

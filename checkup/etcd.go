@@ -40,14 +40,14 @@ func members(r health.Report) []Finding {
 		case m.Health == quorum.Unhealthy:
 			found = append(found, failure(subject, "the member is unhealthy: "+reason, "quorate explain says who can repair it"))
 		case m.Learner:
-			found = append(found, warning(subject, "it is a learner and has no vote yet", "it gets one when it has caught up"))
+			found = append(found, warning(subject, "it is a learner and has no vote yet", "it becomes a voter when it has caught up"))
 		default:
 			well = append(well, Finding{Severity: OK, Subject: subject, Message: "the member votes and is healthy"})
 		}
 	}
 	switch {
 	case len(found) == 0 && r.Leader == "":
-		found = append(found, failure(r.Name, "no leader that a majority agrees on", "ask again in a moment; an election takes seconds"))
+		found = append(found, failure(r.Name, "no leader that a majority agrees on", "try again in a moment; an election takes seconds"))
 	case len(found) == 0:
 		return nil
 	case r.Leader == "":
@@ -69,7 +69,7 @@ func steady(r health.Report) []Finding {
 	case margin.Voters == 1:
 		return []Finding{warning(r.Name, "it has one member, "+r.Leader+", which is healthy: none may fail", "three control-plane nodes in three zones survive the loss of one")}
 	case margin.Voters%2 == 0:
-		return []Finding{warning(r.Name, text+", as with one member fewer", "an odd number of members is what etcd is made for")}
+		return []Finding{warning(r.Name, text+", as with one member fewer", "use an odd number of etcd members")}
 	}
 	return []Finding{{Severity: OK, Subject: r.Name, Message: text}}
 }

@@ -137,7 +137,7 @@ ok       etcd           events    a, b, c vote and are healthy, a leads; 1 more 
 ok       etcd           main      a, b, c vote and are healthy, a leads; 1 more may fail
 ok       repairs        -         no roll has halted, and nothing waits to be repaired
 ok       templates      -         4 groups pinned by number, and no instance older than its template
-ok       launches       -         no group failed at what it did last
+ok       launches       -         the latest activity of every group succeeded
 ok       dns            -         2 records there, and none is a placeholder
 unknown  kubernetes     -         nodes, pods and versions are unknown: there is no access to Kubernetes
                                   → give access (--kubeconfig, --keys-from-state), or leave the check out (--without kubernetes)

@@ -20,7 +20,7 @@ func templates(f Facts) []Finding {
 	var found []Finding
 	for _, g := range f.Groups.Value {
 		if !g.Pinned() {
-			found = append(found, warning(g.Ref.Name, "it is pinned to no version by number: it follows "+g.Version, "quorate apply pins it"))
+			found = append(found, warning(g.Ref.Name, "it is not pinned to a version number: it follows "+g.Version, "quorate apply pins it"))
 		}
 		if old, all := f.older(g); len(old) > 0 {
 			found = append(found, warning(g.Ref.Name, fmt.Sprintf("%d of %s run an older template: %s; the group is pinned to version %s", len(old), printable.Count(all, "instance"), strings.Join(old, ", "), g.Version),
@@ -59,7 +59,7 @@ func launches(f Facts) []Finding {
 			continue
 		}
 		text := fmt.Sprintf("%s failed %s ago: %s", strings.TrimSuffix(a.Description, "."), printable.Age(f.At.Sub(a.Ended)), a.Message)
-		action := "repair what AWS names; the group tries again by itself"
+		action := "fix the error that AWS reports; the group retries automatically"
 		if working, _ := f.working(g.Ref); working < g.Desired {
 			found = append(found, failure(g.Ref.Name, text, action))
 		} else {
@@ -67,7 +67,7 @@ func launches(f Facts) []Finding {
 		}
 	}
 	if len(found) == 0 && len(f.Groups.Value) > 0 {
-		return ok("no group failed at what it did last")
+		return ok("the latest activity of every group succeeded")
 	}
 	return found
 }

@@ -25,13 +25,13 @@ func instances(f Facts) []Finding {
 		groups++
 		i := slices.IndexFunc(f.Groups.Value, func(live vitals.Group) bool { return live.Ref == g.Ref() })
 		if i < 0 {
-			found = append(found, failure(g.Name, "the group is not there", "quorate apply makes it"))
+			found = append(found, failure(g.Name, "the group is not there", "quorate apply creates it"))
 			continue
 		}
 		working, rest := f.working(g.Ref())
 		all += working
 		if live := f.Groups.Value[i]; working < live.Desired {
-			found = append(found, failure(g.Name, fmt.Sprintf("%d of %s in service%s", working, printable.Count(live.Desired, "instance"), rest), "the check launches says whether AWS could start them"))
+			found = append(found, failure(g.Name, fmt.Sprintf("%d of %s in service%s", working, printable.Count(live.Desired, "instance"), rest), "see the launches check for launch failures"))
 		}
 	}
 	found = append(found, f.strays()...)

@@ -201,17 +201,17 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		"a database of an old member":       {func(f *Facts) { main(f).Sizes["b"] = health.Size{File: 2 << 30, InUse: 1 << 20} }, "failure etcd main/b: its database takes 2.0 GiB of 2.0 GiB (100%)"},
 		"a roll has halted":                 {advised(repair.Advice{Group: ref("master-b"), Reason: because("halted: us-east-1b did not recover").Begun(moment.Add(-time.Hour))}), "failure repairs master-b: halted: us-east-1b did not recover (since 1 h)"},
 		"a volume hangs":                    {advised(repair.Advice{Group: ref("master-b"), Reason: because("AWS is detaching it").By(condition.AWS)}), "warning repairs master-b: AWS is detaching it"},
-		"a group follows a word":            {func(f *Facts) { f.Groups.Value[3].Version = "$Latest" }, "warning templates nodes: it is pinned to no version by number: it follows $Latest"},
+		"a group follows a word":            {func(f *Facts) { f.Groups.Value[3].Version = "$Latest" }, "warning templates nodes: it is not pinned to a version number: it follows $Latest"},
 		"an instance is older":              {func(f *Facts) { f.State.Instances[3].Template = "old"; f.Groups.Value[3].Versions["i-1"] = "1" }, "warning templates nodes: 1 of 2 instances run an older template: i-1 (version 1); the group is pinned to version 2"},
 		"the last launch failed":            {func(f *Facts) { fail(&f.Groups.Value[3]) }, "warning launches nodes: Launching a new EC2 instance failed 1 min ago: no capacity"},
 		"the last launch failed, and hurts": {func(f *Facts) { fail(&f.Groups.Value[3]); f.State.Instances = f.State.Instances[:4] }, "failure launches nodes: Launching a new EC2 instance failed 1 min ago: no capacity"},
-		"the API's name is a placeholder":   {func(f *Facts) { record(f, "api.ha.example.com", "203.0.113.123") }, "failure dns api.ha.example.com: it still leads to kops's placeholder, 203.0.113.123"},
-		"another name is":                   {func(f *Facts) { record(f, "api.internal.ha.example.com", "203.0.113.123") }, "warning dns api.internal.ha.example.com: it still leads to kops's placeholder, 203.0.113.123"},
+		"the API's name is a placeholder":   {func(f *Facts) { record(f, "api.ha.example.com", "203.0.113.123") }, "failure dns api.ha.example.com: it still points to kops's placeholder, 203.0.113.123"},
+		"another name is":                   {func(f *Facts) { record(f, "api.internal.ha.example.com", "203.0.113.123") }, "warning dns api.internal.ha.example.com: it still points to kops's placeholder, 203.0.113.123"},
 		"there is no Kubernetes":            {func(f *Facts) { f.Kubernetes = Fact[Kubernetes]{Unknown: "there is no access to Kubernetes"} }, "unknown kubernetes : nodes, pods and versions are unknown: there is no access to Kubernetes"},
 		"an instance has not joined":        {func(f *Facts) { delete(f.Kubernetes.Value.Nodes, "i-1") }, "failure kubernetes i-1: the instance of nodes has not joined as a node, 1 h after its launch"},
 		"a node is not ready": {func(f *Facts) {
-			node(f, "i-1", func(n *kube.Node) { n.Ready, n.Reason = false, "its kubelet fell silent" })
-		}, "failure kubernetes node-i-1: the node is not ready: its kubelet fell silent"},
+			node(f, "i-1", func(n *kube.Node) { n.Ready, n.Reason = false, "its kubelet stopped reporting" })
+		}, "failure kubernetes node-i-1: the node is not ready: its kubelet stopped reporting"},
 		"a node is cordoned":      {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Schedulable = false }) }, "warning kubernetes node-i-1: the node was cordoned, and not by Quorate"},
 		"a node is being drained": {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Draining = moment.Add(-time.Minute) }) }, "warning kubernetes node-i-1: the node is being drained since 1 min"},
 		"a static pod is missing": {func(f *Facts) { f.Kubernetes.Value.System.Pods = slices.Delete(f.Kubernetes.Value.System.Pods, 5, 6) }, "failure kubernetes node-i-b: the control-plane node has no pod of kube-scheduler"},
@@ -234,7 +234,7 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		"the authority is unknown":          {func(f *Facts) { f.Authority = Fact[[]*x509.Certificate]{Unknown: "AWS denied s3:GetObject"} }, "unknown certificates kubernetes-ca: when the authority ends: AWS denied s3:GetObject"},
 		"somebody else signed": {func(f *Facts) {
 			_, f.Serving[1].Certificate.Value = certificatesFor(moment.AddDate(9, 0, 0), moment.AddDate(1, 0, 0))
-		}, "failure certificates master-b: the API server shows a certificate that no authority in the state store signed"},
+		}, "failure certificates master-b: the API server shows a certificate that no CA in the state store signed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := healthy(t)

@@ -33,7 +33,7 @@ func manifest(f Facts) []Finding {
 		if c.Reason.Code == condition.KopsVersionUnasked { // the manifests and the cluster are fine, and the plan is of another kops
 			return append(found, warning("", c.Reason.String(), "").of(c.Reason))
 		}
-		found = append(found, failure(c.Ref.String(), "the manifest asks for what is not allowed, so nothing is applied: "+c.Reason.String(), "change the manifest; quorate plan tells the way out").of(c.Reason))
+		found = append(found, failure(c.Ref.String(), "the manifest asks for what is not allowed, so nothing is applied: "+c.Reason.String(), "change the manifest; quorate plan shows how").of(c.Reason))
 	}
 	if n := len(f.Plan.Changes) - len(f.Plan.Forbidden()); n > 0 {
 		found = append(found, warning("", printable.Count(n, "change")+" to AWS to be made", "see what with quorate plan; the service, or quorate apply, makes them"))

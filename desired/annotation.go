@@ -155,7 +155,7 @@ func isOwnName(m manifest, value string) string {
 	if value == m.Name() {
 		return ""
 	}
-	return strconv.Quote(value) + " is not the name of this cluster; to delete the cluster and all that it owns write " + strconv.Quote(m.Name()) + ", to keep it remove the annotation"
+	return strconv.Quote(value) + " is not the name of this cluster; to delete the cluster and all its resources write " + strconv.Quote(m.Name()) + ", to keep it remove the annotation"
 }
 
 const confirmPlan = "confirm-plan"
@@ -190,10 +190,10 @@ var lostID = regexp.MustCompile(`^((vpc|vol)-[0-9a-f]+|[^.]+\.etcd-[^.]+\..+)$`)
 func isLost(_ manifest, value string) string {
 	all := splitList(value)
 	if wrong := slices.IndexFunc(all, func(id string) bool { return !lostID.MatchString(id) }); wrong >= 0 {
-		return strconv.Quote(all[wrong]) + " is neither the id of a VPC or a volume nor the name of an etcd volume; write what the refusal names"
+		return strconv.Quote(all[wrong]) + " is neither the id of a VPC or a volume nor the name of an etcd volume; use the ID from the error message"
 	}
 	if len(all) == 0 {
-		return "it names nothing; write what the refusal names, or remove the annotation"
+		return "it is empty; use the ID from the error message, or remove the annotation"
 	}
 	return ""
 }
@@ -206,7 +206,7 @@ func isKopsVersion(_ manifest, value string) string {
 	if releaseOfKops.MatchString(value) {
 		return ""
 	}
-	return strconv.Quote(value) + " is no version of kops; write one such as 1.36.2"
+	return strconv.Quote(value) + " is not a kops version; write one such as 1.36.2"
 }
 
 func isBool(_ manifest, value string) string {
@@ -219,7 +219,7 @@ func isBool(_ manifest, value string) string {
 // isSentence asks for words: who finds the annotation a week later wants to know why.
 func isSentence(_ manifest, value string) string {
 	if strings.TrimSpace(value) == "" {
-		return "it says nothing; write why, or remove the annotation"
+		return "it is empty; give a reason, or remove the annotation"
 	}
 	return ""
 }

@@ -75,7 +75,7 @@ func parseDrift(value string) (modes map[string]DriftMode, complaint string) {
 		case !slices.Contains(driftModeNames, mode):
 			return nil, unknownWord("way to treat drift", mode, driftModeNames)
 		case twice && named:
-			return nil, strconv.Quote(class) + " is there twice; keep one of the two"
+			return nil, strconv.Quote(class) + " is listed twice; keep one of the two"
 		case twice:
 			return nil, `two words are for all classes; keep one of the two, or write "class=` + mode + `" for one class`
 		}
@@ -130,9 +130,9 @@ func isDriftSchedule(_ manifest, value string) string {
 	first := times.Next(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC))
 	switch {
 	case first.IsZero():
-		return strconv.Quote(value) + " names a day that never comes; drift would never be checked"
+		return strconv.Quote(value) + " matches no date, so drift would never be checked"
 	case times.Next(first).Sub(first) < leastDriftPause:
-		return strconv.Quote(value) + " is more often than once in a minute; write a longer time"
+		return strconv.Quote(value) + " is more often than once a minute; use a longer interval"
 	}
 	return ""
 }

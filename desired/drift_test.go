@@ -30,7 +30,7 @@ func TestABadDriftPolicyIsRefusedWithWhatToWrite(t *testing.T) {
 		"fix, roling=ask":          `"roling" is no class of changes; did you mean rolling?`,
 		"fix, rolling=":            `"" is no way to treat drift; they are fix, ask, report`,
 		"fix, =ask":                `"" is no class of changes; they are metadata, in place`,
-		"rolling=ask, rolling=fix": `"rolling" is there twice`,
+		"rolling=ask, rolling=fix": `"rolling" is listed twice`,
 		"fix, report":              "two words are for all classes",
 	} {
 		if got := isDriftPolicy(manifest{}, value); !strings.HasPrefix(got, want) {
@@ -49,8 +49,8 @@ func TestADriftScheduleIsACronLineThatComes(t *testing.T) {
 		"TZ=":                                      "has a time zone and no time",
 		"CRON_TZ=Mars/Olympus 0 6 * * *":           "is no cron line",
 		"every ten minutes":                        "is no cron line",
-		"0 0 31 2 *":                               "names a day that never comes",
-		"@every 10s":                               "is more often than once in a minute",
+		"0 0 31 2 *":                               "matches no date",
+		"@every 10s":                               "is more often than once a minute",
 		"":                                         "is no cron line",
 	} {
 		if got := isDriftSchedule(manifest{}, value); want == "" && got != "" || !strings.Contains(got, want) {

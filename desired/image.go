@@ -98,9 +98,9 @@ func imageRule(m manifest, r *report) {
 		message := ""
 		switch {
 		case g.Spec.Image == "" && g.Karpenter():
-			r.errorf(g.Source, "spec.image", "group %s names no image, so Karpenter would replace its nodes without a commit whenever kops's default changes; write the image down", g.Name())
+			r.errorf(g.Source, "spec.image", "group %s names no image, so Karpenter would replace its nodes without a commit whenever kops's default changes; set spec.image", g.Name())
 		case g.Spec.Image == "":
-			message = "names no image, so its first instances get kops's default, which the plan names, and later ones the same; write it down to change it"
+			message = "names no image, so it gets kops's current default (shown in the plan) and keeps it; set spec.image to change it"
 		case g.Karpenter() && IsFloatingImage(g.Spec.Image):
 			message = "is Karpenter's, which resolves this name itself and replaces the nodes without a commit when a newer image appears; write an AMI id to pin it"
 		}

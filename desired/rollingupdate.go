@@ -103,7 +103,7 @@ func isHealthSubjects(_ manifest, value string) string {
 	const want = "; write NAMESPACE/KIND/NAME (kube-system/DaemonSet/cilium), addon/NAME, check/NAME or an instance id, as the status names it; or bake"
 	for _, id := range splitList(value) {
 		if !healthSubject.MatchString(id) {
-			return strconv.Quote(id) + " is nothing that Quorate checks" + want
+			return strconv.Quote(id) + " is not something that Quorate checks" + want
 		}
 	}
 	if len(splitList(value)) == 0 {

@@ -53,7 +53,7 @@ func checkTags(r *report, s kopsspec.Source, labels map[string]string) {
 	for key, value := range labels {
 		switch path := kopsspec.Join("spec.cloudLabels", key); {
 		case strings.HasPrefix(strings.ToLower(key), "aws:"):
-			r.errorf(s, path, "AWS keeps the keys that begin with aws: to itself; choose another one")
+			r.errorf(s, path, "AWS reserves keys that begin with aws:; choose another one")
 		case utf8.RuneCountInString(key) > maxTagKey || utf8.RuneCountInString(value) > maxTagValue:
 			r.errorf(s, path, "a key has at most %d characters, and a value %d; shorten it", maxTagKey, maxTagValue)
 		}
@@ -204,11 +204,11 @@ func checkDisk(r *report, s kopsspec.Source, path, typ string, size, usual, iops
 	limit, known := ebs[typ]
 	switch {
 	case !known:
-		r.errorf(s, path, "%q is no type of volume for instances of kops; use gp3, gp2, io1, io2 or standard", typ)
+		r.errorf(s, path, "%q is not a volume type that kops supports; use gp3, gp2, io1, io2 or standard", typ)
 	case size < limit.minGiB || size > limit.maxGiB:
-		r.errorf(s, path, "%d GiB is no size of a %s volume; use %d to %d", size, typ, limit.minGiB, limit.maxGiB)
+		r.errorf(s, path, "%d GiB is not a valid size for a %s volume; use %d to %d", size, typ, limit.minGiB, limit.maxGiB)
 	case limit.maxIOPS > 0 && iops > min(limit.maxIOPS, max(limit.iopsPerGiB*size, limit.leastIOPS)):
-		r.errorf(s, path, "a %s volume of %d GiB has no %d IOPS; it has at most %d for each GiB, and %d in all", typ, size, iops, limit.iopsPerGiB, limit.maxIOPS)
+		r.errorf(s, path, "a %s volume of %d GiB cannot have %d IOPS; the limit is %d per GiB, and %d in total", typ, size, iops, limit.iopsPerGiB, limit.maxIOPS)
 	case limit.maxThroughput > 0 && throughput > min(limit.maxThroughput, max(iops, limit.leastIOPS)/iopsPerThroughput):
 		r.errorf(s, path, "%d MiB/s need %d IOPS, and no %s volume has more than %d MiB/s; raise the IOPS, or lower the throughput", throughput, iopsPerThroughput*throughput, typ, limit.maxThroughput)
 	}
@@ -228,7 +228,7 @@ func diskRule(m manifest, r *report) {
 		for i, v := range g.Spec.Volumes {
 			if v.Type == "st1" || v.Type == "sc1" { // hard disks serve for data only
 				if v.Size < minHardDisk || v.Size > maxHardDisk {
-					r.errorf(g.Source, item("spec.volumes", i)+".type", "%d GiB is no size of a %s volume; use %d to %d", v.Size, v.Type, minHardDisk, maxHardDisk)
+					r.errorf(g.Source, item("spec.volumes", i)+".type", "%d GiB is not a valid size for a %s volume; use %d to %d", v.Size, v.Type, minHardDisk, maxHardDisk)
 				}
 				continue
 			}
@@ -251,9 +251,9 @@ func deviceRule(m manifest, r *report) {
 			device := "/dev/" + strings.TrimPrefix(v.Device, "/dev/")
 			switch path := item("spec.volumes", i) + ".device"; {
 			case !deviceName.MatchString(v.Device):
-				r.errorf(g.Source, path, "%q is no device that EC2 attaches a volume as; write one such as /dev/xvdd or /dev/sdf", v.Device)
+				r.errorf(g.Source, path, "%q is not a valid device name for an EBS volume; write one such as /dev/xvdd or /dev/sdf", v.Device)
 			case slices.Contains(taken, device):
-				r.errorf(g.Source, path, "%s is another disk of the instance, or the one that it boots from; choose another device", v.Device)
+				r.errorf(g.Source, path, "%s is already used by the root volume or another volume; choose another device", v.Device)
 			}
 			taken = append(taken, device)
 		}
@@ -264,14 +264,14 @@ func deviceRule(m manifest, r *report) {
 func mixedRule(m manifest, r *report) {
 	for _, g := range slices.DeleteFunc(slices.Clone(m.groups), kopsspec.InstanceGroup.Karpenter) {
 		if price, err := strconv.ParseFloat(cmp.Or(g.Spec.MaxPrice, "1"), 64); err != nil || price <= 0 {
-			r.errorf(g.Source, "spec.maxPrice", "%q is no price; write US dollars an hour, such as \"0.10\"", g.Spec.MaxPrice)
+			r.errorf(g.Source, "spec.maxPrice", "%q is not a price; write US dollars per hour, such as \"0.10\"", g.Spec.MaxPrice)
 		}
 		p := g.Spec.MixedInstancesPolicy
 		if p == nil {
 			continue
 		}
 		if len(p.Instances) > 0 && p.InstanceRequirements != nil {
-			r.errorf(g.Source, "spec.mixedInstancesPolicy.instanceRequirements", "AWS takes either instances or requirements that they have to meet; remove one of them")
+			r.errorf(g.Source, "spec.mixedInstancesPolicy.instanceRequirements", "AWS accepts either instance types or instance requirements; remove one of them")
 		}
 		for i, name := range p.Instances {
 			if slices.Contains(p.Instances[:i], name) {
@@ -280,7 +280,7 @@ func mixedRule(m manifest, r *report) {
 		}
 		pool, common := g.Source.Has("spec.warmPool"), m.Source.Has("spec.warmPool") && (g.Role() == kopsspec.Node || g.Role() == kopsspec.APIServer)
 		if size := cmp.Or(g.Spec.WarmPool.MaxSize, m.Spec.WarmPool.MaxSize); (pool || common) && number(size, 1) != 0 {
-			r.errorf(g.Source, "spec.warmPool", "AWS keeps no warm pool for group %s, which has a mixedInstancesPolicy; give the group warmPool.maxSize: 0", g.Name())
+			r.errorf(g.Source, "spec.warmPool", "AWS does not support a warm pool for group %s, which has a mixedInstancesPolicy; give the group warmPool.maxSize: 0", g.Name())
 		}
 	}
 }
@@ -310,7 +310,7 @@ func boundsRule(m manifest, r *report) {
 		}
 		within(g.Source, "spec.warmPool.lifecycleHookTimeout", g.Spec.WarmPool.LifecycleHookTimeout, 30, 7200)
 		if d, _ := time.ParseDuration(g.Spec.MaxInstanceLifetime); d > 365*24*time.Hour {
-			r.errorf(g.Source, "spec.maxInstanceLifetime", "AWS takes a lifetime of at most a year; use 24h to 8760h, or 0 for no end")
+			r.errorf(g.Source, "spec.maxInstanceLifetime", "AWS allows a lifetime of at most a year; use 24h to 8760h, or 0 for no limit")
 		}
 		if p := g.Spec.MixedInstancesPolicy; p != nil {
 			within(g.Source, "spec.mixedInstancesPolicy.spotInstancePools", p.SpotInstancePools, 1, 20)

@@ -40,7 +40,7 @@ func clusterNameRule(m manifest, r *report) {
 	case slices.ContainsFunc(labels, func(l string) bool { return !dnsLabel.MatchString(l) }):
 		r.errorf(m.Source, path, "%q is not a DNS name; use lower-case letters, digits, dashes and dots", name)
 	case len(name) > maxClusterName:
-		r.errorf(m.Source, path, "the name has %d characters, and the tag kubernetes.io/cluster/NAME, by which everything of the cluster is found again, has room for %d; shorten it", len(name), maxClusterName)
+		r.errorf(m.Source, path, "the name has %d characters, and the tag kubernetes.io/cluster/NAME, which identifies the cluster's resources, has room for %d; shorten it", len(name), maxClusterName)
 	case m.gossips():
 		r.warnf(m.Source, path, "a name ending in .k8s.local means gossip DNS, which kops 1.37 refuses; once the cluster runs kops 1.36 with a network load balancer, set topology.dns.type to None")
 	}
@@ -57,14 +57,14 @@ func cloudRule(m manifest, r *report) {
 // versionRule leaves to kops which versions it runs.
 func versionRule(m manifest, r *report) {
 	if !version.MatchString(m.Spec.KubernetesVersion) {
-		r.errorf(m.Source, "spec.kubernetesVersion", "%q is not a Kubernetes version, so the order of an upgrade cannot be told; write one such as v1.34.2", m.Spec.KubernetesVersion)
+		r.errorf(m.Source, "spec.kubernetesVersion", "%q is not a Kubernetes version, so upgrades cannot be ordered; write one such as v1.34.2", m.Spec.KubernetesVersion)
 	}
 }
 
 func stateStoreRule(m manifest, r *report) {
 	base := strings.TrimSuffix(m.Spec.ConfigBase, "/")
 	if base == "" {
-		r.errorf(m.Source, "spec.configBase", "nothing says in which state store the cluster is kept; write s3://BUCKET/%s here, or stateStore: s3://BUCKET in quorate.yaml, or give --state-store as kops's --state", m.Name())
+		r.errorf(m.Source, "spec.configBase", "the cluster has no state store; write s3://BUCKET/%s here, or stateStore: s3://BUCKET in quorate.yaml, or give --state-store as kops's --state", m.Name())
 		return
 	}
 	if !isStore(base) {
@@ -84,7 +84,7 @@ func pluginRule(m manifest, r *report) {
 	}
 	for i, s := range m.Spec.Subnets {
 		if m.plugin() == "kubenet" && s.Type == "Private" {
-			r.errorf(m.Source, subnetPath(i, "type"), "kubenet does not work in private subnets, because it routes pods by one route table and they need several; choose another network plugin, such as cilium")
+			r.errorf(m.Source, subnetPath(i, "type"), "kubenet does not work in private subnets, because it supports one route table and they need several; choose another network plugin, such as cilium")
 		}
 	}
 }
@@ -96,9 +96,9 @@ func loadBalancerRule(m manifest, r *report) {
 	switch lb := m.apiBalancer(); {
 	case lb == nil || lb.Class != classClassic:
 	case m.gossips():
-		r.warnf(m.Source, path, "kops has given up Classic load balancers, and Quorate cannot replace that of a gossip cluster, because clients use its address; move to class: Network with kops, and import the cluster again")
+		r.warnf(m.Source, path, "kops has deprecated Classic load balancers, and Quorate cannot replace one in a gossip cluster, because clients use its address; move to class: Network with kops, and import the cluster again")
 	default:
-		r.warnf(m.Source, path, "kops has given up Classic load balancers, which it also makes where no class is written; write class: Network to have one that is there replaced, without a moment when the API does not answer")
+		r.warnf(m.Source, path, "kops has deprecated Classic load balancers, which are also its default if no class is set; set class: Network to migrate without API downtime")
 	}
 }
 
@@ -133,7 +133,7 @@ func sshKeyRule(m manifest, r *report) {
 		if key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(k.Spec.PublicKey)); err != nil {
 			r.errorf(k.Source, "spec.publicKey", "this is not a public key; copy the whole line of the .pub file")
 		} else if !slices.Contains(sshKinds, key.Type()) {
-			r.errorf(k.Source, "spec.publicKey", "EC2 imports RSA and ED25519 keys, and no %s; make one with ssh-keygen -t ed25519", key.Type())
+			r.errorf(k.Source, "spec.publicKey", "EC2 imports RSA and ED25519 keys, not %s; create one with ssh-keygen -t ed25519", key.Type())
 		}
 		if i > 0 {
 			r.errorf(k.Source, "metadata.name", "AWS instances take one SSH key, and the cluster has %d; keep one", len(m.keys))

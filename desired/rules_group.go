@@ -69,10 +69,10 @@ func controlPlaneRule(m manifest, r *report) {
 func endRule(m manifest, r *report) {
 	for _, g := range m.controlPlane() {
 		if d, _ := time.ParseDuration(g.Spec.MaxInstanceLifetime); d != 0 {
-			r.errorf(g.Source, "spec.maxInstanceLifetime", "AWS would terminate control-plane nodes by their age, all at once if they are of one, and ask no etcd; use the annotation quorate.dev/max-instance-age, by which they are rolled")
+			r.errorf(g.Source, "spec.maxInstanceLifetime", "AWS would terminate control-plane nodes by age, possibly all at once, without checking etcd quorum; use the annotation quorate.dev/max-instance-age, which replaces them one at a time")
 		}
 		if p := g.Spec.MixedInstancesPolicy; p == nil && g.Spec.MaxPrice != "" || p != nil && number(p.OnDemandAboveBase, 100) < 100 {
-			r.warnf(g.Source, "spec.maxPrice", "AWS may take the control-plane node of group %s back at two minutes' notice, and those of other zones with it; etcd loses its quorum then. Remove maxPrice, and let onDemandAboveBase be 100", g.Name())
+			r.warnf(g.Source, "spec.maxPrice", "AWS may reclaim the control-plane node of group %s at two minutes' notice, along with those in other zones, and etcd would lose quorum. Remove maxPrice, and set onDemandAboveBase to 100", g.Name())
 		}
 	}
 }
@@ -97,7 +97,7 @@ func labelRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		for key, value := range g.Spec.NodeLabels {
 			if !labelKey.MatchString(key) || !labelValue.MatchString(value) {
-				r.errorf(g.Source, kopsspec.Join("spec.nodeLabels", key), "%q: %q is no label, and the kubelet would not start; key and value are %s, and a DNS name and a slash may stand before the key", key, value, syntax)
+				r.errorf(g.Source, kopsspec.Join("spec.nodeLabels", key), "%q: %q is not a valid label, and the kubelet would not start; key and value are %s, and the key may have a DNS name and a slash as prefix", key, value, syntax)
 			}
 		}
 		for i, taint := range g.Spec.Taints {
@@ -114,7 +114,7 @@ func suspendRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		for i, process := range g.Spec.SuspendProcesses {
 			if process == "Launch" || process == "Terminate" {
-				r.warnf(g.Source, item("spec.suspendProcesses", i), "while %s is suspended no instance of group %s can be replaced, neither a broken one nor by a roll; resume it before the next change", process, g.Name())
+				r.warnf(g.Source, item("spec.suspendProcesses", i), "while %s is suspended no instance of group %s can be replaced, by a repair or by a rollout; resume it before the next change", process, g.Name())
 			}
 		}
 	}

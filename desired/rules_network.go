@@ -34,7 +34,7 @@ func zoneRule(m manifest, r *report) {
 		case !zoneName.MatchString(s.Zone):
 			r.errorf(m.Source, path, "%q is not an availability zone; write one such as us-east-1a", s.Zone)
 		case regionOf(s.Zone) != m.region:
-			r.errorf(m.Source, path, "zone %s is not in region %s, where the cluster's first subnet is; a cluster lives in one region", s.Zone, m.region)
+			r.errorf(m.Source, path, "zone %s is not in region %s, where the cluster's first subnet is; a cluster cannot span regions", s.Zone, m.region)
 		}
 	}
 }
@@ -66,10 +66,10 @@ func rangeRule(m manifest, r *report) {
 				continue
 			}
 			if cidr := parseRange(p.text); cidr.IsValid() && !isMade(cidr) || p.text[0] == '/' && !amazonPart.MatchString(p.text) {
-				r.errorf(m.Source, p.path, "%s is no range of a VPC or subnet; AWS takes IPv4 ranges from /16 to /28, IPv6 ranges from /44 to /64 in steps of four, and /64#0 to /64#ff of its own", p.text)
+				r.errorf(m.Source, p.path, "%s is not a valid CIDR for a VPC or subnet; AWS accepts IPv4 ranges from /16 to /28, IPv6 ranges from /44 to /64 in steps of four, and /64#0 to /64#ff of its own", p.text)
 			}
 			if other := slices.IndexFunc(all[:i], p.overlaps); other >= 0 {
-				r.errorf(m.Source, p.path, "%s overlaps %s of %s; AWS refuses ranges that do", p.text, all[other].text, all[other].path)
+				r.errorf(m.Source, p.path, "%s overlaps %s of %s; AWS does not allow overlapping ranges", p.text, all[other].text, all[other].path)
 			}
 		}
 	}
@@ -90,7 +90,7 @@ const serviceBits = 20
 func serviceRangeRule(m manifest, r *report) {
 	services := parseRange(m.Spec.ServiceClusterIPRange)
 	if least := services.Addr().BitLen() - serviceBits; services.IsValid() && services.Bits() < least {
-		r.errorf(m.Source, "spec.serviceClusterIPRange", "%s is more than the API server keeps count of; use /%d or smaller", services, least)
+		r.errorf(m.Source, "spec.serviceClusterIPRange", "%s is larger than the API server supports; use /%d or smaller", services, least)
 	}
 }
 
@@ -119,7 +119,7 @@ func loadBalancerZoneRule(m manifest, r *report) {
 	for i, given := range m.Spec.API.LoadBalancer.Subnets {
 		zone := m.subnet(given.Name).Zone
 		if other, taken := zones[zone]; taken && zone != "" {
-			r.errorf(m.Source, item("spec.api.loadBalancer.subnets", i)+".name", "subnets %s and %s are both in zone %s; a load balancer takes one of each zone", other, given.Name, zone)
+			r.errorf(m.Source, item("spec.api.loadBalancer.subnets", i)+".name", "subnets %s and %s are both in zone %s; a load balancer can use only one subnet per zone", other, given.Name, zone)
 		}
 		zones[zone] = given.Name
 	}

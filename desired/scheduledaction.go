@@ -110,7 +110,7 @@ func checkCron(fields []string) string {
 	}
 	for _, f := range fields {
 		if !cronField.MatchString(f) {
-			return fmt.Sprintf("%q is no field of a time as AWS takes it; %s", f, way)
+			return fmt.Sprintf("%q is not a cron field that AWS accepts; %s", f, way)
 		}
 	}
 	schedule, err := cron.ParseStandard(strings.Join(fields, " "))
@@ -118,7 +118,7 @@ func checkCron(fields []string) string {
 		return fmt.Sprintf("the time is wrong: %v; %s", err, way)
 	}
 	if schedule.Next(someDay).IsZero() {
-		return "this time never comes; correct the day or the month"
+		return "this schedule matches no date; correct the day or the month"
 	}
 	return ""
 }
@@ -137,11 +137,11 @@ func (s *scheduled) set(word string) string {
 	case "min", "max", "desired":
 		size, err := strconv.ParseInt(value, 10, 32)
 		if err != nil || size < 0 {
-			return fmt.Sprintf("%s=%s is no number of instances", key, value)
+			return fmt.Sprintf("%s=%s is not a number of instances", key, value)
 		}
 		s.sizes[key] = int(size)
 	default:
-		return fmt.Sprintf("%q is not known; behind the time come min=, max=, and if you like desired= and tz=", word)
+		return fmt.Sprintf("%q is not known; the schedule must be followed by min= and max=, and optionally desired= and tz=", word)
 	}
 	return ""
 }

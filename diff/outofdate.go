@@ -55,7 +55,7 @@ func (p Policy) whyOld(group topology.AutoScalingGroup, m topology.Instance) str
 		return "made from an older template" // by content: a new version of equal content replaces nothing
 	}
 	if outside(group, m) {
-		return "in " + m.Zone + ", where the group is not to be any more"
+		return "in " + m.Zone + ", which the group no longer uses"
 	}
 	if _, stays := p.want.Get(m.Subnet); m.Subnet.Kind == topology.KindSubnet && !stays && !p.KeepUnwanted {
 		return "in " + m.Subnet.String() + ", which is removed" // AWS removes no subnet that has an instance

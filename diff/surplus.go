@@ -58,7 +58,7 @@ func excess(group topology.AutoScalingGroup, instances []topology.Instance, old 
 			)
 		})
 		stay = slices.DeleteFunc(stay, func(m topology.Instance) bool { return m.ID == goes.ID })
-		surplus = append(surplus, OldInstance{Instance: goes, Why: fmt.Sprintf("one too many for maxSize %d", group.Max), Surplus: true})
+		surplus = append(surplus, OldInstance{Instance: goes, Why: fmt.Sprintf("exceeds maxSize %d", group.Max), Surplus: true})
 	}
 	return surplus
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-const volumeKeptReason = "an etcd volume holds data that nothing else has, so no plan removes it, and a member that returns finds it; to be rid of it, delete the volume by hand in EC2 once it is detached and its member has left etcd"
+const volumeKeptReason = "Quorate keeps etcd volumes, so that a member that is added again finds its data; to remove it, delete the volume by hand in EC2 once it is detached and its member has left etcd"
 
 // Tags are exact, as kops has them: a stray k8s.io/etcd key would make etcd-manager
 // take the volume for a member's.

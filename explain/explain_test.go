@@ -169,8 +169,8 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 				Who: "Deployment/web", Action: "let its owner run more pods, or allow one to be unavailable"},
 		}},
 		"a pod that nobody makes again": {draining(func(d *Drain) {
-			d.Obstacles = []kube.Obstacle{{Pods: []string{"shop/lonely"}, Never: true, Reason: "no controller would make it again elsewhere"}}
-		}), []told{{What: "the drain of node node-1 is blocked by pod shop/lonely: no controller would make it again elsewhere", Since: moment.Add(-10 * time.Minute), Who: condition.Operator, Action: "let its owner move or delete the pod"}}},
+			d.Obstacles = []kube.Obstacle{{Pods: []string{"shop/lonely"}, Never: true, Reason: "no controller would recreate it elsewhere"}}
+		}), []told{{What: "the drain of node node-1 is blocked by pod shop/lonely: no controller would recreate it elsewhere", Since: moment.Add(-10 * time.Minute), Who: condition.Operator, Action: "let its owner move or delete the pod"}}},
 		"a drain that ends by force": {func(f *Facts) {
 			draining(func(*Drain) {})(f)
 			f.Cluster.Rolling = map[topology.Ref]topology.RollingUpdate{ref("nodes"): {ForceAfter: time.Hour}}

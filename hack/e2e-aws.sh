@@ -126,7 +126,7 @@ are replaced by t3.large halfway. It takes about an hour, and costs about 0.50 U
 Everything is deleted at the end, also after a failure or Ctrl-C.
 END
 if [ "${YES:-}" != 1 ]; then
-	printf "Go on? Only 'yes' is taken as yes: "
+	printf "Go on? Only 'yes' is accepted: "
 	read -r answer || true
 	[ "$answer" = yes ] || { echo "Nothing was created."; exit 1; }
 fi

@@ -106,7 +106,7 @@ func TestACertificateThatNoLoadBalancerTakesIsFoundBeforehand(t *testing.T) {
 		"it is issued":   {aws, arn + "1", "", false},
 		"it is gone":     {aws, arn + "00000000-0000-0000-0000-000000000000", "there is no certificate " + arn + "00000000", true},
 		"it is awaited":  {answeredBy(notary{}).ACM, arn + "PENDING_VALIDATION", "is PENDING_VALIDATION, and a load balancer needs an issued one", true},
-		"it has expired": {answeredBy(notary{}).ACM, arn + "EXPIRED", "is EXPIRED, and clients may not believe", false},
+		"it has expired": {answeredBy(notary{}).ACM, arn + "EXPIRED", "is EXPIRED, and clients may not trust", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			balancer := topology.LoadBalancer{Name: "api.ha.example.com", Ownership: topology.Owned}

@@ -58,6 +58,6 @@ func judgeCertificate(user topology.Ref, arn string, status acmtypes.Certificate
 	case acmtypes.CertificateStatusPendingValidation, acmtypes.CertificateStatusValidationTimedOut, acmtypes.CertificateStatusFailed:
 		f.problem(user, condition.Of(condition.CertificateNotIssued, "arn", arn, "status", status))
 	default:
-		f.warn("certificate %s is %s, and clients may not believe the API's load balancer", arn, status)
+		f.warn("certificate %s is %s, and clients may not trust the API's load balancer", arn, status)
 	}
 }

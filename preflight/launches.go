@@ -87,7 +87,7 @@ func (l launch) try(ctx context.Context, api *ec2.Client, in Input, f *Findings)
 	case lasting(err) && !slices.ContainsFunc(in.Changes, func(c Change) bool { return c.Ref == l.group.Subnets[0] && c.has("ipv6CIDR") }):
 		f.problem(l.template.Ref(), condition.Of(condition.LaunchRefused, "why", awsapi.Explain(err)))
 	default:
-		f.warn("EC2 would start no instance of %s at the moment: %s", l.group.Name, awsapi.Explain(err))
+		f.warn("EC2 cannot launch an instance of %s at the moment: %s", l.group.Name, awsapi.Explain(err))
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func TestATemplateThatMakesNoInstanceIsFoundByADryRun(t *testing.T) {
 	}{
 		"it would":                           {answer: trier{code: "DryRunOperation"}},
 		"the image has to be bought first":   {answer: trier{code: "OptInRequired", message: "subscribe to this product"}, problem: "EC2 cannot launch an instance from it: AWS refused RunInstances: OptInRequired: subscribe to this product"},
-		"a quota is used up until one goes":  {answer: trier{code: "VcpuLimitExceeded"}, warn: "EC2 would start no instance of g at the moment"},
+		"a quota is used up until one goes":  {answer: trier{code: "VcpuLimitExceeded"}, warn: "EC2 cannot launch an instance of g at the moment"},
 		"nothing can be told of new subnets": {answer: trier{code: "InvalidSubnetID.NotFound"}, fresh: true},
 		"nobody may": {answer: trier{code: "UnauthorizedOperation", message: "You are not authorized to perform: iam:PassRole on resource: x "},
 			problem: "AWS denied iam:PassRole in a dry run for an instance of g; grant what quorate iam-policy --apply prints"},

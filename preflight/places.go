@@ -84,7 +84,7 @@ func judgeZones(users map[string]topology.Ref, zones map[string]ec2types.Availab
 		case zone.OptInStatus == ec2types.AvailabilityZoneOptInStatusNotOptedIn:
 			f.problem(users[name], condition.Of(condition.ZoneNotEnabled, "zone", name, "group", aws.ToString(zone.GroupName), "zones", strings.Join(openZones(zones), ", ")))
 		case zone.State != ec2types.AvailabilityZoneStateAvailable && zone.State != ec2types.AvailabilityZoneStateInformation:
-			f.warn("zone %s is %s at the moment, so that what belongs there may have to wait", name, zone.State)
+			f.warn("zone %s is %s at the moment, so changes in it may be delayed", name, zone.State)
 		}
 	}
 }
@@ -163,7 +163,7 @@ func judgeOffers(in Input, groups []topology.AutoScalingGroup, zones map[string]
 			case len(missing) == len(types):
 				f.problem(g.Ref(), condition.Of(condition.NoTypeOffered, "types", names, "zone", zone))
 			case len(missing) > 0:
-				f.warn("AWS does not offer %s in zone %s, so that instances of %s there are of the other types", names, zone, g.Name)
+				f.warn("AWS does not offer %s in zone %s, so instances of %s there use the other types", names, zone, g.Name)
 			}
 		}
 	}

@@ -39,7 +39,7 @@ func (b bucket) quota() quota {
 	if b.isSpot {
 		return quota{"ec2", b.spot, "vCPUs of spot instances of the families " + b.families}
 	}
-	return quota{"ec2", b.onDemand, "vCPUs of instances on demand of the families " + b.families}
+	return quota{"ec2", b.onDemand, "vCPUs of on-demand instances of the families " + b.families}
 }
 
 // bucketOf tells against what an instance counts. Types in no class have quotas of their own that are not

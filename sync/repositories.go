@@ -103,7 +103,7 @@ func (s *Service) webhookHandler(repos []*repository) (http.Handler, error) {
 		handlers++
 	}
 	if handlers == 0 {
-		return nil, errors.New("--webhook-listen: no repository has a webhookSecretFile, and what is not signed is not taken")
+		return nil, errors.New("--webhook-listen: no repository has a webhookSecretFile, and unsigned webhooks are rejected")
 	}
 	return mux, nil
 }

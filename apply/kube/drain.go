@@ -187,7 +187,7 @@ func (c Cluster) release(helper *drain.Helper, pod corev1.Pod, pace topology.Rol
 	name := nameOf(pod)
 	switch {
 	case metav1.GetControllerOf(&pod) == nil && !pace.Unmanaged && !finished(pod):
-		return &Blocked{Pod: name, Reason: "no controller would make it again elsewhere; delete it, or allow it with quorate.dev/drain-unmanaged: \"true\" on the instance group"}, nil
+		return &Blocked{Pod: name, Reason: "no controller would recreate it elsewhere; delete it, or allow it with quorate.dev/drain-unmanaged: \"true\" on the instance group"}, nil
 	case force:
 		return nil, gone(helper.DeletePod(pod), "delete pod "+name)
 	}

@@ -24,7 +24,7 @@ import (
 )
 
 // errForward is the error for credentials that do not reach etcd.
-var errForward = errors.New("Kubernetes does not allow it: in kube-system it takes list on pods, and create and get on pods/portforward") //nolint:staticcheck // a name
+var errForward = errors.New("Kubernetes does not allow it: in kube-system Quorate needs list on pods, and create and get on pods/portforward") //nolint:staticcheck // a name
 
 // Ports leads to the ports of the instances of a control plane as their own programs reach them, at 127.0.0.1:
 // through the pods of etcd-manager, which share their instance's network.

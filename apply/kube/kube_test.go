@@ -344,7 +344,7 @@ func silence(t *testing.T, k8s *kubetest.ControlPlane) {
 		t.Errorf("got %+v", n)
 	}
 	kubelet.SetReady(t, corev1.ConditionUnknown)
-	if n := s.node("a"); n.Ready || n.Reason != "its kubelet fell silent" {
+	if n := s.node("a"); n.Ready || n.Reason != "its kubelet stopped reporting" {
 		t.Errorf("got %+v", n)
 	}
 }

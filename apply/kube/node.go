@@ -185,7 +185,7 @@ func notReady(c corev1.NodeCondition) string {
 	case corev1.ConditionTrue:
 		return ""
 	case corev1.ConditionUnknown:
-		return "its kubelet fell silent"
+		return "its kubelet stopped reporting"
 	case corev1.ConditionFalse:
 	}
 	return "its kubelet says " + strings.TrimSpace(c.Reason+" "+c.Message)

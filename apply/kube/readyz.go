@@ -36,13 +36,13 @@ func (c Cluster) Readiness(ctx context.Context, node string) Readiness {
 	case err == nil:
 		return Readiness{Known: true, Ready: true}
 	case apierrors.IsForbidden(err) && strings.Contains(err.Error()+string(said), healthcheckUser):
-		return Readiness{Known: true, Reason: "its API server is starting, and does not know yet who may ask it"}
+		return Readiness{Known: true, Reason: "its API server is starting, and cannot authorize requests yet"}
 	case apierrors.IsForbidden(err):
-		return Readiness{Reason: "Kubernetes does not allow to ask its API server: in kube-system it takes get on pods/proxy"}
+		return Readiness{Reason: "Kubernetes denies the health check of its API server: in kube-system Quorate needs get on pods/proxy"}
 	case errors.As(err, &status) && status.Status().Code >= http.StatusInternalServerError:
 		return Readiness{Known: true, Reason: "its API server is not ready: " + cmp.Or(failed(string(said)), err.Error())}
 	}
-	return Readiness{Reason: "its API server could not be asked: " + err.Error()}
+	return Readiness{Reason: "its API server could not be checked: " + err.Error()}
 }
 
 // failed are the checks that an API server marks with a minus.

@@ -19,7 +19,7 @@ func TestAnAPIServerIsASecondWitnessToItsEtcd(t *testing.T) {
 		"ready":                        {http.StatusOK, "ok", true, true, ""},
 		"without etcd":                 {http.StatusInternalServerError, "[+]ping ok\n[-]etcd failed: reason withheld\n[-]etcd-readiness failed: reason withheld\n", true, false, "etcd, etcd-readiness"},
 		"out of reach of all others":   {http.StatusServiceUnavailable, "error trying to reach service: dial tcp: i/o timeout", true, false, "not ready"},
-		"not there yet":                {http.StatusNotFound, "", false, false, "could not be asked"},
+		"not there yet":                {http.StatusNotFound, "", false, false, "could not be checked"},
 		"not to be asked by everybody": {http.StatusForbidden, "", false, false, "get on pods/proxy"},
 		"starting": {
 			http.StatusForbidden, `{"kind": "Status", "status": "Failure", "reason": "Forbidden", "code": 403,

@@ -113,7 +113,7 @@ func findObstacles(pods []eviction, budgets []policyv1.PodDisruptionBudget, sett
 	covered := map[string][]string{} // budget → pods
 	for _, pod := range pods {
 		if pod.unmanaged && !settings.Unmanaged {
-			obstacles = append(obstacles, Obstacle{Pods: []string{pod.pod}, Never: true, Reason: "no controller would make it again elsewhere"})
+			obstacles = append(obstacles, Obstacle{Pods: []string{pod.pod}, Never: true, Reason: "no controller would recreate it elsewhere"})
 		}
 		over := pod.budgets
 		if len(over) > 1 {
@@ -184,7 +184,7 @@ func blocks(b policyv1.PodDisruptionBudget) (reason string, never bool) {
 	s := b.Status
 	switch {
 	case s.ObservedGeneration < b.Generation:
-		return "Kubernetes has not yet worked out what it allows", false
+		return "Kubernetes has not yet computed its allowed disruptions", false
 	case s.ExpectedPods == 0 || s.DisruptionsAllowed > 0:
 		return "", false
 	case s.DesiredHealthy >= s.ExpectedPods:

@@ -53,7 +53,7 @@ func TestRehearsalOfAThousandNodesMakesUnderThirtyRequests(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := make([][]kube.Obstacle, len(groups))
-	want[len(groups)-1] = []kube.Obstacle{{Pods: []string{"shop/pod-109999"}, Never: true, Reason: "no controller would make it again elsewhere"}}
+	want[len(groups)-1] = []kube.Obstacle{{Pods: []string{"shop/pod-109999"}, Never: true, Reason: "no controller would recreate it elsewhere"}}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
 	}

@@ -135,7 +135,7 @@ const answerLimit = 5 * time.Minute
 // a script that runs this command expects it to apply.
 func (a *application) ask(ctx context.Context) (bool, error) {
 	out := a.c.OutOrStdout()
-	fmt.Fprint(out, "Apply? Only 'yes' is taken as yes: ")
+	fmt.Fprint(out, "Apply? Only 'yes' is accepted: ")
 	answers := make(chan string, 1)
 	go func() {
 		defer close(answers)
@@ -188,7 +188,7 @@ func (a *application) reconciles(ctx context.Context, session *sync.Session) (re
 			moved, last = time.Now(), why
 		}
 		if time.Since(moved) > a.stuck {
-			return result, fmt.Errorf("nothing has moved for %s: %s", printable.Duration(a.stuck), why)
+			return result, fmt.Errorf("no progress for %s: %s", printable.Duration(a.stuck), why)
 		}
 		if report.State() != apply.Done {
 			wait(ctx, a.reconcileDelay(result.Memo))

@@ -39,7 +39,7 @@ A managed policy is limited to 6,144 characters, so --apply produces several.
 They are printed one after another, or with --dir written to separate files.`,
 		RunE: func(c *cobra.Command, paths []string) error {
 			if r.paths = append(paths, *files...); len(r.paths) > 0 && r.cluster != "" {
-				return errors.New("--cluster is for where there is no manifest yet; leave it out, or the paths")
+				return errors.New("use either --cluster (if there is no manifest yet) or paths, not both")
 			}
 			return r.run(c)
 		},

@@ -163,7 +163,7 @@ func (i importing) writeFiles(dir string, files []desired.File) error {
 			return fmt.Errorf("import %s: %w", i.name, err)
 		}
 		if err == nil && !bytes.Equal(there, f.Data) && !i.force {
-			return fmt.Errorf("%s is there and differs; --force writes over it", f.Name)
+			return fmt.Errorf("%s exists and differs; --force overwrites it", f.Name)
 		}
 	}
 	if err := os.MkdirAll(dir, 0o750); err != nil {

@@ -25,7 +25,7 @@ const (
 )
 
 // errStopped is what an interrupted command says that has changed something.
-var errStopped = errors.New("stopped; run the command again to go on")
+var errStopped = errors.New("stopped; run the command again to continue")
 
 // A clusterError is about a cluster, and not about the command line or the files that it names.
 type clusterError struct{ error }

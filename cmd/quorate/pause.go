@@ -44,7 +44,7 @@ to stop. The service records the pause in the audit log.
 	c.Flags().StringVar(&reason, "reason", "", "reason for the pause, shown in the cluster's status (required)")
 	cli.AddCheck(c, func() error {
 		if strings.TrimSpace(reason) == "" {
-			return errors.New("--reason is required: say why, for those who find the cluster paused")
+			return errors.New("--reason is required: say why the cluster is paused")
 		}
 		return nil
 	})

@@ -94,7 +94,7 @@ func refreshPrices(c *cobra.Command, regions []string) error {
 		_, err = prices.Parse(data)
 	}
 	if err != nil {
-		return fmt.Errorf("what AWS answered is no price table: %w", err)
+		return fmt.Errorf("AWS did not return a valid price list: %w", err)
 	}
 	return durable.WriteJSON(file, own)
 }

@@ -46,7 +46,7 @@ repositories, each with its own credentials, use --repositories.`,
 	})
 	cli.AddCheck(c, func() error {
 		if cfg.WebhookAddress != "" && cfg.RepositoriesFile == "" && cfg.Repository.WebhookSecretFile == "" {
-			return errors.New("--webhook-listen needs --webhook-secret-file: what is not signed is not taken")
+			return errors.New("--webhook-listen needs --webhook-secret-file: unsigned webhooks are rejected")
 		}
 		return nil
 	})

@@ -115,7 +115,7 @@ func (d *decoder) kind(v *value) (string, bool) {
 	version, kind := v.get("apiVersion"), v.get("kind")
 	if version == nil || kind == nil {
 		d.problem(v, "", "the document has no apiVersion or no kind; a cluster starts with apiVersion: kops.k8s.io/v1alpha2 and kind: Cluster; "+
-			"if the file is no manifest, list it in .quorateignore")
+			"if the file is not a manifest, list it in .quorateignore")
 		return "", false
 	}
 	if !isKops(version.text) {
@@ -144,7 +144,7 @@ func (d *decoder) checkObject(v, version, kind *value) bool {
 	case version.text == "" || kind.text == "":
 		d.problem(version, "apiVersion", "the document has an empty apiVersion or kind; write both, such as v1 and ConfigMap")
 	case group == "quorate.dev":
-		d.problem(version, "apiVersion", "%q is not read here; the rules stand in quorate.yaml at the root of the repository", abridge(version.text))
+		d.problem(version, "apiVersion", "%q is not read here; rules belong in quorate.yaml at the root of the repository", abridge(version.text))
 	case resemblesKops(v):
 		d.problem(version, "apiVersion", "%q is not the version of a kops document; write kops.k8s.io/v1alpha2", abridge(version.text))
 	case slices.ContainsFunc(v.lookup("items").items, resemblesKops):

@@ -115,7 +115,7 @@ func (j *job) fetchChecksum(ctx context.Context, url string) (string, error) {
 			return "", err
 		}
 		if text = strings.TrimSpace(fetched); !checksum.MatchString(text) {
-			return "", errors.New("the answer is no checksum; check whether a proxy answers in the place of that host")
+			return "", errors.New("the response is not a checksum; check whether a proxy intercepts requests to that host")
 		}
 		r.cache.save("", name, text)
 	}

@@ -188,22 +188,22 @@ var rewordings = []struct {
 	},
 	{regexp.MustCompile(`^(error (creating (cluster|instanceGroup)|populating configuration)|error parsing file "manifests.yaml"): `), ""},
 	{regexp.MustCompile(natInstanceAlias), ""},
-	{regexp.MustCompile(`.*unable to determine default image.*`), "the group has no spec.image, and the channel has no default for it; write the image down"},
+	{regexp.MustCompile(`.*unable to determine default image.*`), "the group has no spec.image, and the channel has no default for it; set spec.image"},
 }
 
 // knownErrors are those for which kops prints a remedy of its own, and names no field.
 var knownErrors = map[string]Problem{
 	"kops upgrade is required": {
-		Path: "spec.kubernetesVersion", Message: "this Kubernetes needs a newer kops; name one in the annotation quorate.dev/kops-version, or write an older Kubernetes",
+		Path: "spec.kubernetesVersion", Message: "this Kubernetes needs a newer kops; set one in the annotation quorate.dev/kops-version, or use an older Kubernetes",
 	},
 	"kubernetes upgrade is required": {
 		Path: "spec.kubernetesVersion", Message: "this Kubernetes is no longer supported; write a newer one, or name an older kops in the annotation quorate.dev/kops-version",
 	},
 	"could not find ciliumpassword secret": {
-		Path: "spec.networking.cilium.enableEncryption", Message: "IPsec has no keys; make them: quorate secret ciliumpassword --from FILE MANIFEST",
+		Path: "spec.networking.cilium.enableEncryption", Message: "IPsec has no keys; create them: quorate secret ciliumpassword --from FILE MANIFEST",
 	},
 	"could not find encryptionconfig secret": {
-		Path: "spec.encryptionConfig", Message: "there is no secret to encrypt with; make it: quorate secret encryptionconfig --from FILE MANIFEST",
+		Path: "spec.encryptionConfig", Message: "there is no secret to encrypt with; create it: quorate secret encryptionconfig --from FILE MANIFEST",
 	},
 }
 
@@ -243,7 +243,7 @@ func describeFieldError(kind, detail string) string {
 	case "Unsupported value":
 		return strings.Replace(detail, ": supported values: ", " is not known here; use ", 1)
 	case "Duplicate value":
-		return detail + " is there twice; keep one"
+		return detail + " is listed twice; keep one"
 	case "Not found":
 		return detail + " is not there"
 	}

@@ -218,7 +218,7 @@ func TestWhatIsNoChecksumIsNeitherKeptNorBelieved(t *testing.T) {
 	for _, body := range []string{page, ""} {
 		proxy := func(context.Context, string) (string, error) { return body, nil }
 		result, err := newRenderer(t, cache, proxy).Render(t.Context(), "", example())
-		if err == nil || !strings.Contains(err.Error(), "the answer is no checksum") {
+		if err == nil || !strings.Contains(err.Error(), "the response is not a checksum") {
 			t.Errorf("%q: the error is %v, and the author is told %v", body, err, result.Problems)
 		}
 	}

@@ -73,7 +73,7 @@ func (r Result) trouble() (why string, transient bool) {
 	case r.Converged():
 		return r.Report.Health.Problem.Cause(), r.Report.Health.Transient
 	case r.Report.State() == apply.Done:
-		return "it had drifted, and is put right", false
+		return "it had drifted, and is corrected", false
 	}
 	return r.Reason(), r.carriedOut() && r.Report.State() == apply.Waiting && len(r.Report.Repairs) == 0
 }

@@ -63,7 +63,7 @@ func (p Planner) status(ctx context.Context, planned Planned) (seen controlplane
 	case err != nil:
 		return seen, fmt.Sprintf("the control plane cannot be observed: %v", err)
 	case !seen.Reached():
-		return seen, "no member of etcd can be reached from here; it takes --keys-from-state, and access to Kubernetes or a --proxy"
+		return seen, "no member of etcd can be reached from here; that needs --keys-from-state, and access to Kubernetes or a --proxy"
 	}
 	return seen, ""
 }

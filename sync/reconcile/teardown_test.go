@@ -115,7 +115,7 @@ func TestWhatKubernetesMadeIsNamedAndLeftWhenItsClusterEnds(t *testing.T) {
 	stuck := l.until(t, g, clock, c, func(r reconcile.Result) bool {
 		return strings.HasPrefix(r.Reason(), "in the way: ") && !r.Report.Acted() || gone(r)
 	})
-	for _, part := range []string{"load-balancer a1b2: Kubernetes made it for shop/web", "security-group " + *group.GroupId + ": Kubernetes made the group k8s-elb-a1b2"} {
+	for _, part := range []string{"load-balancer a1b2: Kubernetes created it for shop/web", "security-group " + *group.GroupId + ": Kubernetes created the group k8s-elb-a1b2"} {
 		if !strings.Contains(stuck.Reason(), part) {
 			t.Errorf("the reason lacks %q: %s", part, stuck.Reason())
 		}

@@ -231,7 +231,7 @@ func (c climb) deferred(to int) map[topology.Ref]string {
 		_, there := c.have.Get(group.Ref())
 		switch {
 		case !there:
-			deferred[group.Ref()] = "it is made when all API servers run " + withV(c.want.KubernetesVersion) + ", for no kubelet may be younger than they"
+			deferred[group.Ref()] = "it is created when all API servers run " + withV(c.want.KubernetesVersion) + ", because a kubelet must not be newer than the API servers"
 		case to < c.wanted && !c.lags(group.Ref(), to+1):
 			deferred[group.Ref()] = fmt.Sprintf("its instances stay as they are in this upgrade step, and follow in a later one: kubelets may be %d minor versions older than the API servers", kubeletLag)
 		}

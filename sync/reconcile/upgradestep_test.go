@@ -157,7 +157,7 @@ func TestNewWorkersAreMadeWhenTheControlPlaneIsThere(t *testing.T) {
 	for masters, wait := range map[string]bool{"1.33.1 1.33.1 1.33.1": true, "1.34.2 1.34.2 1.33.1": true, "1.34.2 1.34.2 1.34.2": false} {
 		have, instances := running(t, masters, "")
 		_, _, held := nextUpgradeStep(versioned(t, "v1.34.2", ""), have, instances)
-		if why := held[topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes.ha.example.com"}]; (why == "it is made when all API servers run v1.34.2, for no kubelet may be younger than they") != wait {
+		if why := held[topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes.ha.example.com"}]; (why == "it is created when all API servers run v1.34.2, because a kubelet must not be newer than the API servers") != wait {
 			t.Errorf("control-plane nodes at %s: %q", masters, why)
 		}
 	}

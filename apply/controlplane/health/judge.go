@@ -152,9 +152,9 @@ func unsettled(before, after view, raised alarms) string {
 	case before.none() || after.none():
 		return "no majority answers with the same leader and member list"
 	case before.leader != after.leader:
-		return "the leader changed while it was asked"
+		return "the leader changed during the check"
 	case !before.same(after):
-		return "the member list changed while it was asked"
+		return "the member list changed during the check"
 	case raised.err != nil:
 		return fmt.Sprintf("the alarms are not known: %v", raised.err)
 	}
@@ -231,7 +231,7 @@ func (t trial) against(m Member) string {
 	case second.applied+maxLag < t.after.index:
 		return fmt.Sprintf("it is %d log entries behind", t.after.index-second.applied)
 	case second.applied < t.before.index:
-		return "it has not applied what was committed when it was first asked"
+		return "it has not applied the entries that were committed when the check began"
 	}
 	return ""
 }

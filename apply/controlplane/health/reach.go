@@ -20,7 +20,7 @@ const loopback = "127.0.0.1"
 
 // Messages for an operator who has to grant access first.
 var (
-	errNoKey       = errors.New("it answers only those who have a certificate of etcd-clients-ca, and Quorate has none: allow it to open that key in the state store (--keys-from-state)")
+	errNoKey       = errors.New("it requires a client certificate from etcd-clients-ca, and Quorate has none: allow it to read that key in the state store (--keys-from-state)")
 	errNoRoute     = errors.New("kops opens the ports of etcd to the control plane only: give access to Kubernetes and to the keys in the state store (--kubeconfig, --keys-from-state), or a way to the instances (--proxy)")
 	errQuarantined = errors.New("etcd-manager keeps it in quarantine, as for a restore or an upgrade, and opens it again by itself")
 	errEnded       = errors.New("the connection to it ended")

@@ -21,7 +21,7 @@ func (p Prober) TransferLeadership(ctx context.Context, c Cluster, member string
 	answers := s.round(ctx)
 	now := agreed(answers)
 	if now.none() {
-		return errors.New("no majority agrees on who leads")
+		return errors.New("no majority agrees on a leader")
 	}
 	if now.name(now.leader) != member {
 		return nil

@@ -41,11 +41,11 @@ type refusal struct {
 // Scaling lists them under "troubleshoot: instance launch failure".
 var refusals = []refusal{
 	{"InsufficientInstanceCapacity", regexp.MustCompile(`sufficient (?:([a-z0-9.-]+) )?capacity in the Availability Zone you requested(?: \(([a-z0-9-]+)\))?`), func(m Made, named []string) string {
-		return fmt.Sprintf("AWS has no %s in %s now, and goes on trying; another machineType would do, or several (mixedInstancesPolicy)",
+		return fmt.Sprintf("AWS has no %s in %s now, and keeps trying; use another machineType, or several (mixedInstancesPolicy)",
 			cmp.Or(named[1], m.InstanceType), cmp.Or(named[2], "that zone"))
 	}, condition.AWS},
 	{"InsufficientInstanceCapacity", regexp.MustCompile(`no Spot capacity available`), func(m Made, _ []string) string {
-		return "AWS has no spot capacity for it now, and goes on trying; more types (mixedInstancesPolicy) or on-demand instances would do"
+		return "AWS has no spot capacity for it now, and keeps trying; use more types (mixedInstancesPolicy) or on-demand instances"
 	}, condition.AWS},
 	{"VcpuLimitExceeded", regexp.MustCompile(`current vCPU limit of (\d+)`), func(m Made, named []string) string {
 		return fmt.Sprintf("the account may run %s vCPUs of instances like %s in this region, and they are in use: ask for more in Service Quotas (%s), or terminate other instances",
@@ -74,7 +74,7 @@ var refusals = []refusal{
 		return fmt.Sprintf("its %s has no free addresses left: terminate what is not needed there, or give InstanceGroup %s more subnets", strings.TrimSpace("subnet "+named[1]), m.InstanceGroup)
 	}, condition.Operator},
 	{"InvalidKeyPair.NotFound", regexp.MustCompile(`key pair '([^']+)' does not exist`), func(_ Made, named []string) string {
-		return fmt.Sprintf("the key pair %s does not exist any more; the next reconcile makes it again if it is the cluster's own", named[1])
+		return fmt.Sprintf("the key pair %s does not exist any more; the next reconcile recreates it if it belongs to the cluster", named[1])
 	}, condition.Operator},
 }
 

@@ -140,7 +140,7 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 		{"but not while the instance only ends", master(11*time.Minute, held("shutting-down", "detaching")), Wait, "vol-1", "AWS is detaching it", condition.Service},
 		{"never from an instance that runs", master(time.Hour, held("running", "attached")), Wait, "vol-1", "which is running and may write to it", condition.Operator},
 		{"nor from one that boots", master(time.Hour, held("pending", "attached")), Wait, "vol-1", "which is pending and may write to it", condition.Operator},
-		{"nor from one that nobody knows", master(time.Hour, held("", "attached")), Wait, "vol-1", "not known to be dead", condition.Operator},
+		{"nor from one that nobody knows", master(time.Hour, held("", "attached")), Wait, "vol-1", "not known to be terminated", condition.Operator},
 		{"one that AWS forgot is dead", master(11*time.Minute, held(NotShown, "attached")), ForceDetach, "vol-1", "by force", condition.Service},
 		{"one that AWS does not show yet is not", master(11*time.Minute, held(NotShown, "attached"), func(m *Node) { m.Volumes[0].Attached = now.Add(-50 * time.Minute) }),
 			Wait, "vol-1", "may write to it", condition.Operator},

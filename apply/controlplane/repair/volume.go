@@ -51,7 +51,7 @@ func (n Node) release(v Volume, instance Instance) Advice {
 		return Advice{}
 	}
 	a := Advice{Volume: v.ID, Instance: v.Holder, Attached: v.Attached}
-	attachment := fmt.Sprintf("%s (%s) is still attached to instance %s, which is %s", v.Ref, v.ID, v.Holder, cmp.Or(v.HolderState, "not known to be dead"))
+	attachment := fmt.Sprintf("%s (%s) is still attached to instance %s, which is %s", v.Ref, v.ID, v.Holder, cmp.Or(v.HolderState, "not known to be terminated"))
 	switch {
 	case v.gone(n.Now) && waited >= ForceAfter:
 		a.Verb, a.Reason = ForceDetach, condition.Of(condition.VolumeDetached, "attachment", attachment, "how", " by force", "instance", instance.ID).Begun(since)

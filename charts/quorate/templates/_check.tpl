@@ -11,11 +11,11 @@
 {{- if and (dig "host" "app" "id" 0 $r) (not $keys.appKey) }}{{ fail (printf "repository %s: host.app needs credentials.keys.appKey" $r.name) }}{{ end }}
 {{- if $keys.webhookSecret }}{{ $signed = true }}{{ end }}
 {{- end }}
-{{- if and .Values.webhook.enabled (not $signed) }}{{ fail "webhook.enabled needs credentials.keys.webhookSecret of some repository: what is not signed is not taken" }}{{ end }}
+{{- if and .Values.webhook.enabled (not $signed) }}{{ fail "webhook.enabled needs credentials.keys.webhookSecret of some repository: unsigned webhooks are rejected" }}{{ end }}
 {{- else }}
 {{- $keys := .Values.credentials.keys }}
 {{- range $keys }}{{ if and . (not $.Values.credentials.secret) }}{{ fail "credentials.keys needs credentials.secret: the name of a Secret that has them" }}{{ end }}{{ end }}
-{{- if and .Values.webhook.enabled (not $keys.webhookSecret) }}{{ fail "webhook.enabled needs credentials.keys.webhookSecret: what is not signed is not taken" }}{{ end }}
+{{- if and .Values.webhook.enabled (not $keys.webhookSecret) }}{{ fail "webhook.enabled needs credentials.keys.webhookSecret: unsigned webhooks are rejected" }}{{ end }}
 {{- if and .Values.host.app.id (not $keys.appKey) }}{{ fail "host.app needs credentials.keys.appKey" }}{{ end }}
 {{- end }}
 {{- with .Values.web.signIn }}

@@ -77,7 +77,7 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 		return c, state, refusalOf(c, result)
 	}
 	if slices.Contains(result.Unseen, authority) && len(topology.ControlPlaneGroups(state.Topology)) > 0 {
-		return c, state, fmt.Errorf("%s has instances, and %s has no keys that they know: correct spec.configBase, for new keys would part the cluster", c.Name, c.ConfigBase)
+		return c, state, fmt.Errorf("%s has instances, and %s does not contain their keys: correct spec.configBase, because new keys would split the cluster", c.Name, c.ConfigBase)
 	}
 	zone, _ := state.Bindings.ID(topology.HostedZoneRef(c.Name))
 	if c, err = furnished(c, result, zone); err != nil {
@@ -137,7 +137,7 @@ func (f Furnisher) notAgain(ctx context.Context, c desired.Cluster, state actual
 		}
 		if created {
 			return RefusalError{Problems: []desired.Problem{c.Problem("", "metadata.name", fmt.Sprintf(
-				"nothing of this cluster is in %s, and %s has the backups of its etcd: it has ended, or these are credentials of another account; to begin it anew, %s",
+				"nothing of this cluster is in %s, and %s has the backups of its etcd: it was deleted, or the credentials are for another account; to create it again, %s",
 				c.Region, where, anew))}}
 		}
 	}

@@ -38,7 +38,7 @@ func (f Furnisher) render(ctx context.Context, version string, r request) (resul
 	}
 	for _, image := range slices.Sorted(maps.Keys(result.Pins)) {
 		if failure := result.Pins[image].Failure; failure != "" {
-			warnings = append(warnings, "the image "+image+" is not pinned to a digest, and goes by its tag: "+failure)
+			warnings = append(warnings, "the image "+image+" is not pinned to a digest, so its tag is used: "+failure)
 		}
 	}
 	return result, warnings, err

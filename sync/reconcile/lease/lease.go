@@ -287,11 +287,11 @@ func (l *Lease) Guard(ctx context.Context, operation string) error {
 	defer l.mu.Unlock()
 	switch {
 	case l.gone != nil:
-		return fmt.Errorf("%s was not sent, for the lease of %s is lost: %w", operation, l.claim.Of, l.gone)
+		return fmt.Errorf("%s was not sent, because the lease of %s is lost: %w", operation, l.claim.Of, l.gone)
 	case l.left() <= 0 && l.doubt != nil:
-		return fmt.Errorf("%s was not sent, for the lease of %s could not be renewed: %w", operation, l.claim.Of, l.doubt)
+		return fmt.Errorf("%s was not sent, because the lease of %s could not be renewed: %w", operation, l.claim.Of, l.doubt)
 	case l.left() <= 0:
-		return fmt.Errorf("%s was not sent, for the lease of %s was not renewed in time", operation, l.claim.Of)
+		return fmt.Errorf("%s was not sent, because the lease of %s was not renewed in time", operation, l.claim.Of)
 	}
 	l.acted = l.claim.Now()
 	return nil
@@ -331,7 +331,7 @@ func (l *Lease) For(commit string) {
 	l.record.Commit = commit
 }
 
-var errReleased = errors.New("it was given back")
+var errReleased = errors.New("it was released")
 
 // Release gives the lease back, so that the next holder need not wait for its end.
 func (l *Lease) Release(ctx context.Context) error {
