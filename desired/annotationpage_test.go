@@ -17,3 +17,22 @@ func TestThePageOfAnnotationsIsWrittenFromTheirTables(t *testing.T) {
 		doctest.Table(t, "../docs/annotations.md", heading, rows, *update)
 	}
 }
+
+func TestTheSchemaOfAnnotationsIsWrittenFromTheirTables(t *testing.T) {
+	type object = doctest.Object
+	var kinds []object
+	for i, known := range []map[string]annotation{clusterAnnotations, groupAnnotations} {
+		properties := object{}
+		for name, a := range known {
+			properties[annotationPrefix+name] = object{"type": "string", "description": doctest.Description(a.does + ". Value: " + a.value)}
+		}
+		annotations := object{"properties": properties, "propertyNames": object{"anyOf": []object{
+			{"enum": slices.Sorted(maps.Keys(properties))}, {"not": object{"pattern": "^quorate\\.dev/"}},
+		}}}
+		kinds = append(kinds, object{
+			"if":   object{"required": []string{"kind"}, "properties": object{"kind": object{"const": []string{"Cluster", "InstanceGroup"}[i]}}},
+			"then": object{"properties": object{"metadata": object{"properties": object{"annotations": annotations}}}},
+		})
+	}
+	doctest.SchemaFile(t, "../docs/public/schemas/annotations.json", "Quorate's annotations in kops manifests", object{"allOf": kinds}, *update)
+}

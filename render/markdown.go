@@ -11,10 +11,38 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Markdown writes the plan for a pull request: its [Summary], and then its [Details].
-func Markdown(w io.Writer, p Plan) error {
-	_, err := io.WriteString(w, Summarize(p).Markdown(p.Cluster)+Details(p))
+// Markdown writes plans for a pull request: a [Summary] for each change, which clusters may share, and then the [Details] of each plan.
+func Markdown(w io.Writer, plans ...Plan) error {
+	var headlines, parts []string
+	clusters, summaries := map[string][]string{}, map[string][]Summary{}
+	for _, p := range plans {
+		s := Summarize(p)
+		if clusters[s.Headline] == nil {
+			headlines = append(headlines, s.Headline)
+		}
+		clusters[s.Headline], summaries[s.Headline] = append(clusters[s.Headline], p.Cluster), append(summaries[s.Headline], s)
+	}
+	for _, headline := range headlines {
+		parts = append(parts, Merge(clusters[headline], summaries[headline]).Markdown(strings.Join(clusters[headline], ", ")))
+	}
+	text := strings.Join(parts, "\n")
+	for _, p := range plans {
+		if len(plans) == 1 {
+			text += Details(p)
+		} else {
+			text += FoldDetails(p.Cluster, Details(p))
+		}
+	}
+	_, err := io.WriteString(w, text)
 	return err
+}
+
+// FoldDetails puts the details of one of several clusters under its name.
+func FoldDetails(cluster, details string) string {
+	if details == "" {
+		return ""
+	}
+	return fmt.Sprintf("\n<details><summary>Details of %s</summary>\n%s\n</details>\n", Prose(cluster), details)
 }
 
 // Details is the rest of the plan in Markdown, in folded sections. The most important come first, because a Git host limits

@@ -223,7 +223,9 @@ func (p Plan) availabilityLine() string {
 	if len(sentences) == 0 && (p.Risk == diff.RiskDestructive || p.anyChange(diff.Change.Destroys)) {
 		return "Whatever still uses the removed resources stops working."
 	}
-	if len(sentences) == 0 && p.anyChange(func(c diff.Change) bool { return c.Ref.Kind == topology.KindSecurityGroupRule && c.Effect == diff.Delete }) {
+	if len(sentences) == 0 && p.anyChange(func(c diff.Change) bool {
+		return c.Ref.Kind == topology.KindSecurityGroupRule && c.Effect == diff.Delete
+	}) {
 		return "No downtime is expected, except for clients that only the deleted security group rules allow."
 	}
 	return cmp.Or(strings.Join(sentences, " "), "No downtime is expected.")

@@ -1,8 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -30,6 +34,7 @@ Credentials come from the AWS SDK's default chain: environment variables, shared
 config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`,
 	}
 	p.selection.flags(c)
+	p.comment.flags(c)
 	c.Flags().BoolVar(&p.bill, "cost", false, "show each resource's monthly cost before and after the change (text output)")
 	accessConfig := accessFlags(c, false)
 	cli.AddOutputFlag(c, &p.output, "text", "json", "markdown")
@@ -41,9 +46,7 @@ config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`,
 		cfg := accessConfig()
 		cfg.ReadOnly = true
 		p.access = access.New(cfg)
-		return p.each(c.Context(), c, func(cluster desired.Cluster, warnings []desired.Problem) error {
-			return p.run(c.Context(), c, cluster, known, warnings)
-		})
+		return p.planAll(c.Context(), c, known)
 	}
 	return c
 }
@@ -54,9 +57,29 @@ type planning struct {
 	access *access.Provider
 	output string
 	bill   bool
+	// comment is used if it has a number.
+	comment commenter
+	plans   []render.Plan
 }
 
-func (p planning) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster, known prices.Table, warnings []desired.Problem) error {
+func (p *planning) planAll(ctx context.Context, c *cobra.Command, known prices.Table) error {
+	var problems strings.Builder
+	if p.comment.number != 0 {
+		c.SetErr(io.MultiWriter(c.ErrOrStderr(), &problems))
+	}
+	err := p.each(ctx, c, func(cluster desired.Cluster, warnings []desired.Problem) error {
+		return p.run(ctx, c, cluster, known, warnings)
+	})
+	if p.comment.number == 0 || ctx.Err() != nil {
+		return err
+	}
+	if _, printed := errors.AsType[exitError](err); err != nil && !printed {
+		fmt.Fprintln(&problems, err)
+	}
+	return cmp.Or(p.comment.post(ctx, p.plans, problems.String()), err)
+}
+
+func (p *planning) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster, known prices.Table, warnings []desired.Problem) error {
 	planner, err := p.access.Planner(ctx, cluster)
 	if err != nil {
 		return err
@@ -67,7 +90,7 @@ func (p planning) run(ctx context.Context, c *cobra.Command, cluster desired.Clu
 		return explained(err)
 	}
 	shown := planned.Render(warnings...)
-	shown.Bill = p.bill
+	shown.Bill, p.plans = p.bill, append(p.plans, shown)
 	if err := printPlan(c, p.output, shown); err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"get": getMain, "receive": receiveMain,
 		"awscall": awscallMain, "alarm": alarmMain, "cloudtrail": cloudTrailMain, "request": requestMain, "show": showMain,
 		"api": apiMain, "statuses": statusesMain, "comments": commentsMain, "largest": largestMain, "region": regionMain, "write": writeMain, "alone": aloneMain,
-		"etcd": etcdMain, "terraform-front": terraformFrontMain})
+		"cijob": ciJobMain, "etcd": etcdMain, "terraform-front": terraformFrontMain})
 }
 
 // TestScript runs the conversations in testdata/script, each with a folder, a simulated

@@ -50,3 +50,12 @@ func TestTheExampleOnThePageHasEveryKeyAndNoOther(t *testing.T) {
 func TestTheTableOfKeysIsWrittenFromTheDocument(t *testing.T) {
 	doctest.Table(t, "../../../docs/rules.md", "All keys", doctest.Keys(t, reflect.TypeFor[document](), ""), *update)
 }
+
+func TestTheSchemaIsWrittenFromTheDocument(t *testing.T) {
+	schema := doctest.Schema(reflect.TypeFor[document]())
+	properties := schema["properties"].(doctest.Object)
+	properties["apiVersion"], properties["kind"] = doctest.Object{"const": "quorate.dev/v1"}, doctest.Object{"const": "Rules"}
+	properties["signatures"] = doctest.Object{"$ref": "signatures.json"}
+	schema["required"] = []string{"apiVersion", "kind"}
+	doctest.SchemaFile(t, "../../../docs/public/schemas/quorate.json", "quorate.yaml", schema, *update)
+}

@@ -13,3 +13,7 @@ var update = flag.Bool("update", false, "rewrite the table of keys in docs/signa
 func TestTheTableOfKeysIsWrittenFromTheDocument(t *testing.T) {
 	doctest.Table(t, "../../../docs/signatures.md", "All keys", doctest.Keys(t, reflect.TypeFor[document](), "signatures."), *update)
 }
+
+func TestTheSchemaIsWrittenFromTheDocument(t *testing.T) {
+	doctest.SchemaFile(t, "../../../docs/public/schemas/signatures.json", "The signatures of quorate.yaml", doctest.Schema(reflect.TypeFor[document]()), *update)
+}

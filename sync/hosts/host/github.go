@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"time"
 
@@ -157,7 +158,11 @@ func (h *gitHub) me(ctx context.Context) (string, error) {
 	if h.app != nil {
 		return h.app.login(ctx)
 	}
-	user, _, err := h.client.Users.Get(ctx, "")
+	user, response, err := h.client.Users.Get(ctx, "")
+	// The token of a workflow is not a user's, and GitHub refuses to say whose it is.
+	if response != nil && response.StatusCode == http.StatusForbidden && os.Getenv("GITHUB_ACTIONS") == "true" {
+		return "github-actions[bot]", nil
+	}
 	return user.GetLogin(), err
 }
 

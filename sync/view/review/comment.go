@@ -162,7 +162,7 @@ func (r row) writeDetails(b *strings.Builder, room int, several bool) {
 		return fmt.Sprintf("**Truncated** after %d of %d lines. %s.", kept, lines, r.rest())
 	})
 	if several {
-		body = fmt.Sprintf("\n<details><summary>Details of <code>%s</code></summary>\n%s\n</details>\n", element(r.name), body)
+		body = render.FoldDetails(r.name, body)
 	}
 	b.WriteString(body)
 }
@@ -197,8 +197,3 @@ func span(text string) string {
 
 // clip makes one printable line of what a user wrote.
 func clip(text string) string { return printable.Shorten(text, maxSpan) }
-
-// element is for the inside of an HTML element.
-func element(text string) string {
-	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "@\u200b", "#", "#\u200b", "://", ":\u200b//", "`", "'", "[", "&#91;", "*", "&#42;", "_", "&#95;").Replace(clip(text))
-}

@@ -1,0 +1,46 @@
+package main
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"go.yaml.in/yaml/v4"
+)
+
+func TestSchemasAcceptTheDocumentedFilesAndRejectTypos(t *testing.T) {
+	example := regexp.MustCompile("(?s)```yaml\n(apiVersion: quorate.dev/v1\n.*?)```")
+	rules := example.FindAllStringSubmatch(readText(t, filepath.Join(repositoryRoot, "docs/rules.md")), -1)
+	if len(rules) == 0 {
+		t.Fatal("docs/rules.md has no example")
+	}
+	const header = "apiVersion: quorate.dev/v1\nkind: Rules\n"
+	type file struct{ schema, text, problem string }
+	files := []file{
+		{"quorate.json", header + "environments: [{name: prod, sook: 2h}]", "sook"},
+		{"quorate.json", header + "signatures: {allowedSignersFile: signers}", ""},
+		{"quorate.json", header + "signatures: {allowedSigner: x}", "allowedSigner"},
+		{"annotations.json", "kind: Cluster\nmetadata: {annotations: {quorate.dev/paused: why, example.com/team: sre}}", ""},
+		{"annotations.json", "kind: Cluster\nmetadata: {annotations: {quorate.dev/pased: why}}", "pased"},
+		{"annotations.json", "kind: Cluster\nmetadata: {annotations: {quorate.dev/prune: false}}", "want string"},
+		{"annotations.json", "kind: InstanceGroup\nmetadata: {annotations: {quorate.dev/paused: why}}", "paused"},
+	}
+	for _, match := range rules {
+		files = append(files, file{"quorate.json", match[1], ""})
+	}
+	for _, f := range files {
+		schema, err := jsonschema.NewCompiler().Compile(filepath.Join(repositoryRoot, "docs/public/schemas", f.schema))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var document any
+		if err := yaml.Unmarshal([]byte(regexp.MustCompile(`\b(\d{4}-\d\d-\d\d)`).ReplaceAllString(f.text, "day$1")), &document); err != nil { // editors read dates as strings
+			t.Fatal(err)
+		}
+		if err := schema.Validate(document); f.problem == "" && err != nil || f.problem != "" && (err == nil || !strings.Contains(err.Error(), f.problem)) {
+			t.Errorf("%s\ngot %v, want the problem %q", f.text, err, f.problem)
+		}
+	}
+}
