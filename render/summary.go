@@ -74,10 +74,18 @@ func orElse(lines []string, otherwise string) []string {
 }
 
 func (p Plan) refusals() (lines []string) {
+	refs := map[string][]topology.Ref{}
 	for _, l := range p.Lines {
-		if l.Change.Effect == diff.Forbid {
-			lines = append(lines, l.Change.Ref.String()+": "+l.reason())
+		if l.Change.Effect != diff.Forbid {
+			continue
 		}
+		if refs[l.reason()] == nil {
+			lines = append(lines, l.reason())
+		}
+		refs[l.reason()] = append(refs[l.reason()], l.Change.Ref)
+	}
+	for i, reason := range lines {
+		lines[i] = printable.Some(refs[reason], 1, ", ") + ": " + reason
 	}
 	return lines
 }

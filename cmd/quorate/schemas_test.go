@@ -11,7 +11,7 @@ import (
 )
 
 func TestSchemasAcceptTheDocumentedFilesAndRejectTypos(t *testing.T) {
-	example := regexp.MustCompile("(?s)```yaml\n(apiVersion: quorate.dev/v1\n.*?)```")
+	example := regexp.MustCompile(`(?m)^(    apiVersion: quorate.dev/v1\n(?:    .*\n)+)`)
 	rules := example.FindAllStringSubmatch(readText(t, filepath.Join(repositoryRoot, "docs/rules.md")), -1)
 	if len(rules) == 0 {
 		t.Fatal("docs/rules.md has no example")

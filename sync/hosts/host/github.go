@@ -158,9 +158,9 @@ func (h *gitHub) me(ctx context.Context) (string, error) {
 	if h.app != nil {
 		return h.app.login(ctx)
 	}
-	user, response, err := h.client.Users.Get(ctx, "")
+	user, _, err := h.client.Users.Get(ctx, "")
 	// The token of a workflow is not a user's, and GitHub refuses to say whose it is.
-	if response != nil && response.StatusCode == http.StatusForbidden && os.Getenv("GITHUB_ACTIONS") == "true" {
+	if refusal, is := errors.AsType[*Error](err); is && refusal.Status == http.StatusForbidden && os.Getenv("GITHUB_ACTIONS") == "true" {
 		return "github-actions[bot]", nil
 	}
 	return user.GetLogin(), err

@@ -95,6 +95,10 @@ func notFound(w http.ResponseWriter) {
 }
 
 func (g *gitHubShape) user(w http.ResponseWriter, _ *http.Request, login string) {
+	if strings.HasSuffix(login, "[bot]") {
+		reply(w, http.StatusForbidden, map[string]string{"message": "Resource not accessible by integration"})
+		return
+	}
 	reply(w, http.StatusOK, g.api.object("private-user-response-with-public-profile-information", map[string]any{"login": login, "user_view_type": "public"}))
 }
 
@@ -413,5 +417,24 @@ func TestGitHubAppSpeaksUnderItsOwnName(t *testing.T) {
 	g.app = nil
 	if err := h.Keep(t.Context(), number, host.StickyComment{Name: "plan", Body: "6 steps"}); !errors.Is(err, host.ErrRefused) {
 		t.Errorf("with a key that GitHub does not know: %v", err)
+	}
+}
+
+func TestAWorkflowsTokenUpdatesItsOwnComment(t *testing.T) {
+	t.Setenv("GITHUB_ACTIONS", "true")
+	g := newGitHubShape(t)
+	g.logins["workflow"] = "github-actions[bot]"
+	h, err := host.Open(host.Config{Repository: g.sky.URL + "/acme/clusters", Kind: host.GitHub, TokenFile: tokenFile(t, "workflow")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	number, _ := g.propose(t, "bob", false, "a.yaml")
+	for _, body := range []string{"3 steps", "4 steps"} {
+		if err := h.Keep(t.Context(), number, host.StickyComment{Name: "plan", Body: body}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := g.comments(t, number); len(got) != 1 || got[0] != (said{"github-actions[bot]", "<!-- quorate:plan -->\n4 steps"}) {
+		t.Errorf("%+v", got)
 	}
 }
