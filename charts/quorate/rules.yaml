@@ -8,35 +8,35 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "etcd {{ $labels.etcd }} of {{ $labels.cluster }} has no majority that is seen healthy"
+          summary: "etcd {{ $labels.etcd }} of {{ $labels.cluster }} has lost quorum, or its members cannot be reached"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratequorumlost
       - alert: QuorateQuorumAtRisk
         expr: quorate_quorum_margin < 1 and quorate_etcd_unhealthy_members > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "etcd {{ $labels.etcd }} of {{ $labels.cluster }} can lose no further member"
+          summary: "etcd {{ $labels.etcd }} of {{ $labels.cluster }} will lose quorum if one more member fails"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratequorumatrisk
       - alert: QuorateRollHalted
         expr: quorate_trouble{kind="halted"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A roll of {{ $labels.cluster }} halted, and goes on when you let it"
+          summary: "The rollout of {{ $labels.cluster }} has halted"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoraterollhalted
       - alert: QuorateNeedsAction
         expr: quorate_trouble{kind="needs-action"} == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Nothing more happens to {{ $labels.cluster }} until an operator acts"
+          summary: "{{ $labels.cluster }} is blocked until an operator acts"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quorateneedsaction
       - alert: QuorateFailing
         expr: quorate_trouble{kind="failed"} == 1
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "Reconciles of {{ $labels.cluster }} fail"
+          summary: "Reconciles of {{ $labels.cluster }} are failing"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratefailing
       - alert: QuorateDrift
         expr: quorate_drift_changes{class!="metadata"} > 0
@@ -57,7 +57,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "The newest copy of etcd {{ $labels.etcd }} of {{ $labels.cluster }} is {{ humanizeDuration $value }} old"
+          summary: "The latest backup of etcd {{ $labels.etcd }} of {{ $labels.cluster }} is {{ humanizeDuration $value }} old"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratebackupold
       - alert: QuorateCertificateEnds
         # An API server gets another when its instance is replaced; to rotate an authority takes days.
@@ -67,7 +67,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "A certificate of {{ $labels.cluster }} ({{ $labels.certificate }}) ends in {{ humanizeDuration $value }}"
+          summary: "A certificate of {{ $labels.cluster }} ({{ $labels.certificate }}) expires in {{ humanizeDuration $value }}"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratecertificateends
       - alert: QuorateNotReconciled
         expr: time() - quorate_due_timestamp_seconds > 1800
@@ -80,14 +80,14 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "No service of Quorate is at work"
+          summary: "No Quorate replica is the leader"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratenoleader
       - alert: QuorateTwoLeaders
         expr: sum by (namespace, job) (quorate_leading) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} services of Quorate speak at the same time"
+          summary: "{{ $value }} Quorate replicas are leaders at the same time"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratetwoleaders
       - alert: QuorateStatusesUnposted
         expr: quorate_statuses_spooled > 0
@@ -103,5 +103,5 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "AWS refuses more than one request in ten, because there are too many"
+          summary: "AWS is throttling more than 10% of requests"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratethrottled
