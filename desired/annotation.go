@@ -50,6 +50,9 @@ var (
 		removeUnmanaged: {isUnmanagedPatterns, "`exposed`, or names from the plan: `\"exposed, iam-role/nodes.* inlinePolicies[old]\"`",
 			"Lists the unmanaged resources that Quorate should remove. Default: none ([ownership](ownership.md#remove-something-that-is-unmanaged))"},
 
+		share: {isShares, "a list of `KIND=CLUSTER`: `\"instance-profile=green.example.com\"`",
+			"lets another cluster use something that belongs to this one ([sharing](ownership.md#share-something-between-clusters))"},
+
 		rollAt: {isMoment, "a timestamp: `\"2026-11-21T22:00:00Z\"`", "At that time, starts replacing all instances that were launched before it"},
 		maxInstanceAge: {isAge, "a duration of at least 24 hours: `\"720h\"`",
 			"Replaces instances older than this with a normal rolling update"},

@@ -112,9 +112,11 @@ func isPathSegment(name string) bool {
 	return name != "." && name != ".." && !strings.ContainsAny(name, `/\:`)
 }
 
-// isStore accepts s3://BUCKET/PATH. Stores in memory (memfs://) are those of kops's own examples.
+// isStore accepts s3://BUCKET/PATH. Stores in memory (memfs://) are those of kops's own examples. kops copies the
+// path into IAM policies, where * and ${…} would match the folders of other clusters. The folder .quorate has the state of all.
 func isStore(text string) bool {
-	return hasScheme(text, "s3", "memfs") && !strings.ContainsAny(text, "?#")
+	normal := NormalizeStore(text)
+	return hasScheme(text, "s3", "memfs") && !strings.ContainsAny(text+normal, "?#*$") && !strings.Contains(normal+"/", "/.quorate/")
 }
 
 func isRemote(text string) bool { return hasScheme(text, "https", "http", "s3") }

@@ -21,7 +21,7 @@ const (
 )
 
 var (
-	secretKey = regexp.MustCompile(`(?i)` + secretWord + `$|[-_](key|pass|pwd)$|^(auth|pass|pwd)$`)
+	secretKey = regexp.MustCompile(`(?i)` + secretWord + `$|[-_]key$|(^|[-_])(pass|pwd)$|^auth$`)
 	// secretsInText keep their first and second group.
 	secretsInText = []*regexp.Regexp{
 		regexp.MustCompile(`(-----BEGIN [A-Z ]*PRIVATE KEY-----\s*)(?:[A-Za-z0-9+/=]{16,}\s+)+(?:[A-Za-z0-9+/=]+\s+)?(-----END)?`),

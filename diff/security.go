@@ -62,7 +62,7 @@ func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 			findings[i].Summary = string(runes[:maxSummary-1]) + "…"
 		}
 	}
-	// What nobody has classified comes last, because a comment has room for the first few only.
+	// Unclassified findings come last, because a comment has room for the first few only.
 	slices.SortStableFunc(findings, func(a, b SecurityFinding) int {
 		return slices.Index(securityCategories, a.Category) - slices.Index(securityCategories, b.Category)
 	})

@@ -1,7 +1,6 @@
 package diff
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -74,7 +73,7 @@ func describeObject(before, after map[string]any) (category, predicate string) {
 	if role := textAt(after, "roleRef", "name"); role != "" {
 		var subjects []string
 		for _, s := range asList(after["subjects"]) {
-			subjects = append(subjects, cmp.Or(textAt(s, "name"), "nobody"))
+			subjects = append(subjects, textAt(s, "name"))
 		}
 		return privilegedObject, "grants " + role + " to " + strings.Join(subjects, ", ")
 	}

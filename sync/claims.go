@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/quorate/quorate/sync/state"
 )
 
-// Claims says which of several repositories describes which cluster. A cluster that two of them describe is reconciled
-// from neither: it is unclear which one is meant. Claims are saved, so that a repository that cannot be
+// Claims says which of several repositories owns which cluster name: the one that described it first, until it stops
+// describing it. Claims are saved, so that a repository that cannot be
 // reached after a restart does not lose its clusters to one that can.
 type Claims struct {
 	doc *state.Document
@@ -35,6 +36,7 @@ func OpenClaims(doc *state.Document, repositories []string) (*Claims, error) {
 type Claimant struct {
 	claims     *Claims
 	repository string
+	described  []string
 	rivals     map[string][]string // as of the last claim
 }
 
@@ -47,7 +49,7 @@ func (c *Claims) Claimant(repository string, wake func()) *Claimant {
 	return &Claimant{claims: c, repository: repository}
 }
 
-// claim says which clusters the repository describes, and returns who else describes them. Nothing is
+// claim says which clusters the repository describes, and returns the owners of those that it does not get. Nothing is
 // given up while keep is set, as some of what the repository holds cannot be read.
 func (c *Claimant) claim(clusters []string, keep bool) (rivals map[string][]string, err error) {
 	if c == nil {
@@ -57,7 +59,9 @@ func (c *Claimant) claim(clusters []string, keep bool) (rivals map[string][]stri
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	before := all.of[c.repository]
-	now := slices.Clone(clusters)
+	c.described = slices.Clone(clusters)
+	c.rivals = all.rivals(c)
+	now := slices.DeleteFunc(slices.Clone(clusters), func(name string) bool { return len(c.rivals[name]) > 0 })
 	if keep {
 		now = append(now, before...)
 	}
@@ -75,7 +79,6 @@ func (c *Claimant) claim(clusters []string, keep bool) (rivals map[string][]stri
 			}
 		}
 	}
-	c.rivals = all.rivals(c.repository)
 	return c.rivals, nil
 }
 
@@ -86,14 +89,29 @@ func (c *Claimant) disputed() bool {
 	}
 	c.claims.mu.Lock()
 	defer c.claims.mu.Unlock()
-	return !maps.EqualFunc(c.claims.rivals(c.repository), c.rivals, slices.Equal)
+	return !maps.EqualFunc(c.claims.rivals(c), c.rivals, slices.Equal)
 }
 
-func (c *Claims) rivals(repository string) map[string][]string {
+// isTaken reports that another repository owns the cluster.
+func (c *Claimant) isTaken(cluster string) bool {
+	if c == nil {
+		return false
+	}
+	c.claims.mu.Lock()
+	defer c.claims.mu.Unlock()
+	for other, clusters := range c.claims.of {
+		if other != c.repository && !strings.HasPrefix(other, c.repository+" at ") && slices.Contains(clusters, cluster) { // not one of its own pins
+			return true
+		}
+	}
+	return false
+}
+
+func (c *Claims) rivals(of *Claimant) map[string][]string {
 	rivals := map[string][]string{}
 	for _, other := range slices.Sorted(maps.Keys(c.of)) {
 		for _, cluster := range c.of[other] {
-			if other != repository && slices.Contains(c.of[repository], cluster) {
+			if other != of.repository && slices.Contains(of.described, cluster) {
 				rivals[cluster] = append(rivals[cluster], other)
 			}
 		}

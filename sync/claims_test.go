@@ -40,7 +40,7 @@ func openClaims(t *testing.T, file string, names ...string) *Claims {
 	return claims
 }
 
-func TestAClusterThatTwoRepositoriesDescribeIsAppliedFromNeitherUntilOneGivesItUp(t *testing.T) {
+func TestAClusterThatTwoRepositoriesDescribeStaysWithTheFirstUntilItGivesItUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		claims := openClaims(t, filepath.Join(t.TempDir(), "claims.json"), "blue", "green")
 		var blue, green world
@@ -56,14 +56,14 @@ func TestAClusterThatTwoRepositoriesDescribeIsAppliedFromNeitherUntilOneGivesItU
 
 		green.branch.push("b", map[string]string{"z": named("z.example.com"), "mine": named("x.example.com")})
 		time.Sleep(time.Minute)
-		// The repository that had it goes on repairing it.
-		if ran := append(slices.DeleteFunc(blue.ran(), func(r string) bool { return r == "repair x.example.com" }), green.ran()...); len(ran) > 0 {
-			t.Errorf("applied although two describe it: %v", ran)
+		if ran := green.ran(); len(ran) > 0 {
+			t.Errorf("green took over: %v", ran)
 		}
-		for who, s := range map[string]commitstatus.Status{"green": blue.wall.last("quorate/manifests/x"), "blue": green.wall.last("quorate/manifests/mine")} {
-			if s.State != commitstatus.Failure || !strings.Contains(s.Description, "cluster x.example.com is described in this repository and in "+who) {
-				t.Errorf("said: %+v", s)
-			}
+		if s := green.wall.last("quorate/manifests/mine"); s.State != commitstatus.Failure || !strings.Contains(s.Description, "cluster x.example.com is described in this repository and in blue") {
+			t.Errorf("green was told: %+v", s)
+		}
+		if s := blue.wall.last("quorate/manifests/x"); s.State == commitstatus.Failure {
+			t.Errorf("the owner failed: %+v", s)
 		}
 
 		blue.branch.push("2", map[string]string{"y": named("y.example.com")})

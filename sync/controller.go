@@ -144,6 +144,7 @@ type member struct {
 
 func newController(cfg controllerConfig) *controller {
 	s := &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema}, clusters: map[string]*member{}, inventory: map[string]inventoryEntry{}}
+	s.manifests.Owner = s.ownerUnit
 	s.loadInventory()
 	return s
 }

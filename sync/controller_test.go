@@ -440,6 +440,24 @@ func TestABrokenManifestStopsOnlyItsOwnCluster(t *testing.T) {
 	})
 }
 
+func TestASecondManifestOfAClusterFailsAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, valid := &world{}, named("one.example.com")
+		w.branch.push("a", map[string]string{"one": valid})
+		serve(t, w)
+		after(t, w, time.Second, "a one.example.com")
+		w.branch.push("b", map[string]string{"one": valid, "copy": valid})
+		after(t, w, time.Minute)
+		if s := w.wall.last("quorate/manifests/copy"); s.State != commitstatus.Failure {
+			t.Errorf("the copy was told: %+v", s)
+		}
+		w.stop()
+		synctest.Wait()
+		serve(t, w)
+		after(t, w, time.Second, "b one.example.com")
+	})
+}
+
 func TestAClusterWithInvalidManifestsIsStillRepaired(t *testing.T) {
 	type units = map[string]string
 	const typo = "kind: ["
@@ -451,7 +469,6 @@ func TestAClusterWithInvalidManifestsIsStillRepaired(t *testing.T) {
 		"after a typo":                     {[]units{{"one": valid}, {"one": typo}}, repaired},
 		"after two":                        {[]units{{"one": valid}, {"one": typo}, {"one": typo + "["}}, repaired},
 		"in a folder of one-file clusters": {[]units{{"all/one.yaml": valid}, {"all": typo}}, repaired},
-		"with a twin":                      {[]units{{"one": valid}, {"one": valid, "copy": valid}}, repaired},
 		"not if it was removed in between": {[]units{{"one": valid}, {}, {"one": typo}}, nil},
 		"not if it was never accepted":     {[]units{{"one": valid, "copy": valid}, {"one": typo, "copy": typo}}, nil},
 		"it is applied if it has moved":    {[]units{{"one": valid}, {"one": typo, "new": valid}}, []string{"b one.example.com"}},

@@ -48,6 +48,13 @@ func (s *controller) loadInventory() {
 	}
 }
 
+// ownerUnit is the path of the manifests from which a cluster was last accepted; empty if it never was.
+func (s *controller) ownerUnit(cluster string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.inventory[cluster].Unit
+}
+
 // saveInventory needs the lock.
 func (s *controller) saveInventory() {
 	if err := s.cfg.Inventory.Save(s.inventory); err != nil {
@@ -109,7 +116,7 @@ func (s *controller) members(units map[string]manifests.Unit) map[string]member 
 		}
 		skip := condition.Fail(condition.Of(condition.ManifestInvalid, "why", desired.Brief(u.Errors())))
 		for name, entry := range s.inventory {
-			described := entry.Unit == path || slices.Contains(u.Names, name)
+			described := entry.Unit == path || slices.Contains(u.Names, name) && !slices.Contains(units[entry.Unit].Names, name)
 			if _, taken := all[name]; !taken && (described || len(u.Names) == 0 && units[entry.Unit].Hash == "") {
 				all[name] = member{want: entry.cluster(), unit: path, skip: skip}
 			}

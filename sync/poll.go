@@ -121,7 +121,7 @@ func (s *controller) dropForeignClusters(units map[string]manifests.Unit) {
 	}
 }
 
-// refuseDuplicateClusters refuses every unit with a cluster that another repository of this service describes, too.
+// refuseDuplicateClusters refuses every unit with a cluster that another repository of this service owns.
 func (s *controller) refuseDuplicateClusters(units map[string]manifests.Unit) error {
 	unreadable := slices.ContainsFunc(slices.Collect(maps.Values(units)), func(u manifests.Unit) bool { return len(u.Errors()) > 0 })
 	rivals, err := s.cfg.Claimant.claim(slices.Collect(maps.Keys(manifests.Clusters(units))), unreadable)

@@ -30,7 +30,7 @@ func (r *repository) plan(ctx context.Context, c desired.Cluster) (reconcile.Pla
 // reconcile runs one reconcile, and publishes the result to the UI, the metrics and the notifier.
 func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
 	s, c, began := r.service, t.cluster, time.Now()
-	result := r.reconcileUnderLease(ctx, reconcile.Request{Cluster: r.approvals.WithRollouts(c), Commit: t.commit, Skip: t.skip, Memo: t.memo, Waited: t.waited})
+	result := r.reconcileClaimed(ctx, t)
 	if t.skip == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c) && !result.Mode.Proceeds() && !errors.Is(result.Err, lease.ErrHeld) {
 		// The commit points to another region or state store, perhaps by a typo. The cluster is still where it was.
 		result.Report = r.reconcileUnderLease(ctx, reconcile.Request{Cluster: clusterAt(t.accepted), Skip: condition.Fail(result.Hold)}).Report
@@ -48,6 +48,23 @@ func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
 	}
 	if s.notifier != nil {
 		s.notifier.Reconciled(c.Name, t.commit, result)
+	}
+	return result
+}
+
+// reconcileClaimed applies nothing of manifests that claim what belongs to another cluster. The cluster is then only checked and
+// repaired where it was last accepted.
+func (r *repository) reconcileClaimed(ctx context.Context, t task) reconcile.Result {
+	req := reconcile.Request{Cluster: r.approvals.WithRollouts(t.cluster), Commit: t.commit, Skip: t.skip, Memo: t.memo, Waited: t.waited}
+	if t.skip != nil {
+		return r.reconcileUnderLease(ctx, req)
+	}
+	if req.Skip = r.reserveClaims(ctx, t.cluster); req.Skip != nil && t.accepted != locationOf(t.cluster) {
+		return reconcile.Result{Err: req.Skip, Mode: reconcile.PlanOnly, Hold: apply.ReasonOf(req.Skip)}
+	}
+	result := r.reconcileUnderLease(ctx, req)
+	if result.Mode.Proceeds() {
+		r.logUnsavedClaims(r.claims.accept(r.title(), t.cluster))
 	}
 	return result
 }

@@ -56,29 +56,38 @@ func readRepositoriesFile(file string) ([]repositories.Repository, error) {
 	return found, nil
 }
 
-// openClaims lets several repositories know of each other's clusters; the only one needs no claims.
+// openClaims lets all refs know of each other's clusters, and of what these claim.
 func (s *Service) openClaims(repos []*repository, session *state.Session) error {
-	if s.cfg.RepositoriesFile == "" {
-		return nil
-	}
+	var refs []*repository
 	var names []string
 	for _, repo := range repos {
 		for _, ref := range repo.refs() {
-			names = append(names, ref.title())
+			refs, names = append(refs, ref), append(names, ref.title())
 		}
 	}
-	doc, err := session.Open("claims.json")
+	doc, err := session.Open("cluster-claims.json")
 	if err != nil {
+		return err
+	}
+	registry, err := openClaimRegistry(doc, names)
+	if err != nil {
+		return err
+	}
+	for _, ref := range refs {
+		ref.claims = registry
+	}
+	if s.cfg.RepositoriesFile == "" {
+		return nil // the pins of one repository never have the same cluster
+	}
+	if doc, err = session.Open("claims.json"); err != nil {
 		return err
 	}
 	claims, err := OpenClaims(doc, names)
 	if err != nil {
 		return err
 	}
-	for _, repo := range repos {
-		for _, ref := range repo.refs() {
-			ref.claimant = claims.Claimant(ref.title(), func() { ref.schedule.Wake("") })
-		}
+	for _, ref := range refs {
+		ref.claimant = claims.Claimant(ref.title(), func() { ref.schedule.Wake("") })
 	}
 	return nil
 }

@@ -50,6 +50,7 @@ type repository struct {
 	schedule   *schedule.Schedule
 	inventory  *state.Document
 	claimant   *Claimant // nil for the only repository
+	claims     *claimRegistry
 	// owns says which clusters follow this ref; nil for all. pinned are the refs that the others follow: each has its own
 	// mirror, signatures, rules and schedule, and shares the rest.
 	owns      func(cluster string) bool
@@ -269,6 +270,9 @@ func (r *repository) runController(ctx context.Context) {
 		},
 		OnHead: func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
 			s.board.Follow(r.title(), r.describeCommit(commit.Hash), units, clusters...)
+			if commit.Hash != "" {
+				r.logUnsavedClaims(r.claims.retain(r.title(), clusters))
+			}
 		},
 		Leads: s.active, OnRemoved: s.metrics.Forget,
 	})

@@ -68,12 +68,16 @@ func (r *repository) openReviews() (*review.Service, error) {
 			return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: provider.KopsSchema(ctx)}
 		},
 		Plan: func(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
-			planned, err := s.planPullRequest(ctx, provider, r.approvals.WithRollouts(c), trustedStore, r.liveFacts(c))
+			planned, err := s.planPullRequest(ctx, provider, r.approvals.WithRollouts(c), trustedStore, r.liveFacts(c), r.claims.list)
 			if err != nil {
 				return planned, err
 			}
 			return planned, r.approvals.SaveUpgradeSteps(c.Digest, planned.UpgradeSteps)
 		},
+		CheckManaged: func(ctx context.Context, c desired.Cluster, described bool) error {
+			return r.checkManaged(ctx, provider, c, described)
+		},
+		Owner: r.ownerUnit,
 		State: doc, Approvals: r.approvals, ClusterStore: s.clusterStore, OnCommand: s.onCommand, Explain: r.explain,
 		Audit: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending,
 		Rules:    func(commit string) []desired.Problem { return validateRules(mirror, commit) },
@@ -111,15 +115,15 @@ func (r *repository) liveFacts(proposed desired.Cluster) reconcile.LiveFacts {
 const maxPullRequestClients = 100
 
 // planPullRequest reads the cluster's state store only if the branch names it, too.
-func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider, c desired.Cluster, trustedStore bool, live reconcile.LiveFacts) (reconcile.Planned, error) {
+func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider, c desired.Cluster, trustedStore bool, live reconcile.LiveFacts, managed func() []desired.Claims) (reconcile.Planned, error) {
 	provider.Trim(maxPullRequestClients)
 	planner, err := provider.Planner(ctx, c)
 	if err != nil {
 		return reconcile.Planned{}, err
 	}
-	planner.Prices = s.cfg.Prices
-	planner.UseLiveFacts(ctx, live)
+	planner.Prices, planner.Identity.ManagedClaims = s.cfg.Prices, managed
 	if trustedStore {
+		planner.UseLiveFacts(ctx, live)
 		return planner.Plan(ctx, c)
 	}
 	if len(c.Elsewhere()) > 0 {

@@ -11,12 +11,13 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/repositories"
+	"github.com/quorate/quorate/sync/reconcile"
 )
 
 func TestAPullRequestCannotMakeTheServiceReadAnotherStateStore(t *testing.T) {
 	region := stateBucket(t)
 	s := newService(t, Config{Access: access.Config{Environment: access.Environment{Renderer: sketchtest.New(t).Renderer}}})
-	if _, err := s.planPullRequest(t.Context(), s.pullRequestAccess(), exampleCluster(t), false, nil); err == nil || !strings.Contains(err.Error(), "no merged manifest names the state store") {
+	if _, err := s.planPullRequest(t.Context(), s.pullRequestAccess(), exampleCluster(t), false, reconcile.LiveFacts{}, nil); err == nil || !strings.Contains(err.Error(), "no merged manifest names the state store") {
 		t.Errorf("the plan came to %v", err)
 	}
 	for _, call := range region.Calls() {
@@ -34,6 +35,9 @@ func TestTheServiceExplainsWhatBlockedItsLastReconcile(t *testing.T) {
 	s := newService(t, Config{PlanOnly: true, Access: access.Config{Environment: access.Environment{Renderer: kops}}})
 	w, err := s.openRepository(repositories.Repository{Git: gitrepo.Config{URL: t.TempDir()}}, nil, statetest.Session(t, s.cfg.StateDir))
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.openClaims([]*repository{w}, w.session); err != nil {
 		t.Fatal(err)
 	}
 	reconciled := exampleCluster(t)

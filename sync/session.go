@@ -20,6 +20,12 @@ func (s *Service) OpenSession(ctx context.Context, c desired.Cluster) (*Session,
 	if s.cfg.PlanOnly {
 		return &Session{service: s}, nil
 	}
+	// The lease is written to the store that the manifests name. If the survey fails, the plan reports why.
+	if survey, err := s.surveyClaims(ctx, c); err == nil {
+		if err := survey.Check(c, nil); err != nil {
+			return nil, err
+		}
+	}
 	held, err := s.access.AcquireLease(ctx, c, lease.Claim{Holder: access.Identity("quorate apply"), Commit: c.Digest})
 	if err != nil {
 		return nil, err

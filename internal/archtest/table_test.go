@@ -90,7 +90,7 @@ var table = map[string]row{
 		"it joins what kops says of a cluster with what is there; planning and applying take both as any other topology",
 	},
 	"sync/reconcile/drift":    {[]string{"condition", "desired", "diff", "internal/durable", "sync/hosts/commitstatus", "sync/state", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
-	"sync/reconcile/identity": {[]string{"actual", "apply/creation", "condition", "desired", "internal/kopsstore", "sync/state", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
+	"sync/reconcile/identity": {[]string{"actual", "apply/creation", "condition", "desired", "internal/awsapi", "internal/kopsstore", "sync/state", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
 	"sync/reconcile/lease":    {nil, "who may work on a cluster is decided without knowing what the work is, or where the lease is kept"},
 
 	"sync/git/gitrepo":      {[]string{"desired/kopsspec", "desired/templates", "internal/printable"}, "it knows Git and which files belong together, not what they ask for"},

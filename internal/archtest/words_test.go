@@ -17,6 +17,7 @@ import (
 var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	// Names that kops, Kubernetes, Git and AWS chose.
 	{anyPath, regexp.MustCompile("[mM]achineType|[mM]asterPublicName|RoleMaster|role:.*Master|[\"`][mM]asters?[\"`]|[.:]masters|master-us-|kops/master/|HopLimit|hop_limit|PassRole|LookPath")},
+	{regexp.MustCompile(`^diff/(redact|securityrules)\.go$`), regexp.MustCompile(`masterKubelet|control-plane,master|pass\|pwd`)},
 	// Ordinary English, and the field's own expressions.
 	{anyPath, regexp.MustCompile(`\blooks? (like|up)\b|(tests?|checks?) (that )?pass(es)?\b|virtual machine|standing by`)},
 	{anyPath, regexp.MustCompile(`\bback (within|after)\b`)}, // rejected only as a name

@@ -264,6 +264,24 @@ func (b bucket) Objects(ctx context.Context, prefix, after string) ([]Object, er
 	return found, nil
 }
 
+// Folders lists the names of the folders directly in a store, with one request for each thousand. A local store has none.
+func Folders(ctx context.Context, s Store) ([]string, error) {
+	b, isBucket := opened(s).(bucket)
+	if !isBucket {
+		return nil, nil
+	}
+	in := &s3.ListObjectsV2Input{Bucket: aws.String(b.name), Prefix: aws.String(b.key("")), Delimiter: aws.String("/")}
+	listed, err := awsapi.All(ctx, s3.NewListObjectsV2Paginator(b.client, in), func(p *s3.ListObjectsV2Output) []s3types.CommonPrefix { return p.CommonPrefixes })
+	if err != nil {
+		return nil, b.failed("list", "", err)
+	}
+	var names []string
+	for _, p := range listed {
+		names = append(names, path.Base(aws.ToString(p.Prefix)))
+	}
+	return names, nil
+}
+
 // key is the name in the bucket; unlike [path.Join] it keeps the slash at the end of a folder.
 func (b bucket) key(name string) string { return strings.TrimPrefix(b.prefix+"/"+name, "/") }
 

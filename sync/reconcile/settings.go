@@ -8,11 +8,12 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/state"
 )
 
 // settingsDocument holds the last accepted settings, in the cluster's folder of the state store.
-const settingsDocument = "settings.json"
+const settingsDocument = identity.SettingsDocument
 
 // AcceptedSettings reads the settings of the last manifests that were allowed to proceed. found is false if Quorate has
 // never reconciled the cluster.
@@ -27,6 +28,7 @@ type stored struct {
 	pause    *state.Pause
 }
 
+// loadStored fails for manifests that claim what belongs to another cluster, before anything else of their stores is read.
 func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s stored, err error) {
 	if c.ConfigBase == "" {
 		return s, nil // the plan reports that
@@ -37,6 +39,11 @@ func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s stored, e
 	}
 	if s.accepted, _, err = AcceptedSettings(awsapi.WithConfiguration(ctx), store); err != nil {
 		return s, err
+	}
+	if s.accepted.Digest != c.Digest { // accepted manifests have passed the check
+		if err := p.Identity.CheckClaims(awsapi.WithConfiguration(ctx), c); err != nil {
+			return s, err
+		}
 	}
 	s.pause, err = store.Pause(awsapi.WithAwaited(ctx))
 	return s, err

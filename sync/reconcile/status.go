@@ -27,7 +27,7 @@ func (r Result) Status(waited time.Duration) (commitstatus.State, string) {
 	switch state := r.Report.State(); {
 	case errors.Is(r.Err, lease.ErrHeld):
 		return commitstatus.Pending, commitstatus.Describe(why.Prefix("waiting: "))
-	case r.Err != nil && why.Code == condition.ManifestInvalid:
+	case r.Err != nil && (why.Code == condition.ManifestInvalid || why.Code == condition.ClaimConflict):
 		return commitstatus.Failure, commitstatus.Describe(why)
 	case r.Err != nil:
 		return commitstatus.Error, commitstatus.Describe(why)

@@ -40,6 +40,7 @@ func (r *reader) check(doc document) {
 	r.Expect("Rules", doc.APIVersion, doc.Kind)
 	r.rules.AtOnce, r.rules.QuorumAtOnce = r.bound("atOnce", doc.AtOnce), r.bound("quorumAtOnce", doc.QuorumAtOnce)
 	r.rules.Overriders = doc.Override.By
+	r.rules.Adopt = doc.Adopt
 	if r.rules.StateStore = doc.StateStore; doc.StateStore != "" && !strings.HasPrefix(doc.StateStore, "s3://") {
 		r.Errorf("stateStore", "%q is not a state store; write s3://BUCKET", doc.StateStore)
 	}

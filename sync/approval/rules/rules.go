@@ -25,6 +25,8 @@ type Rules struct {
 	Overriders []string
 	// StateStore is where clusters are kept whose manifests do not say it: s3://BUCKET, as kops's --state.
 	StateStore string
+	// Adopt are the existing clusters outside the repository whose plans a pull request may see.
+	Adopt []string
 	// Upgrades is when upgrade pull requests are opened.
 	Upgrades Schedule
 }

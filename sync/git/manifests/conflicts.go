@@ -34,10 +34,12 @@ type index struct {
 	byCluster map[string][]document
 	// orphans are the documents, other than Clusters, that name no cluster of the repository.
 	orphans []document
+	// owners has the unit of each cluster that [Reader.Owner] knows, if that unit still describes it.
+	owners map[string]string
 }
 
 func (m *Reader) newIndex(listing gitrepo.Listing, expanded map[string]expansion, name func(string) string) index {
-	x := index{name: name, byUnit: map[string][]document{}, byCluster: map[string][]document{}}
+	x := index{name: name, byUnit: map[string][]document{}, byCluster: map[string][]document{}, owners: map[string]string{}}
 	var all []document
 	for _, u := range listing.Units {
 		x.byUnit[u.Path] = m.templateDocuments(u, expanded[u.Path])
@@ -62,6 +64,9 @@ func (m *Reader) newIndex(listing gitrepo.Listing, expanded map[string]expansion
 	for _, d := range all {
 		x.byCluster[d.Cluster] = append(x.byCluster[d.Cluster], d)
 		described[d.Cluster] = described[d.Cluster] || d.isCluster()
+		if d.isCluster() && d.unit != "" && m.Owner != nil && m.Owner(d.Name) == d.unit {
+			x.owners[d.Name] = d.unit
+		}
 	}
 	x.orphans = slices.DeleteFunc(all, func(d document) bool { return described[d.Cluster] || d.Kind == kopsspec.KindCluster })
 	x.orphans = x.orphans[:min(len(x.orphans), maxOrphans)]
@@ -102,7 +107,7 @@ func (x index) conflictsOf(unit string) (problems []desired.Problem) {
 		if !c.isCluster() {
 			continue
 		}
-		if p, ok := x.duplicateOf(c); ok {
+		if p, ok := x.duplicateOf(c); ok && x.owners[c.Name] != unit {
 			problems = append(problems, p)
 			continue
 		}
@@ -113,6 +118,10 @@ func (x index) conflictsOf(unit string) (problems []desired.Problem) {
 		}
 	}
 	return problems
+}
+
+func (x index) isOwnedElsewhere(cluster, unit string) bool {
+	return x.owners[cluster] != "" && x.owners[cluster] != unit
 }
 
 // duplicateOf refuses a cluster that several units describe: it is unclear which of them is meant.
@@ -136,7 +145,8 @@ func (x index) isStray(d, c document) bool {
 		return false
 	}
 	if d.unit != "" && d.Cluster == c.Name {
-		return true
+		// A document beside a second Cluster of the name is part of that copy, which is refused.
+		return !slices.ContainsFunc(x.byUnit[d.unit], func(other document) bool { return other.isCluster() && other.Name == c.Name })
 	}
 	// For all others the evidence is weaker, so they only count where the cluster would lose something.
 	meant := d.Cluster == c.Name || d.Cluster != "" && kopsspec.IsTypo(d.Cluster, c.Name) ||

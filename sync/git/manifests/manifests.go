@@ -27,7 +27,8 @@ type Unit struct {
 	Clusters []desired.Cluster
 	Problems []desired.Problem
 	// Names are the clusters that the files describe or name in a label, sorted, as far as that can be read. They are
-	// also known for a unit with errors. Every unit that describes one of the Names of such a unit has an error too.
+	// also known for a unit with errors. Every unit that describes one of the Names of such a unit has an error too, unless it is
+	// the cluster's [Reader.Owner].
 	Names []string
 	// Files are the manifests: first the expanded templates, if kops has made anything of them.
 	Files []desired.File
@@ -64,6 +65,9 @@ type Reader struct {
 	Expand templates.ExpandFunc
 	// Schema, if set, finds the fields that kops does not know.
 	Schema desired.SchemaFunc
+	// Owner, if set, returns the path of the unit that a cluster is managed from. A second unit that describes the cluster then
+	// fails alone. Without an owner both fail.
+	Owner func(cluster string) string
 
 	expansions cache[string, expansion]
 	units      cache[string, Unit]
@@ -120,6 +124,7 @@ func (m *Reader) read(listing gitrepo.Listing, store string, kops Kops) map[stri
 		if conflicts := index.conflictsOf(u.Path); len(conflicts) > 0 && !unit.NotExpanded {
 			unit.Problems = slices.Concat(conflicts, unit.Problems)
 			unit.Hash = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, unit.Hash, conflicts)))
+			unit.Clusters = slices.DeleteFunc(slices.Clone(unit.Clusters), func(c desired.Cluster) bool { return index.isOwnedElsewhere(c.Name, u.Path) })
 		}
 		units[u.Path] = unit
 	}

@@ -22,6 +22,8 @@ type Checker struct {
 	// Stores opens kops's files, and Store the cluster's folder of Quorate's state.
 	Stores kopsstore.Opener
 	Store  func(context.Context, desired.Cluster) (*state.Store, error)
+	// ManagedClaims are those of the other clusters of a service; nil for a command.
+	ManagedClaims func() []desired.Claims
 	// Audited is the identity in the audit log; nil for a command that has no repository.
 	Audited func(ctx context.Context, cluster string) (Identity, error)
 }

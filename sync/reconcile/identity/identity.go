@@ -10,7 +10,9 @@
 //     The same holds for gateways, route tables, addresses and DHCP options, which are created again once they are gone.
 //   - The VPC or a volume is really gone: the plan refuses to create it, until the author names it in quorate.dev/lost.
 //
-// Start with [Checker.Check].
+// It also keeps a cluster from claiming the stores, names or instance profiles of another one (claims.go).
+//
+// Start with [Checker.Check] and [Checker.CheckClaims].
 package identity
 
 import (

@@ -28,6 +28,8 @@ type change struct {
 	stale bool
 	// store says that the cluster is kept in a state store that the branch names, too.
 	store bool
+	// described says that the branch has the cluster, or lets a pull request adopt it.
+	described bool
 	// files stands for the files of the cluster in the pull request and on the branch.
 	files string
 }

@@ -38,6 +38,10 @@ type Config struct {
 	Poster commitstatus.Poster
 	// Kops returns what expands templates and checks fields, until ctx ends.
 	Kops func(ctx context.Context) manifests.Kops
+	// CheckManaged fails for a cluster that exists outside the repository. described says that the base branch has it, or may adopt it.
+	CheckManaged func(ctx context.Context, c desired.Cluster, described bool) error
+	// Owner is [manifests.Reader.Owner].
+	Owner func(cluster string) string
 	// Rules finds the problems of quorate.yaml at a commit.
 	Rules func(commit string) []desired.Problem
 	// State holds the open pull requests over restarts.

@@ -13,7 +13,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
@@ -91,13 +90,9 @@ func (s *Service) planOne(ctx context.Context, c change) (made row) {
 	}()
 	ctx, cancel := context.WithTimeout(ctx, planLimit)
 	defer cancel()
-	want := c.want
-	if c.gone {
-		want.Policy.Deletion = true // to see what is there
-	}
-	planned, err := s.cfg.Plan(ctx, want, c.store)
+	planned, err := s.planManaged(ctx, c)
 	if err != nil {
-		return failedRow(c, apply.ReasonOf(err).Prefix("no plan: "))
+		return unplannedRow(c, err)
 	}
 	if c.gone {
 		return goneRow(c, planned)

@@ -75,7 +75,7 @@ func New(cfg Config) (*Service, error) {
 		moved: map[string]time.Time{}, heard: map[int]bool{}, turn: make(chan struct{}, 1), running: map[int]*runningReview{},
 	}
 	// No Judge: kops only sees the manifests of a pull request once they are valid and may be planned.
-	s.manifests = &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path}
+	s.manifests = &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}
 	return s, cfg.State.Load(&s.tracked)
 }
 
@@ -262,6 +262,7 @@ func (s *Service) between(ctx context.Context, pr host.PullRequest, mayPlan bool
 	}
 	t := compare(units[0], units[1], units[2])
 	t.trust(s.stateStore(pr.BaseCommit))
+	s.markDescribed(t, pr.BaseCommit)
 	var texts [2][]byte
 	for i, commit := range []string{fork, pr.Head} {
 		if texts[i], err = s.cfg.Repository.File(commit, rules.File); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -90,7 +91,8 @@ func (f finding) success() string {
 		r := f.sorted()[0]
 		return r.name + ": " + r.why.String()
 	}
-	riskiest := slices.MaxFunc(f.sorted(), func(a, b row) int { return cmp.Compare(a.risk, b.risk) })
+	highest := func(r row) diff.Risk { return slices.Max(append([]diff.Risk{r.risk}, r.risks...)) } // a security change is named first
+	riskiest := slices.MaxFunc(f.sorted(), func(a, b row) int { return cmp.Compare(highest(a), highest(b)) })
 	return fmt.Sprintf("%d clusters are planned; the riskiest is %s: %s", len(f.rows), riskiest.name, riskiest.why)
 }
 

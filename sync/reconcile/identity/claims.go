@@ -1,0 +1,189 @@
+package identity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/topology"
+)
+
+// SettingsDocument holds the last accepted [desired.Settings], in the cluster's folder of Quorate's state.
+const SettingsDocument = "settings.json"
+
+// A Survey is what the state stores say about the claims of a cluster.
+type Survey struct {
+	// New are the claims that the cluster's manifests in its state store do not make yet.
+	New []desired.Claim
+	// Holders are the other clusters that have one of them.
+	Holders []desired.Claims
+}
+
+// CheckClaims returns a [condition.ClaimConflict] if the cluster newly claims what belongs to another.
+func (k *Checker) CheckClaims(ctx context.Context, c desired.Cluster) error {
+	survey, err := k.SurveyClaims(ctx, c)
+	if err != nil {
+		return err
+	}
+	var managed []desired.Claims
+	if k.ManagedClaims != nil {
+		managed = k.ManagedClaims()
+	}
+	return survey.Check(c, managed)
+}
+
+// Check is [Checker.CheckClaims] without I/O. managed are the clusters of the service. Only these are named in the error.
+func (s Survey) Check(c desired.Cluster, managed []desired.Claims) error {
+	conflict, found := desired.FindConflict(c.Name, s.New, slices.Concat(managed, s.Holders))
+	if !found {
+		return nil
+	}
+	owner, claim := "another cluster", conflict.Claim
+	if slices.ContainsFunc(managed, func(m desired.Claims) bool { return m.Cluster == conflict.Owner }) {
+		owner = conflict.Owner
+	}
+	var sharing condition.Long
+	if conflict.Shareable() {
+		sharing.Whole = fmt.Sprintf(", which could allow this with quorate.dev/share: %s=%s", claim.Kind, c.Name)
+	}
+	at := c.Problem(claim.Group, claim.Field, "")
+	what := condition.Long{Whole: fmt.Sprintf("%s:%d: %s: %s", at.File, at.Line, claim.Field, claim.Value), Short: path.Ext("." + claim.Field)[1:]}
+	return condition.Fail(condition.Of(condition.ClaimConflict, "what", what, "owner", owner, "sharing", sharing))
+}
+
+// SurveyClaims only reads. If the cluster has no new claim, that is one list of its own folder. Otherwise it also reads the
+// manifests of the clusters beside it, and of those above and just below each store that it names.
+func (k *Checker) SurveyClaims(ctx context.Context, c desired.Cluster) (Survey, error) {
+	own := desired.NormalizeStore(c.ConfigBase)
+	if !strings.HasPrefix(own, "s3://") {
+		return Survey{}, nil // the planner refuses it
+	}
+	claims := c.Claims()
+	stored, err := k.readClaims(ctx, own, true)
+	if err != nil {
+		return Survey{}, err
+	}
+	survey := Survey{New: claims.Items}
+	if stored.Cluster == c.Name {
+		if survey.New = claims.Without(stored.Items); len(survey.New) == 0 {
+			return Survey{}, nil
+		}
+	}
+	folders, err := k.findNeighbors(ctx, own, survey.New)
+	if err != nil {
+		return Survey{}, err
+	}
+	withGroups := slices.ContainsFunc(survey.New, func(claim desired.Claim) bool { return claim.Group != "" })
+	neighbors, err := awsapi.Each(ctx, folders, func(ctx context.Context, folder string) (desired.Claims, error) {
+		other, err := k.readClaims(ctx, folder, withGroups)
+		return k.completeHolder(ctx, c, folder, other, survey.New), err
+	})
+	neighbors = append(neighbors, stored)
+	survey.Holders = slices.DeleteFunc(neighbors, func(n desired.Claims) bool { return len(n.Items) == 0 || n.Cluster == "" && n.Items[0].Value == own })
+	return survey, err
+}
+
+// findNeighbors lists the folders, other than the cluster's own, in which the holder of a claim may have its config.
+func (k *Checker) findNeighbors(ctx context.Context, own string, claims []desired.Claim) ([]string, error) {
+	parents, folders := []string{topology.Beside(own)}, []string{}
+	for _, claim := range claims {
+		if !claim.IsStore() || !strings.HasPrefix(claim.Value, "s3://") || strings.HasPrefix(claim.Value, own+"/") {
+			continue
+		}
+		parents = append(parents, claim.Value)
+		for folder, last := claim.Value, ""; folder != last; folder, last = topology.Beside(folder), folder {
+			folders = append(folders, folder)
+		}
+	}
+	for _, parent := range parents {
+		store, err := k.Stores.Open(ctx, parent)
+		var names []string
+		if err == nil {
+			names, err = kopsstore.Folders(ctx, store)
+		}
+		if err != nil && !isOutOfReach(err) {
+			return nil, err
+		}
+		for _, name := range names {
+			if !strings.HasPrefix(name, ".") {
+				folders = append(folders, parent+"/"+name)
+			}
+		}
+	}
+	slices.Sort(folders)
+	return slices.DeleteFunc(slices.Compact(folders), func(folder string) bool { return folder == own }), nil
+}
+
+// isOutOfReach reports a bucket that is missing or closed to Quorate. If the cluster needs it, the plan fails later.
+func isOutOfReach(err error) bool {
+	_, denied := awsapi.Denied(err)
+	return denied || awsapi.Code(err) == "NoSuchBucket"
+}
+
+// readClaims is zero if the folder has no cluster. One whose config may be listed but not read claims just its folder.
+func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool) (desired.Claims, error) {
+	store, err := k.Stores.Open(ctx, folder)
+	var objects []kopsstore.Object
+	if err == nil {
+		objects, err = store.Objects(ctx, "config", "")
+	}
+	if objects = slices.DeleteFunc(objects, func(o kopsstore.Object) bool { return o.Key != "config" }); len(objects) == 0 {
+		if isOutOfReach(err) {
+			err = nil
+		}
+		return desired.Claims{}, err
+	}
+	if withGroups {
+		groups, err := store.Objects(ctx, "instancegroup/", "")
+		if err != nil {
+			return desired.Claims{}, err
+		}
+		objects = append(objects, groups...)
+	}
+	var files []desired.File
+	for _, o := range objects {
+		data, err := store.Read(ctx, o.Key)
+		if isOutOfReach(err) {
+			return desired.Claims{Items: []desired.Claim{{Kind: desired.ClaimStateStore, Value: folder}}}, nil
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return desired.Claims{}, err
+		}
+		files = append(files, desired.File{Name: o.Key, Data: data})
+	}
+	if claims, found := desired.StoredClaims(folder, files); found {
+		return claims, nil
+	}
+	return desired.Claims{}, nil
+}
+
+// completeHolder is zero for a cluster that has none of the claims. Otherwise it adds what Quorate has on record: what the
+// cluster shares, and that it was deleted, which frees all but its stores. If that cannot be read, nothing is shared or freed.
+func (k *Checker) completeHolder(ctx context.Context, c desired.Cluster, folder string, holder desired.Claims, claims []desired.Claim) desired.Claims {
+	if !slices.ContainsFunc(claims, func(claim desired.Claim) bool { return slices.ContainsFunc(holder.Items, claim.Overlaps) }) {
+		return desired.Claims{}
+	}
+	if holder.Cluster == "" {
+		return holder
+	}
+	store, err := k.Store(ctx, desired.Cluster{Name: holder.Cluster, Region: c.Region, ConfigBase: folder})
+	if err != nil {
+		return holder
+	}
+	if settings, _, err := state.Get[desired.Settings](ctx, store, SettingsDocument); err == nil {
+		holder.Shares = desired.Shares(settings.Annotations[""])
+	}
+	if known, found, err := state.Get[Identity](ctx, store, document); err == nil && found && known.Account == "" {
+		holder.Items = slices.DeleteFunc(holder.Items, func(claim desired.Claim) bool { return !claim.IsStore() })
+	}
+	return holder
+}
