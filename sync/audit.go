@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval/rules"
@@ -48,7 +49,7 @@ func (s *controller) writeAuditLog(ctx context.Context, cluster string, write fu
 	limited, cancel := context.WithTimeout(ctx, postLimit)
 	defer cancel()
 	if err := write(limited); err != nil && ctx.Err() == nil {
-		s.cfg.Log.Warn("audit log not pushed yet", "cluster", cluster, "error", err)
+		s.cfg.Log.Warn("audit log not pushed yet", "cluster", cluster, "error", err, "code", condition.AuditLogNotPushed)
 	}
 }
 

@@ -26,7 +26,7 @@ func (s *Service) startNotifier(session *state.Session) (stop func(), err error)
 	for i, r := range receivers {
 		receivers[i] = leaderReceiver{r, s.elector}
 	}
-	cfg := notify.Config{Receivers: receivers, Told: s.metrics.Notified, Log: s.log}
+	cfg := notify.Config{Receivers: receivers, Told: s.metrics.Notified, Rollout: s.latestRollout, Log: s.log}
 	if cfg.State, err = session.Open(notificationsDocument); err != nil {
 		return nil, err
 	}

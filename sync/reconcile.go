@@ -38,6 +38,7 @@ func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
 	if result.Err == nil {
 		r.blocked.Store(c.Name, blockedPlan{c.Digest, result.Blockers()})
 	}
+	r.updateRollout(ctx, t, result)
 	s.metrics.Reconciler(c.Name, result, time.Since(began), time.Now(), r.schedule.Due(c.Name))
 	s.board.Reconciled(c.Name, r.describeCommit(t.commit), result)
 	switch {
@@ -72,7 +73,7 @@ func (r *repository) reconcileClaimed(ctx context.Context, t task) reconcile.Res
 // reconcileUnderLease still observes the cluster's health if the lease cannot be had.
 func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Request) (result reconcile.Result) {
 	s := r.service
-	req.Source = r
+	req.Source = rolloutSource{r, req.Cluster}
 	if req.Skip != nil {
 		req.Commit = "" // it is not applied, so the lease must not name it
 	}

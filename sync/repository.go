@@ -30,6 +30,7 @@ import (
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/review"
+	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
 // A repository is one watched ref of a Git repository, with everything that the service has once for it.
@@ -46,6 +47,7 @@ type repository struct {
 	host       host.Host
 	spool      *commitstatus.Spool
 	auditLog   *audit.Log
+	rollouts   *rollouts.Tracker
 	signatures *signature.Verifier
 	schedule   *schedule.Schedule
 	inventory  *state.Document
@@ -170,6 +172,9 @@ func (r *repository) openOutputs() (err error) {
 	if r.auditLog, err = r.openAuditLog(); err != nil {
 		return err
 	}
+	if err := r.openRollouts(); err != nil {
+		return err
+	}
 	r.reviews, err = r.openReviews()
 	return err
 }
@@ -185,6 +190,7 @@ func (r *repository) openAuditLog() (*audit.Log, error) {
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return r.git.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
+		OnPush: r.reportAuditPush,
 		Tampered: func(f audit.Finding) {
 			r.log.Error("the audit log was tampered with", "cluster", f.Cluster, "finding", f.Text)
 		},
@@ -244,6 +250,9 @@ func (r *repository) title() string {
 
 // run reconciles the repository's clusters and plans its pull requests until ctx ends.
 func (r *repository) run(ctx context.Context) {
+	if !r.service.cfg.PlanOnly {
+		r.resumeRollouts()
+	}
 	var tasks sync.WaitGroup
 	tasks.Go(func() { flushStatuses(ctx, r.spool, cmp.Or(r.service.cfg.Schedule.Poll, 30*time.Second), r.log) })
 	tasks.Go(func() { r.reviews.Run(ctx) })
@@ -273,6 +282,7 @@ func (r *repository) runController(ctx context.Context) {
 			if commit.Hash != "" {
 				r.logUnsavedClaims(r.claims.retain(r.title(), clusters))
 			}
+			r.endRemovedRollouts(commit.Hash, clusters)
 		},
 		Leads: s.active, OnRemoved: s.metrics.Forget,
 	})

@@ -79,7 +79,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 		},
 		Owner: r.ownerUnit,
 		State: doc, Approvals: r.approvals, ClusterStore: s.clusterStore, OnCommand: s.onCommand, Explain: r.explain,
-		Audit: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending,
+		Audit: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending, Rollouts: r.mergedPullRequests(),
 		Rules:    func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanOnly: s.cfg.PlanOnly, Forks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
 	})

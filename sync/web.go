@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/checkup"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
@@ -107,7 +109,17 @@ func (r *repository) auditor() audit.Recorder {
 	if r.service.cfg.PlanOnly {
 		return nil
 	}
-	return r.service.board.Trail(r.auditLog, func(commit string) string { return r.describeCommit(commit).Subject })
+	return rolloutRecorder{r.service.board.Trail(r.auditLog, func(commit string) string { return r.describeCommit(commit).Subject }), r.rollouts}
+}
+
+// reportAuditPush shows in the UI, the API and the metrics how the last push of the audit log ended.
+func (r *repository) reportAuditPush(pending int, err error) {
+	var failure condition.Condition
+	if err != nil {
+		failure = condition.Of(condition.AuditLogNotPushed, "records", printable.Count(pending, "record"), "why", err)
+	}
+	r.service.metrics.SetUnpushedAuditRecords(r.Name, pending)
+	r.service.board.SetAuditFailure(r.Name, failure)
 }
 
 // withLinks adds links to the UI to statuses, if it has a public URL.

@@ -96,6 +96,13 @@ groups:
         annotations:
           summary: "{{ $value }} commit statuses cannot be posted"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratestatusesunposted
+      - alert: QuorateAuditLogNotPushed
+        expr: quorate_audit_records_unpushed > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} audit records cannot be pushed to Git"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quorateauditlognotpushed
       - alert: QuorateThrottled
         expr: >-
           sum by (namespace, job) (rate(quorate_aws_throttles_total[10m]))

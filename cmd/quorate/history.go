@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
 // readTrail reads the trail of a clone.
@@ -37,11 +38,12 @@ func historyCommand() *cobra.Command {
 	var steps bool
 	c := &cobra.Command{
 		Use:     "history [CLUSTER]",
-		Short:   "Show what was done to a cluster, when, and because of which commit",
+		Short:   "Show a cluster's rollouts and other changes from the audit log",
 		Example: "  quorate history ha.example.com --since 36h --steps",
-		Long: `Show the audit trail that the service keeps in the repository's notes: every
-reconcile that changed or refused something. It needs only a clone. To find out
-whether the trail can be trusted, run quorate audit verify.`,
+		Long: `Show the audit log, which the service writes to the repository's Git notes.
+Each rollout is one entry, with its result. Commands, repairs and refusals have
+entries of their own. This needs only a clone of the repository. To check the
+log for tampering, run quorate audit verify.`,
 		Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(c *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
 			if len(args) == 0 {
@@ -56,8 +58,8 @@ whether the trail can be trusted, run quorate audit verify.`,
 		},
 	}
 	c.Flags().StringVar(&repo, "repo", ".", cloneFlag)
-	c.Flags().StringVar(&since, "since", "", "only what began since then: a duration such as 36h, or a date or time (2006-01-02, RFC 3339)")
-	c.Flags().BoolVar(&steps, "steps", false, "show the steps, too, with the ids of their AWS requests")
+	c.Flags().StringVar(&since, "since", "", "only entries that ended after this: a duration such as 36h, or a date or time (2006-01-02, RFC 3339)")
+	c.Flags().BoolVar(&steps, "steps", false, "also show the steps, with their AWS request IDs")
 	cli.AddOutputFlag(c, &output, "text", "json")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		from, err := moment(since, time.Now())
@@ -68,18 +70,18 @@ whether the trail can be trusted, run quorate audit verify.`,
 		if err != nil {
 			return err
 		}
-		records := slices.DeleteFunc(trail.Records(), func(r audit.Record) bool {
-			return r.Began.Before(from) || len(args) == 1 && r.Cluster != args[0]
+		records := slices.DeleteFunc(trail.Entries(), func(r audit.Entry) bool {
+			return r.Ended.Before(from) || len(args) == 1 && r.Cluster != args[0]
 		})
 		if output == "json" {
-			return writeJSON(c.OutOrStdout(), slices.Concat([]audit.Record{}, records))
+			return writeJSON(c.OutOrStdout(), slices.Concat([]audit.Entry{}, records))
 		}
 		if len(records) == 0 {
 			_, err := fmt.Fprintf(c.OutOrStdout(), "No record%s in this time.\n", strings.Join(append([]string{""}, args...), " of "))
 			return err
 		}
 		for _, r := range records {
-			tell(c.OutOrStdout(), r, steps)
+			printEntry(c.OutOrStdout(), r, steps)
 		}
 		return nil
 	}
@@ -104,20 +106,42 @@ func moment(text string, now time.Time) (time.Time, error) {
 	return t, nil
 }
 
-// tell formats one record. Any user who may push notes may have written it.
-func tell(w io.Writer, r audit.Record, steps bool) {
+// printEntry prints one line, and the steps below it. Any user who may push notes may have written the text.
+func printEntry(w io.Writer, e audit.Entry, steps bool) {
 	author := ""
-	if r.Author != "" {
-		author = "  (" + r.Author + ")"
+	if e.Author != "" {
+		author = "  (" + e.Author + ")"
 	}
-	line := fmt.Sprintf("%s  %s #%d  %.10s  %s%s: %s", r.Began.Format(time.RFC3339), r.Cluster, r.Sequence, r.Commit, r.Result, author, summary(r))
+	line := fmt.Sprintf("%s  %s #%d  %.10s  %s%s: %s", e.Ended.Format(time.RFC3339), e.Cluster, e.Sequence, e.Commit, e.Result, author, describeEntry(e))
 	fmt.Fprintln(w, printable.Keep(line))
 	if !steps {
 		return
 	}
-	for _, s := range r.Steps {
-		fmt.Fprintln(w, printable.Keep(stepLine(s)))
+	for _, r := range slices.Concat(e.Reconciles, []audit.Record{e.Record}) {
+		for _, s := range r.Steps {
+			fmt.Fprintln(w, printable.Keep(stepLine(s)))
+		}
 	}
+}
+
+// describeEntry says what a rollout changed and how it went, or else counts the steps of the latest reconcile.
+func describeEntry(e audit.Entry) string {
+	s := e.Summary
+	switch {
+	case s == nil && len(e.Reconciles) > 0:
+		return summary(e.Reconciles[len(e.Reconciles)-1])
+	case s == nil:
+		return summary(e.Record)
+	}
+	r := rollouts.Record{
+		Started: e.Began, Ended: e.Ended, Instances: s.Instances, Replaced: s.Replaced, Rollbacks: s.Rollbacks,
+		LowestQuorum: rollouts.Quorum{Healthy: s.LowestHealthy, Members: s.Members},
+	}
+	parts := []string{s.Change, coded(e.Reason, e.Code), "took " + r.Duration(), r.Statistics()}
+	if e.Approver != "" {
+		parts = append(parts, "approved by "+e.Approver)
+	}
+	return strings.Join(slices.DeleteFunc(append(parts, e.PullRequest), func(part string) bool { return part == "" }), "; ")
 }
 
 func stepLine(s audit.Step) string {
@@ -159,7 +183,7 @@ func summary(r audit.Record) string {
 }
 
 func auditCommand() *cobra.Command {
-	c := &cobra.Command{Use: "audit", Short: "Maintain the audit trail", Example: "  quorate audit verify"}
+	c := &cobra.Command{Use: "audit", Short: "Check the audit log", Example: "  quorate audit verify"}
 	c.AddCommand(verifyCommand())
 	return c
 }
@@ -168,11 +192,11 @@ func verifyCommand() *cobra.Command {
 	var repo, output string
 	c := &cobra.Command{
 		Use:     "verify",
-		Short:   "Find any edited, dropped or reordered record of the audit trail",
+		Short:   "Detect edited, deleted or reordered records in the audit log",
 		Example: "  quorate audit verify --repo clusters",
-		Long: `Check the audit trail of a clone, offline: every record, the chain of each
-cluster and of all, the lines in the notes of commits, and the notes' history.
-Prints each finding and exits 1 if there is any. docs/audit.md has its limits.`,
+		Long: `Check the audit log in a clone for tampering. This works offline. It prints
+each finding, and exits 1 if there is any. docs/audit.md lists what it can and
+cannot detect.`,
 		Args: cobra.NoArgs,
 	}
 	c.Flags().StringVar(&repo, "repo", ".", cloneFlag)

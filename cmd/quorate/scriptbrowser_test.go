@@ -81,16 +81,20 @@ func pressCommand(ts *testscript.TestScript, neg bool, args []string) {
 	page.Eval("window.opened = true")
 }
 
-// shootCommand is: shoot NAME WIDTH light|dark
+// shootCommand is: shoot NAME WIDTH light|dark [SELECTOR]
 //
-// It keeps a picture of the open page.
+// It saves a picture of the open page, or of the elements that the selector matches.
 func shootCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 3, "shoot NAME WIDTH light|dark")
+	usage(ts, !neg && (len(args) == 3 || len(args) == 4), "shoot NAME WIDTH light|dark [SELECTOR]")
 	width, err := strconv.Atoi(args[1])
 	ts.Check(err)
 	page := ts.Value(viewer{}).(*viewer).page
 	page.Size(width)
 	page.Dark(args[2] == "dark")
+	if len(args) == 4 {
+		page.ShootElements(args[0], args[3])
+		return
+	}
 	page.Shoot(args[0])
 }
 

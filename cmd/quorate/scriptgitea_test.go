@@ -60,6 +60,12 @@ func runWithGitea(t *testing.T, file string) {
 		return setup(env)
 	})
 	params.Files = []string{file}
+	params.Condition = func(name string) (bool, error) {
+		if name != "pictures" {
+			return false, fmt.Errorf("unknown condition %q", name)
+		}
+		return os.Getenv("QUORATE_SCREENSHOTS") != "", nil
+	}
 	testscript.Run(t, params)
 }
 

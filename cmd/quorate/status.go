@@ -227,6 +227,9 @@ func (r remote) statuses(ctx context.Context, problems io.Writer) (all []cluster
 		}
 	}
 	for _, head := range board.Heads {
+		if w := head.Warning; w != nil {
+			fmt.Fprintf(problems, "warning: %s; %s [%s]\n", printable.Line(w.Message), printable.Line(w.Remedy), printable.Line(string(w.Code)))
+		}
 		for _, problem := range head.Problems {
 			fmt.Fprintf(problems, "commit %.7s: %s\n", head.Commit.Hash, problem)
 			err = errProblems

@@ -117,25 +117,29 @@ var table = map[string]row{
 	},
 
 	"sync/view/audit": {[]string{"apply", "internal/printable", "sync/state"}, "it writes down what it is told; what it needs of a repository is an interface beside it"},
+	"sync/view/rollouts": {
+		[]string{"apply/controlplane/quorum", "condition", "diff", "internal/printable", "render", "sync/hosts/commitstatus", "sync/reconcile", "sync/reconcile/lease", "sync/state"},
+		"it summarizes the results of reconciles, and knows none of the places where that is shown",
+	},
 	"sync/view/metrics": {
 		[]string{"apply", "desired/kopsbin", "diff", "sync/reconcile", "sync/reconcile/lease", "sync/view/notify"},
 		"it counts what reconciles come to; requests to AWS are told to it by whoever made the clients",
 	},
 	"sync/view/notify": {
-		[]string{"apply", "condition", "internal/printable", "sync/reconcile", "sync/reconcile/lease", "sync/state"},
+		[]string{"apply", "condition", "internal/printable", "sync/reconcile", "sync/reconcile/lease", "sync/state", "sync/view/rollouts"},
 		"it says what reconciles come to, and to whom that is new; it changes nothing",
 	},
 	"sync/view/review": {
 		[]string{
 			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "internal/printable", "render", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
-			"sync/hosts/...", "sync/reconcile", "sync/schedule", "sync/state", "topology",
+			"sync/hosts/...", "sync/reconcile", "sync/schedule", "sync/state", "sync/view/rollouts", "topology",
 		},
 		"it joins what a plan is with what a Git host is; observing AWS is handed in, and cannot change anything",
 	},
 	"sync/view/web": {
 		[]string{
 			"apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/rollout", "condition", "diff", "internal/durable", "internal/printable", "render",
-			"sync/git/manifests", "sync/hosts/commitstatus", "sync/reconcile", "sync/state", "sync/view/audit", "sync/view/review", "topology",
+			"sync/git/manifests", "sync/hosts/commitstatus", "sync/reconcile", "sync/state", "sync/view/audit", "sync/view/review", "sync/view/rollouts", "topology",
 		},
 		"it shows what reconciles come to and the plans of pull requests, asks AWS nothing however many browsers watch, and can change nothing",
 	},

@@ -2,6 +2,7 @@ package giteatest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -37,13 +38,15 @@ type Person struct {
 	server *Server
 }
 
-// Start runs a Gitea until the test ends.
+// Start runs a Gitea until the test ends. The one that make builds has no style sheets, so for screenshots QUORATE_GITEA can
+// name a release of Gitea.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	s := &Server{program: testprocess.Built(t, "gitea/gitea", "gitea"), folder: t.TempDir()}
 	port := testprocess.FreePort(t)
 	s.URL = fmt.Sprintf("http://127.0.0.1:%d", port)
 	s.configure(t, port)
+	s.program = cmp.Or(os.Getenv("QUORATE_GITEA"), s.program)
 	testprocess.Run(t, s.command(context.WithoutCancel(t.Context()), "web"))
 	s.await(t)
 	return s

@@ -166,6 +166,11 @@ func TestADayOfTheServiceRaisesTheAlertsThatItIsFor(t *testing.T) {
 			s.reconciled(reconcile.Result{})
 			s.services[0].Watch(one{})
 		}, []string{"QuorateStatusesUnposted"}},
+		"the audit log cannot be pushed": {func(s *scraper) {
+			s.copied()
+			s.reconciled(reconcile.Result{})
+			s.services[0].SetUnpushedAuditRecords("", 1)
+		}, []string{"QuorateAuditLogNotPushed"}},
 		"AWS throttles": {func(s *scraper) {
 			s.copied()
 			s.reconciled(reconcile.Result{})

@@ -44,6 +44,8 @@ type Config struct {
 	Version, Holder string
 	// Tampered hears that something of the trail is gone that this service wrote.
 	Tampered func(Finding)
+	// OnPush, if set, is called after each attempt to push, with its error and the number of records that it could not push.
+	OnPush func(pending int, err error)
 	// Log reports records that were dropped; nil means slog's default.
 	Log *slog.Logger
 }
@@ -61,6 +63,9 @@ type Log struct {
 // step of it may have happened.
 func Open(cfg Config) (*Log, error) {
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
+	if cfg.OnPush == nil {
+		cfg.OnPush = func(int, error) {}
+	}
 	l := &Log{cfg: cfg, spool: spool{InProgress: map[string]Record{}, Heads: map[string]clusterHead{}}}
 	if err := cfg.State.Load(&l.spool); err != nil {
 		return nil, spooled(err)
@@ -245,6 +250,7 @@ func (l *Log) Flush(ctx context.Context) error {
 		waiting := slices.Clone(l.spool.Backlog[:min(len(l.spool.Backlog), batch)])
 		l.mu.Unlock()
 		if len(waiting) == 0 {
+			l.cfg.OnPush(0, nil)
 			return nil
 		}
 		if err := l.send(ctx, waiting); err != nil {
@@ -256,7 +262,7 @@ func (l *Log) Flush(ctx context.Context) error {
 // send pushes the records in one commit of the notes, and only then forgets them here.
 func (l *Log) send(ctx context.Context, waiting []Record) error {
 	l.mu.Lock()
-	heads := maps.Clone(l.spool.Heads)
+	heads, pending := maps.Clone(l.spool.Heads), len(l.spool.Backlog)
 	l.mu.Unlock()
 	var sent []written
 	var gone []Finding
@@ -265,6 +271,7 @@ func (l *Log) send(ctx context.Context, waiting []Record) error {
 		return err
 	})
 	if err != nil {
+		l.cfg.OnPush(pending, err)
 		return fmt.Errorf("%w: %w", ErrDeferred, err)
 	}
 	for _, f := range gone {

@@ -46,8 +46,8 @@ const (
 	Command Result = "command"
 )
 
-// A Record is what one reconcile did. Its fields are all that ever goes into the trail: no value of a
-// manifest or of AWS is among them, only names, digests, counts, and sentences.
+// A Record is what one reconcile did, or the result of a rollout. It has names, digests, counts and messages. The only values
+// from a manifest are in the headline of a rollout.
 type Record struct {
 	Format int `json:"format"`
 	// ID is the reconcile's own, so that writing a record again is harmless.
@@ -60,6 +60,10 @@ type Record struct {
 	Previous string `json:"previous,omitempty"`
 	// After is the record that was written last before this one, of any cluster.
 	After *Link `json:"after,omitempty"`
+
+	// Rollout is the ID of the rollout that the record belongs to, if any. The record with its result has a Summary, and no steps.
+	Rollout string   `json:"rollout,omitempty"`
+	Summary *Summary `json:"summary,omitempty"`
 
 	Commit      string `json:"commit"` // 40 hex digits
 	Author      string `json:"author,omitempty"`

@@ -112,7 +112,7 @@ func (v *verifier) chain(cluster string, chain []written) {
 		if v.trail.Has != nil && w.Commit != "" && !v.trail.Has(w.Commit) {
 			v.finding(cluster, w.Sequence, "record %d of %s is about commit %.12s, which is not in this clone", w.Sequence, cluster, w.Commit)
 		}
-		if w.Result != Command { // it has the time at which it was given, perhaps long before it was recorded
+		if w.Result != Command && w.Summary == nil { // these two begin long before they are recorded
 			v.times(lastReconcile, w)
 			lastReconcile = w
 		}

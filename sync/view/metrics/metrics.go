@@ -1,7 +1,7 @@
 // Package metrics answers: how has the service been doing, in numbers?
 //
 // Start with [New], which has every metric by name. The table of docs/metrics.md is written from it. The
-// values of all labels come from fixed lists, except for the names of clusters.
+// values of all labels come from fixed lists, except for the names of clusters and repositories.
 package metrics
 
 import (
@@ -39,6 +39,7 @@ type Metrics struct {
 	images           *prometheus.GaugeVec
 	stopped          *prometheus.GaugeVec
 	notices          *prometheus.CounterVec
+	unpushed         *prometheus.GaugeVec
 	leading          prometheus.Gauge
 	// of are those with a label for the cluster.
 	of []*prometheus.MetricVec
@@ -76,13 +77,14 @@ func New(version string) *Metrics {
 		images:           gauge("image_groups", "Number of instance groups, by the state of their AMI: outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.", "cluster", "state"),
 		stopped:          gauge("stopped", "1 if the cluster was stopped on purpose through its manifests.", "cluster"),
 		notices:          counter("notifications_total", "Number of notifications, by outcome: sent or given-up.", "service", "outcome"),
+		unpushed:         gauge("audit_records_unpushed", "Audit records that the last push to Git failed to deliver. The label is empty if the service watches one repository.", "repository"),
 		leading:          prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_leading", Help: "1 if this replica is the leader, 0 if it is a standby."}),
 	}
 	build := gauge("build_info", "Always 1. The label has Quorate's version.", "version")
 	build.WithLabelValues(version).Set(1)
 	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_statuses_spooled", Help: "Number of commit statuses queued for the Git host."}, m.spooled)
 	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.trouble, m.steps, m.waits, m.healthKnown, m.healthy, m.margin, m.unhealthy, m.backup, m.certificate,
-		m.calls, m.throttles, m.drift, m.images, m.stopped, m.notices, m.leading, build, spooled,
+		m.calls, m.throttles, m.drift, m.images, m.stopped, m.notices, m.unpushed, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for command := range kopsbin.Runs() {
 		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
@@ -139,6 +141,9 @@ func (m *Metrics) Called(service, operation string, throttled bool) {
 // Leads says whether this service works now. Who stands by knows nothing of clusters any more.
 func (m *Metrics) Leads(now bool) {
 	m.leading.Set(number(now))
+	if !now {
+		m.unpushed.Reset()
+	}
 	for _, vec := range m.of {
 		if !now {
 			vec.Reset()
@@ -154,6 +159,11 @@ func (m *Metrics) Backup(cluster, etcd string, taken time.Time) {
 // Certificate keeps when the first certificate of a sort ends.
 func (m *Metrics) Certificate(cluster, sort string, ends time.Time) {
 	m.certificate.WithLabelValues(cluster, sort).Set(float64(ends.Unix()))
+}
+
+// SetUnpushedAuditRecords is called after each push of a repository's audit log.
+func (m *Metrics) SetUnpushedAuditRecords(repository string, records int) {
+	m.unpushed.WithLabelValues(repository).Set(float64(records))
 }
 
 // Notified counts a notification to a service, such as "slack": sent, or given up.

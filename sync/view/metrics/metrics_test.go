@@ -46,6 +46,7 @@ func used(t *testing.T) *Metrics {
 	m.Called("EC2", "DescribeVpcs", true)
 	m.Notified("slack", true)
 	m.Leads(true)
+	m.SetUnpushedAuditRecords("", 2)
 	m.Reconciler(ha, busy(), 3*time.Second, noon, noon.Add(time.Minute))
 	m.Reconciler(ha, reconcile.Result{Report: apply.Report{Etcd: busy().Report.Etcd, Health: validation.Summary{Observed: true}}}, time.Second, noon, noon.Add(time.Minute))
 	m.Backup(ha, "main", noon)

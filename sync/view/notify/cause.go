@@ -41,6 +41,8 @@ type Cause struct {
 	About    string         `json:"about,omitempty"`
 	Sentence string         `json:"message"`
 	Remedy   string         `json:"remedy,omitempty"`
+	// Rollout is the ID of the rollout that halted.
+	Rollout string `json:"rollout,omitempty"`
 }
 
 // CauseOf says what is wrong at the end of a reconcile; its kind is empty if nothing is. ok is false if the reconcile

@@ -18,10 +18,12 @@ type Notice struct {
 	Kind             Kind
 	Code             condition.Code
 	Sentence, Remedy string
-	// Since is when it was first seen, and Over when it was no more; zero but for Recovered.
+	// Since is when it was first seen, and Over when it was no more; Over is zero but for Recovered and Finished.
 	Since, Over time.Time
 	// URL is that of a page that tells more; empty if there is none.
 	URL string
+	// Rollout is set for Started, Finished and Halted.
+	Rollout Rollout `json:",omitzero"`
 }
 
 // incident is what is remembered of a cluster while something is wrong with it.
@@ -49,7 +51,10 @@ func (m incidents) observe(cluster string, c Cause, now time.Time) (Notice, bool
 		return s.over(cluster, now)
 	}
 	s.Reconciles++
-	i := slices.IndexFunc(s.Causes, func(t seenCause) bool { return t.Kind == c.Kind && t.Code == c.Code && t.About == c.About })
+	// A halt goes through several conditions while it rolls back, and is still one halt.
+	i := slices.IndexFunc(s.Causes, func(t seenCause) bool {
+		return t.Kind == c.Kind && (c.Kind == Halted && t.Rollout == c.Rollout || c.Kind != Halted && t.Code == c.Code && t.About == c.About)
+	})
 	if i < 0 {
 		i, s.Causes = len(s.Causes), append(s.Causes, seenCause{Cause: c, Since: now})
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
 const (
@@ -46,6 +47,8 @@ type Config struct {
 	State *state.Document
 	// Page is the address of the page about a commit of a cluster; nil if there are none.
 	Page func(cluster, commit string) string
+	// Rollout, if set, is the latest rollout of a cluster, or zero.
+	Rollout func(cluster string) rollouts.Record
 	// Told, if set, hears what became of each notice at each receiver.
 	Told func(service string, sent bool)
 	Log  *slog.Logger
@@ -82,11 +85,19 @@ func (n *Notifier) Reconciled(cluster, commit string, r reconcile.Result) {
 	if !ok {
 		return
 	}
+	var halted Rollout
+	if cause.Kind == Halted && n.cfg.Rollout != nil {
+		if record := n.cfg.Rollout(cluster); record.State == rollouts.Halted {
+			halted, cause.Rollout = rolloutOf(record), record.ID
+		} else if r.Report.Superseded {
+			return // the halt was of earlier manifests, and was notified then
+		}
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	notice, tell := n.saved.Clusters.observe(cluster, cause, time.Now())
 	if tell {
-		notice.Commit = commit
+		notice.Commit, notice.Rollout = commit, halted
 		if n.cfg.Page != nil {
 			notice.URL = n.cfg.Page(cluster, commit)
 		}
@@ -197,11 +208,17 @@ func (n Notice) text() (title, body string) {
 	if n.Kind == Recovered {
 		body = "Over after " + printable.Duration(n.Over.Sub(n.Since)) + ": " + body
 	}
+	if n.Kind == Halted && n.Rollout.Change != "" {
+		body = printable.Line(n.Rollout.Change) + ": " + body
+	}
 	if n.Remedy != "" {
 		body += "; " + printable.Line(n.Remedy)
 	}
 	if n.Code != "" {
 		body += " [" + string(n.Code) + "]"
+	}
+	if n.Rollout.PullRequest != "" {
+		body += " " + printable.Line(n.Rollout.PullRequest)
 	}
 	return title, body
 }

@@ -108,5 +108,6 @@ func plain(n Notice) any {
 		Since    time.Time `json:"since"`
 		Over     time.Time `json:"resolved,omitzero"`
 		URL      string    `json:"url,omitempty"`
-	}{title, n.Cluster, n.Commit, n.Kind, printable.Line(n.Sentence), string(n.Code), printable.Line(n.Remedy), n.Since.UTC(), n.Over.UTC(), n.URL}
+		Rollout  Rollout   `json:"rollout,omitzero"`
+	}{title, n.Cluster, n.Commit, n.Kind, printable.Line(n.Sentence), string(n.Code), printable.Line(n.Remedy), n.Since.UTC(), n.Over.UTC(), n.URL, n.Rollout}
 }

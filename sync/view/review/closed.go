@@ -45,6 +45,7 @@ func (s *Service) endClosed(ctx context.Context, open map[int]host.PullRequest) 
 }
 
 func (s *Service) forget(number int) {
+	s.keepListening(number)
 	delete(s.pulls, number)
 	s.schedule.Settles(strconv.Itoa(number))
 	delete(s.tracked, number)

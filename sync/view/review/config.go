@@ -62,6 +62,8 @@ type Config struct {
 	Pending func() []commitstatus.Status
 	// Explain says in words what a cluster of the branch waits for.
 	Explain func(ctx context.Context, c desired.Cluster) (string, error)
+	// Rollouts are shown on the pull requests that were merged.
+	Rollouts Rollouts
 	// PlanOnly is for a service that carries nothing out, so that there is no command but plan and explain.
 	PlanOnly bool
 	// Forks plans pull requests from forks without being asked.

@@ -90,10 +90,12 @@ func (s *Service) handleTrigger(ctx context.Context, trigger schedule.Trigger) {
 		}
 	case trigger.Cluster == "":
 		s.sift(ctx, open)
+		s.followMerged(ctx, open, 0)
 	case isOpen:
 		s.runReview(ctx, pr)
 	default:
 		s.endClosed(ctx, open)
+		s.followMerged(ctx, open, number)
 	}
 }
 

@@ -65,7 +65,7 @@ func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, p *pull)
 		answers++
 		s.cfg.Log.Info("command", "number", pr.Number, "by", c.Author, "verb", cmd.verb, "comment", c.ID)
 	}
-	if s.cfg.PlanOnly {
+	if s.cfg.PlanOnly || p.merged != nil {
 		return nil
 	}
 	return s.takeApprovals(ctx, h, comments)
@@ -84,6 +84,7 @@ func (s *Service) answer(ctx context.Context, h hearing, c host.Comment, cmd com
 	if age := time.Since(c.At); complaint == "" && age > maxCommandAge {
 		complaint = "this was written while the service was away; write it again if it still holds"
 	}
+	complaint = cmp.Or(complaint, h.p.refuseAfterMerge(cmd.verb))
 	if complaint == "" && h.p.closed && cmd.verb == "plan" {
 		complaint = "the pull request is closed, and nothing of it is planned any more"
 	}
@@ -182,7 +183,7 @@ func (s *Service) pause(ctx context.Context, h hearing, c host.Comment, cmd comm
 	})
 	var text []string
 	if len(paused) > 0 {
-		text = append(text, fmt.Sprintf("paused %s: nothing more is begun; what is in progress comes to its next safe point. `/quorate resume` ends it.", spans(paused)))
+		text = append(text, fmt.Sprintf("paused %s. A node that is being replaced is finished first. Comment `/quorate resume` to continue.", spans(paused)))
 	}
 	if others := slices.DeleteFunc(h.p.clusters(), func(name string) bool { return slices.Contains(paused, name) }); len(others) > 0 {
 		text = append(text, fmt.Sprintf("%s was not paused, because the branch does not name its state store; annotate it with `quorate.dev/paused`.", spans(others)))

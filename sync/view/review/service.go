@@ -36,6 +36,8 @@ type Service struct {
 	// tracked are the pull requests that were open at their last check, so that the last comments on one are read even
 	// if it is closed while no service runs.
 	tracked map[int]host.PullRequest
+	// merged are the pull requests whose rollouts are followed.
+	merged map[int]*mergedPull
 
 	mu sync.Mutex
 	// moved is when a cluster is known to have changed in AWS.
@@ -56,6 +58,8 @@ type pull struct {
 	permitted string
 	// closed says that it is heard for the last time.
 	closed bool
+	// merged is set for commands after that; see [Service.answerMerged].
+	merged *mergedState
 	// goodbyes counts the tries to hear what was said before the pull request was closed.
 	goodbyes int
 	// unsettled says that the last poll found it changed: it is checked once more, for hosts count in
@@ -71,7 +75,7 @@ func New(cfg Config) (*Service, error) {
 		return nil, err
 	}
 	s := &Service{
-		cfg: cfg, schedule: stream, pulls: map[int]*pull{}, tracked: map[int]host.PullRequest{},
+		cfg: cfg, schedule: stream, pulls: map[int]*pull{}, tracked: map[int]host.PullRequest{}, merged: map[int]*mergedPull{},
 		moved: map[string]time.Time{}, heard: map[int]bool{}, turn: make(chan struct{}, 1), running: map[int]*runningReview{},
 	}
 	// No Judge: kops only sees the manifests of a pull request once they are valid and may be planned.

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
 // A Board keeps what reconciles did and do, for the pages. Its methods may be called from many goroutines at
@@ -33,6 +34,9 @@ type Board struct {
 	pauses  map[string]*state.Pause
 	heads   map[string]Head // by repository
 	changed chan struct{}   // closed at the next change
+
+	rollouts      map[string][]rollouts.Record // by cluster
+	auditFailures map[string]Warning           // by repository
 }
 
 // A Head is the commit that a repository is followed to.
@@ -41,13 +45,18 @@ type Head struct {
 	Commit     Commit `json:"commit"`
 	// Problems keep manifests of the commit from being applied.
 	Problems []string `json:"problems,omitempty"`
+	// Warning is set while the audit log cannot be pushed to the repository.
+	Warning *Warning `json:"warning,omitempty"`
 
 	clusters []string
 }
 
 // NewBoard is an empty one with a folder, of which nothing is read before Open.
 func NewBoard(dir string, log *slog.Logger) *Board {
-	return &Board{shelf: shelf{dir}, log: log, now: time.Now, planned: map[string]Run{}, running: map[string]Run{}, found: map[string]Cluster{}, pauses: map[string]*state.Pause{}, heads: map[string]Head{}, changed: make(chan struct{})}
+	return &Board{
+		rollouts: map[string][]rollouts.Record{}, auditFailures: map[string]Warning{},
+		shelf: shelf{dir}, log: log, now: time.Now, planned: map[string]Run{}, running: map[string]Run{}, found: map[string]Cluster{}, pauses: map[string]*state.Pause{}, heads: map[string]Head{}, changed: make(chan struct{}),
+	}
 }
 
 // Open takes up the pages of an earlier process, which has ended. Reconciles that it did not end are shown as
@@ -222,9 +231,9 @@ func (b *Board) end(r audit.Record, subject string) error {
 func (b *Board) cluster(name string) Cluster {
 	c, known := b.found[name]
 	if !known {
-		c = Cluster{Name: name, State: condition.InProgress, Text: "It is being observed for the first time since the service started."}
+		c = Cluster{Name: name, State: condition.InProgress, Text: "Waiting for the first reconcile since the service started."}
 	}
-	c.Running, c.Pause = nil, b.pauses[name]
+	c.Running, c.Pause, c.Rollouts = nil, b.pauses[name], b.rollouts[name]
 	if run, on := b.running[name]; on {
 		c.Running = &run
 	}
@@ -238,7 +247,11 @@ func (b *Board) clusters() (all []Cluster, heads []Head, others []string) {
 	defer b.mu.Unlock()
 	names := slices.Collect(maps.Keys(b.running))
 	for _, repository := range slices.Sorted(maps.Keys(b.heads)) {
-		heads = append(heads, b.heads[repository])
+		head := b.heads[repository]
+		if warning, failed := b.auditFailures[repository]; failed {
+			head.Warning = &warning
+		}
+		heads = append(heads, head)
 		names = append(names, b.heads[repository].clusters...)
 	}
 	slices.Sort(names)

@@ -156,13 +156,13 @@ func TestAReconcileIsShownWhileItGoesOnAndAfterIt(t *testing.T) {
 	must(t, trail.Begin(known))
 	b.Progress(ha, outcomeA())
 	of := "/runs/" + ha + "/" + commit
-	shows(t, b, of, "The reconcile that goes on", "going on", "2 roll", "etcd main catches up", "one zone after the other", "not ended yet",
+	shows(t, b, of, "Running reconcile", "<dd>running", "2 roll", "etcd main catches up", "one zone after the other", "not finished",
 		"Grace", "https://git.example.com/pulls/7", "<dd>Lin</dd>",
 		"3 of 3 healthy, 2 after, 2 needed", "2026-03-01 12:00:00 UTC")
 
 	must(t, trail.Record(t.Context(), ended(audit.Changed, "")))
 	page := shows(t, b, of, "Ada &lt;ada@example.com&gt;", "changed", "1 later step did not start", "42 s", "it leads no etcd cluster")
-	if strings.Contains(page, "goes on") {
+	if strings.Contains(page, "Running reconcile") {
 		t.Error("it is shown as going on")
 	}
 	shows(t, b, "/runs/"+ha, of+"/"+paper.records[0].ID)
@@ -202,7 +202,7 @@ func TestTheClusterIsShownAsTheLastReconcileFoundIt(t *testing.T) {
 func TestThePageNamesTheCommitThatTheClusterIsAsGoodAs(t *testing.T) {
 	b := board(t)
 	b.Reconciled(ha, raise, reconcile.Result{})
-	shows(t, b, "/", "AWS is what the manifest of commit "+commit[:10]+" says")
+	shows(t, b, "/", "In sync with commit "+commit[:10])
 }
 
 func TestAReconcileThatChangedNothingLeavesNoPage(t *testing.T) {
@@ -455,7 +455,7 @@ func TestOldPlansMakePlaceAndLongOnesAreCut(t *testing.T) {
 		t.Errorf("%d plans: %v", len(files), err)
 	}
 	last, found := plans.read(fmt.Sprintf("%040x", maxPlans+2), ha)
-	if !found || len(last.Plan) > maxPlanText+100 || !strings.HasSuffix(last.Plan, "one more line\nCut here: the whole is longer than a page may be.\n") {
+	if !found || len(last.Plan) > maxPlanText+100 || !strings.HasSuffix(last.Plan, "one more line\nCut here: the plan is too long for this page.\n") {
 		t.Errorf("found %v, %d bytes", found, len(last.Plan))
 	}
 	p := proposal()
@@ -531,7 +531,7 @@ func TestTheBoardShowsWhatTheBranchDescribes(t *testing.T) {
 	b.Follow("", broken, map[string]manifests.Unit{"clusters": {Problems: []desired.Problem{{File: "ha.yaml", Line: 7, Severity: desired.Error, Message: "no such zone"}}}})
 	shows(t, b, "/", "Not applied: commit", "Oops", "ha.yaml:7", "no such zone", "/clusters/"+ha)
 	b.Follow("", raise, described("other.example.com"))
-	page := shows(t, b, "/", "No longer followed", "/runs/"+ha, "/clusters/other.example.com")
+	page := shows(t, b, "/", "No longer managed", "/runs/"+ha, "/clusters/other.example.com")
 	if strings.Contains(page, "Oops") || strings.Contains(page, "/clusters/"+ha) {
 		t.Errorf("something is still there:\n%s", page)
 	}
@@ -567,7 +567,7 @@ func TestAClusterIsShownByZone(t *testing.T) {
 	if d := cmp.Diff(want, all[0].ControlPlane); d != "" {
 		t.Errorf("control plane (-want +got):\n%s", d)
 	}
-	if d := cmp.Diff([]Group{{Name: "nodes", Zones: []string{"us-east-1a", "us-east-1b"}, Min: 2, Max: 4, InService: 1, Old: 1, Turn: 3}}, all[0].Workers); d != "" {
+	if d := cmp.Diff([]Group{{Name: "nodes", Zones: []string{"us-east-1a", "us-east-1b"}, Min: 2, Max: 4, InService: 1, Old: 1, Turn: 3, Nodes: []Worker{{Instance: "i-1", State: "InService"}, {Instance: "i-2", State: "pending"}}}}, all[0].Workers); d != "" {
 		t.Errorf("workers (-want +got):\n%s", d)
 	}
 }

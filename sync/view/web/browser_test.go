@@ -88,8 +88,8 @@ func TestABrowserShowsWhatWasDoneForACommit(t *testing.T) {
 	}
 	heard := b.Heard()
 	for _, want := range []string{
-		"heading " + ha + " at 9f2c41d07b", "heading The reconcile that goes on", "heading Audit trail", "navigation Breadcrumb",
-		"table Reconciles that changed or refused something, the newest first", "columnheader Outcome", "rowheader " + zoneA.String(),
+		"heading " + ha + " at 9f2c41d07b", "heading Running reconcile", "heading Audit log", "navigation Breadcrumb",
+		"table Reconciles that changed or refused something, newest first", "columnheader Outcome", "rowheader " + zoneA.String(),
 	} {
 		if !slices.Contains(heard, want) {
 			t.Errorf("a screen reader does not say %q:\n%s", want, strings.Join(heard, "\n"))

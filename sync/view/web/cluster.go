@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/view/rollouts"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -41,6 +42,8 @@ type Cluster struct {
 	Stages []render.Stage `json:"stages,omitempty"`
 	// Ends is when all of them have been, if nothing holds that up.
 	Ends time.Time `json:"ends,omitzero"`
+	// Rollouts are the latest ones, newest first.
+	Rollouts []rollouts.Record `json:"rollouts,omitempty"`
 	// Running is the reconcile that goes on.
 	Running *Run `json:"running,omitempty"`
 }
@@ -117,6 +120,8 @@ type Group struct {
 	// Old are the instances that are to be replaced.
 	Old  int `json:"old"`
 	Turn int `json:"turn,omitempty"`
+	// Nodes are its instances.
+	Nodes []Worker `json:"nodes,omitempty"`
 }
 
 // found is a cluster after a reconcile. Health that the reconcile could not refresh is unknown, and is not shown.
@@ -237,8 +242,10 @@ func groupOf(g topology.AutoScalingGroup, r reconcile.Result, turn int) Group {
 			out.InService++
 		}
 	}
+	var outdated []render.Going
 	if turn > 0 {
-		out.Old = len(r.Planned.Rollout.Stages[turn-1].Instances)
+		outdated = r.Planned.Rollout.Stages[turn-1].Instances
 	}
+	out.Old, out.Nodes = len(outdated), listWorkers(g.Ref(), r.Planned.State.Instances, outdated)
 	return out
 }

@@ -94,7 +94,7 @@ func (c Config) views() map[string]view {
 // maxForm bounds the body of a form, in bytes.
 const maxForm = 8 << 10
 
-var errNoReason = errors.New("give a reason, for those who find the cluster paused")
+var errNoReason = errors.New("enter a reason, so that others know why the cluster is paused")
 
 // operatorAction handles a button on the page of a cluster, and leads back there.
 func (c Config) operatorAction(l links, available bool, act func(r *http.Request, cluster string) error) http.HandlerFunc {
@@ -178,14 +178,14 @@ func (l links) tell(v view) http.HandlerFunc {
 	}
 }
 
-const unknown = "Pages are kept for a while; quorate history tells all. A service that has just begun has yet to read its repository."
+const unknown = "The UI keeps only recent reconciles; run quorate history for older ones. If the service has just started, try again in a few seconds."
 
 // answer writes it whole or not at all.
 func (l links) answer(w http.ResponseWriter, r *http.Request, v view, kind string, write func(io.Writer, page) error) {
 	p, found := v.find(r)
 	switch {
 	case !found && kind == "text/html":
-		l.say(w, http.StatusNotFound, "Nothing is known of this here", unknown)
+		l.say(w, http.StatusNotFound, "Page not found", unknown)
 		return
 	case !found:
 		http.Error(w, unknown, http.StatusNotFound)
@@ -193,7 +193,7 @@ func (l links) answer(w http.ResponseWriter, r *http.Request, v view, kind strin
 	}
 	var body bytes.Buffer
 	if err := write(&body, p); err != nil {
-		http.Error(w, fmt.Sprintf("The page could not be made: %v", err), http.StatusInternalServerError)
+		http.Error(w, fmt.Sprintf("Cannot render the page: %v", err), http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", kind+"; charset=utf-8")

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
 // busy is a board with a cluster in every state, of which ha rolls.
@@ -36,6 +37,13 @@ func busy(t *testing.T) *Board {
 		}
 	}
 	b.Reconciled(ha, raise, rolls)
+	b.SetRollouts(ha, []rollouts.Record{{
+		ID: "A", Cluster: ha, Commit: commit, Change: "upgrade Kubernetes 1.35.5 → 1.36.3", State: rollouts.InProgress, Created: noon, Started: noon,
+		PullRequest: rollouts.PullRequest{Number: 7, URL: "https://git.example.com/pulls/7"}, Approvers: "ada", Instances: 5, Replaced: 1, LowestQuorum: rollouts.Quorum{Healthy: 2, Members: 3},
+		Diff: []rollouts.DiffLine{{Resource: "cluster", Field: "spec.kubernetesVersion", Old: "1.35.5", New: "1.36.3"}}, Remaining: []string{"i-1"},
+		Reason: rollouts.Reason{Code: condition.DrainEnding, Message: "draining"}, Published: rollouts.Published{Start: true},
+	}})
+	b.SetAuditFailure("", condition.Of(condition.AuditLogNotPushed, "records", "1 record", "why", "permission denied"))
 	whole.Planned.Cluster.Region, whole.Planned.Plan.Changes, whole.Planned.Rollout.Stages, whole.Report.Outcomes = "eu-central-1", nil, nil, nil
 	whole.Report.Etcd[0] = whole.Report.Etcd[1]
 	whole.Report.Etcd[0].Cluster = "events"
@@ -104,7 +112,7 @@ func TestARollIsWatchedLive(t *testing.T) {
 
 	// A service that begins again knows nothing at first.
 	board.Follow("", raise, nil)
-	b.Until("document.getElementById('news').textContent.includes('or not yet') && document.querySelectorAll('.zones > li').length === 3")
+	b.Until("document.getElementById('news').textContent.includes('no data for this page') && document.querySelectorAll('.zones > li').length === 3")
 	board.Follow("", raise, described(ha))
 	b.Until("document.getElementById('news').textContent === 'Live' && window.same")
 }

@@ -18,7 +18,7 @@ var harmless = map[string]bool{"/healthz": true, "/readyz": true}
 func (c Config) asked(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if name := hostname(r.Host); !harmless[r.URL.Path] && !c.known(name) {
-			http.Error(w, "This service is not known by that name; --public-url and --listen-name tell it names.", http.StatusMisdirectedRequest)
+			http.Error(w, "Unknown host name. Allow it with --public-url or --listen-name.", http.StatusMisdirectedRequest)
 			return
 		}
 		next.ServeHTTP(w, r)

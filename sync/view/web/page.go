@@ -48,7 +48,7 @@ func lasting(d time.Duration) string {
 // outcome of a step: what is not known of a reconcile that goes on has not happened yet, as far as it is told.
 func outcome(s audit.Step, running bool) string {
 	if running && s.State == "unknown" {
-		return "not ended yet"
+		return "not finished"
 	}
 	return s.State
 }
@@ -133,16 +133,21 @@ const latest = 5
 
 // ofCluster is the page of a cluster as it is now.
 func (b *Board) ofCluster(cluster string, plans *Plans) (page, bool) {
-	all, _, _ := b.clusters()
+	all, heads, _ := b.clusters()
 	i := slices.IndexFunc(all, func(c Cluster) bool { return c.Name == cluster })
 	if i < 0 {
 		return page{}, false
 	}
+	var warning *Warning
+	if h := slices.IndexFunc(heads, func(h Head) bool { return slices.Contains(h.clusters, cluster) }); h >= 0 {
+		warning = heads[h].Warning
+	}
 	return page{Title: cluster, State: string(all[i].State), Path: []crumb{{Name: cluster}}, Data: struct {
 		Cluster
-		Runs  []Run         `json:"runs,omitempty"`
-		Plans []review.Page `json:"plans,omitempty"`
-	}{all[i], b.shelf.runs(cluster, latest), plans.about(cluster)}}, true
+		Runs    []Run         `json:"runs,omitempty"`
+		Plans   []review.Page `json:"plans,omitempty"`
+		Warning *Warning      `json:"warning,omitempty"`
+	}{all[i], b.shelf.runs(cluster, latest), plans.about(cluster), warning}}, true
 }
 
 // runs is what was done to a cluster, or because of one commit of it.

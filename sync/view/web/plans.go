@@ -61,7 +61,7 @@ func (s *Plans) keep(p review.Page) error {
 	}
 	if len(p.Plan) > maxPlanText {
 		kept := p.Plan[:maxPlanText]
-		p.Plan = kept[:strings.LastIndexByte(kept, '\n')+1] + "Cut here: the whole is longer than a page may be.\n"
+		p.Plan = kept[:strings.LastIndexByte(kept, '\n')+1] + "Cut here: the plan is too long for this page.\n"
 	}
 	if err := durable.WriteJSON(file, p); err != nil {
 		return err

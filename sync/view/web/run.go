@@ -55,11 +55,11 @@ func sentence(commit string, r reconcile.Result, why condition.Condition) string
 		return r.Planned.Ended()
 	case r.Converged() && len(r.Planned.DeregisteredImages()) > 0:
 	case r.Converged() && len(r.Planned.Notices()) > 0:
-		return "AWS is what the manifest of commit " + short(commit) + " says; " + condition.Join(r.Planned.Notices()).String() + "."
+		return "In sync with commit " + short(commit) + "; " + condition.Join(r.Planned.Notices()).String() + "."
 	case r.Converged():
-		return "AWS is what the manifest of commit " + short(commit) + " says, and works."
+		return "In sync with commit " + short(commit) + " and healthy."
 	}
-	return cmp.Or(why.String(), "The reconcile did all that it could; the next one checks again.")
+	return cmp.Or(why.String(), "Changes were applied. The next reconcile verifies them.")
 }
 
 // take writes the outcome of a step into the run.

@@ -71,7 +71,7 @@ func local(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, err := netip.ParseAddrPort(r.RemoteAddr)
 		if !slices.Contains(free, r.URL.Path) && (err != nil || !from.Addr().Unmap().IsLoopback()) {
-			http.Error(w, "Without sign-in, pages are shown on their own host only. Use kubectl port-forward or ssh -L, or set up sign-in: docs/pages.md.", http.StatusForbidden)
+			http.Error(w, "Without sign-in, the UI is only served to localhost. Use kubectl port-forward or ssh -L, or set up sign-in: docs/pages.md.", http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(w, askedBy(r, person{Operator: true}))
@@ -163,7 +163,7 @@ func (d *door) finishSignIn(r *http.Request) (p person, back string, err error) 
 	state := r.FormValue("state")
 	cookie, err := r.Cookie(attemptCookie + state)
 	if err != nil || state == "" {
-		return p, "", errors.New("it was not begun in this browser, or took too long")
+		return p, "", errors.New("the sign-in was started in another browser, or has expired")
 	}
 	verifier, path, _ := strings.Cut(cookie.Value, ".")
 	if refused := r.FormValue("error"); refused != "" {
@@ -262,7 +262,7 @@ func (d *door) signOut(w http.ResponseWriter, r *http.Request) {
 		d.mu.Unlock()
 	}
 	d.set(w, sessionCookie, "", -time.Second)
-	d.say(w, http.StatusOK, "You are signed out", "That is so here; the identity provider still knows you.")
+	d.say(w, http.StatusOK, "You are signed out", "You are still signed in at your identity provider.")
 }
 
 // set gives a browser a cookie for these pages alone, or takes it away.

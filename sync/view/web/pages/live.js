@@ -98,8 +98,8 @@ function tell() {
   if (document.hidden) return;
   const news = document.getElementById("news");
   const away = Date.now() - heard > silence;
-  const text = away ? `The service has not answered since ${new Date(heard).toLocaleTimeString()}. This is how it was then.`
-    : known ? "Live" : "The service knows nothing of this, or not yet. This is how it was before.";
+  const text = away ? `The service has not answered since ${new Date(heard).toLocaleTimeString()}. This page is out of date.`
+    : known ? "Live" : "The service has no data for this page. It may have just restarted.";
   if (news.textContent !== text) news.textContent = text;
   document.body.classList.toggle("away", away || !known);
 }

@@ -167,6 +167,9 @@ components:
               inService: {type: integer}
               old: {type: integer, description: Instances that are to be replaced}
               turn: {$ref: "#/components/schemas/Turn"}
+              nodes: {type: array, items: {$ref: "#/components/schemas/Worker"}}
+        rollouts: {type: array, description: "The latest five, newest first", items: {$ref: "#/components/schemas/Rollout"}}
+        warning: {$ref: "#/components/schemas/Warning"}
         stages:
           type: array
           description: The groups whose instances are to be replaced, in that order, as `quorate plan --output json` has them
@@ -175,6 +178,55 @@ components:
         running: {$ref: "#/components/schemas/Run"}
         runs: {type: array, items: {$ref: "#/components/schemas/Run"}}
         plans: {type: array, items: {$ref: "#/components/schemas/Plan"}}
+    Warning:
+      type: object
+      description: Set while the audit log cannot be pushed
+      additionalProperties: false
+      required: [code, message, remedy]
+      properties: {code: {type: string}, message: {type: string}, remedy: {type: string}}
+    Worker:
+      type: object
+      additionalProperties: false
+      required: [instance, zone, state, outdated]
+      properties:
+        instance: {type: string}
+        zone: {type: string}
+        type: {type: string}
+        kubernetes: {type: string}
+        launched: {type: string, format: date-time}
+        state: {type: string, description: "The Auto Scaling lifecycle state, or Detached"}
+        outdated: {type: boolean}
+    Rollout:
+      type: object
+      additionalProperties: false
+      required: [id, cluster, manifestDigest, commit, change, state, created, instances, replaced]
+      properties:
+        id: {type: string}
+        cluster: {type: string}
+        manifestDigest: {type: string}
+        commit: {type: string, description: The last commit that changed the manifests}
+        author: {type: string}
+        pullRequest: {type: object, required: [number, url], properties: {number: {type: integer}, url: {type: string}}}
+        approvers: {type: string, description: "User names, separated by commas"}
+        override: {type: string, description: Why the rules were overridden}
+        maintenance: {type: boolean, description: Instances are replaced although the manifests did not change}
+        change: {type: string, description: The headline of the plan}
+        summary: {type: array, description: Only for the newest rollout, items: {type: object, required: [label, lines]}}
+        diff:
+          type: array
+          description: Only for the newest rollout
+          items: {type: object, required: [resource], properties: {resource: {type: string}, field: {type: string}, old: {type: string}, new: {type: string}}}
+        state: {type: string, enum: [waiting, in progress, paused, blocked, halted, succeeded, superseded]}
+        reason: {type: object, required: [message], properties: {code: {type: string}, about: {type: string}, message: {type: string}, remedy: {type: string}}}
+        created: {type: string, format: date-time}
+        started: {type: string, format: date-time}
+        ended: {type: string, format: date-time}
+        instances: {type: integer, description: How many instances are to be replaced in all}
+        replaced: {type: integer}
+        remaining: {type: array, items: {type: string}, description: IDs of the instances that are still to be replaced}
+        lowestQuorum: {type: object, required: [healthy, members], properties: {healthy: {type: integer}, members: {type: integer}}}
+        rollbacks: {type: array, items: {type: string}, description: Auto Scaling groups that were rolled back}
+        published: {type: object, description: Which notifications and comments have been sent}
     Turn: {type: integer, description: "Its place among the groups that are to be replaced, from 1; missing if it stays"}
     Node:
       type: object
@@ -228,12 +280,13 @@ components:
         repository: {type: string}
         commit: {$ref: "#/components/schemas/Commit"}
         problems: {type: array, items: {type: string}, description: What keeps manifests of the commit from being applied}
+        warning: {$ref: "#/components/schemas/Warning"}
     Run:
       type: object
       additionalProperties: false
       required: [record]
       properties:
-        record: {type: object, required: [cluster, commit, result, began], description: As the audit trail has it}
+        record: {type: object, required: [cluster, commit, result, began], description: The audit record}
         plan: {type: string}
         risk: {type: string}
         subject: {type: string}

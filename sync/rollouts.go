@@ -1,0 +1,212 @@
+package sync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/notify"
+	"github.com/quorate/quorate/sync/view/review"
+	"github.com/quorate/quorate/sync/view/rollouts"
+)
+
+// mergeIndexTime is how long a Git host may take to know which pull request brought a commit.
+const mergeIndexTime = 2 * time.Minute
+
+// openRollouts opens the rollout records. Each change updates the UI, and the comment on the merged pull request.
+func (r *repository) openRollouts() error {
+	doc, err := r.openDocument("rollouts.json")
+	if err != nil {
+		return err
+	}
+	_, hasPullRequests := r.host.(promotion.Reviews)
+	r.rollouts = rollouts.Open(doc, r.log, func(cluster string, records []rollouts.Record) {
+		r.service.board.SetRollouts(cluster, records)
+		if hasPullRequests {
+			r.reviews.RolloutChanged()
+		}
+	})
+	return nil
+}
+
+// resumeRollouts shows the records of the last leader, and publishes what it could not.
+func (r *repository) resumeRollouts() {
+	for _, record := range r.rollouts.All() {
+		r.service.board.SetRollouts(record.Cluster, r.rollouts.Records(record.Cluster))
+		r.publishRollouts(record.Cluster)
+	}
+}
+
+func (r *repository) rolloutTarget(c desired.Cluster, head string, valid bool) rollouts.Target {
+	target := rollouts.Target{Cluster: c.Name, Head: head, LastChange: func() (string, string) {
+		commit := r.promotion.LastChange(c.Name, head)
+		return commit, r.describeCommit(commit).Author
+	}}
+	if valid {
+		target.Digest = c.Digest
+	}
+	return target
+}
+
+// rolloutSource is the source of one reconcile. The plan may be that of an upgrade step, so it keeps the manifests.
+type rolloutSource struct {
+	*repository
+	cluster desired.Cluster
+}
+
+// RecordStart saves the rollout record first, so that it is uploaded with the audit record before anything changes.
+func (s rolloutSource) RecordStart(result reconcile.Result, commit string) error {
+	s.rollouts.Start(s.rolloutTarget(s.cluster, commit, true), result)
+	s.publishRollouts(s.cluster.Name)
+	return s.repository.RecordStart(result, commit)
+}
+
+// updateRollout runs before the commit status is posted, so that a final status implies a final audit entry.
+func (r *repository) updateRollout(ctx context.Context, t task, result reconcile.Result) {
+	if r.service.cfg.PlanOnly {
+		return
+	}
+	if status, _ := result.Status(0); ctx.Err() != nil && status != commitstatus.Success {
+		return // a shutdown fails probes and steps, which says nothing about the rollout
+	}
+	r.rollouts.Update(r.rolloutTarget(t.cluster, t.commit, t.skip == nil), result)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
+	defer cancel()
+	if record, found := r.rollouts.Latest(t.cluster.Name); found && !record.Open() && !record.Published.End {
+		r.findPullRequest(ctx, record)
+	}
+	if r.publishRollouts(t.cluster.Name) {
+		_ = r.auditLog.Flush(ctx) // the next poll tries again, and logs the error
+	}
+}
+
+// endRemovedRollouts ends the rollouts of this ref's clusters that a commit no longer has.
+func (r *repository) endRemovedRollouts(commit string, clusters []string) {
+	if commit == "" || r.service.cfg.PlanOnly {
+		return
+	}
+	var removed []string
+	r.rollouts.EndRemoved(commit, func(cluster string) bool {
+		if slices.Contains(clusters, cluster) || r.owns != nil && !r.owns(cluster) {
+			return false
+		}
+		removed = append(removed, cluster)
+		return true
+	})
+	for _, cluster := range removed {
+		r.publishRollouts(cluster)
+	}
+}
+
+// publishRollouts sends the notifications and appends the audit records that are due. It reports whether it appended any.
+func (r *repository) publishRollouts(cluster string) (appended bool) {
+	for _, record := range slices.Backward(r.rollouts.Records(cluster)) {
+		if record.Started.IsZero() {
+			continue
+		}
+		if !record.Published.Start {
+			r.service.notifyRollout(record, notify.Started)
+			r.rollouts.Modify(record, func(record *rollouts.Record) { record.Published.Start = true })
+		}
+		if record.Open() || record.Published.End {
+			continue
+		}
+		// After a failed upload the record is still in the backlog, and the upload is retried.
+		if err := r.auditLog.Append(auditRecordOf(record)); err != nil {
+			r.log.Warn("the result of a rollout is not in the state store yet", "cluster", cluster, "error", err)
+		}
+		if record.State != rollouts.Halted { // that was sent when it halted, before the rollback
+			r.service.notifyRollout(record, notify.Finished)
+		}
+		r.rollouts.Modify(record, func(record *rollouts.Record) { record.Published.End = true })
+		r.log.Info("rollout ended", "cluster", cluster, "commit", record.Commit, "result", record.State, "replaced", record.Replaced)
+		appended = true
+	}
+	return appended
+}
+
+// auditRecordOf has an ID that is the same when a crash makes the next leader append it again.
+func auditRecordOf(r rollouts.Record) audit.Record {
+	return audit.Record{
+		ID: fmt.Sprintf("%s-%d", r.ID, r.Ended.UnixMilli()), Rollout: r.ID, Cluster: r.Cluster, Commit: r.Commit, Author: r.Author,
+		PullRequest: r.PullRequest.URL, Approver: r.Approvers, Override: r.Override, Maintenance: r.Maintenance,
+		Result: audit.Result(r.State), Reason: r.Reason.Message, Code: string(r.Reason.Code), Began: r.Started, Ended: r.Ended,
+		Summary: &audit.Summary{
+			Change: r.Change, Instances: r.Instances, Replaced: r.Replaced, Rollbacks: r.Rollbacks,
+			LowestHealthy: r.LowestQuorum.Healthy, Members: r.LowestQuorum.Members,
+		},
+	}
+}
+
+func (s *Service) notifyRollout(record rollouts.Record, kind notify.Kind) {
+	if s.notifier != nil {
+		s.notifier.SendRollout(record, kind)
+	}
+}
+
+// latestRollout is zero if the cluster has none.
+func (s *Service) latestRollout(cluster string) rollouts.Record {
+	ref, _ := s.findCluster(cluster)
+	if ref == nil {
+		return rollouts.Record{}
+	}
+	record, _ := ref.rollouts.Latest(cluster)
+	return record
+}
+
+// findPullRequest asks the Git host which pull request brought a rollout's commit. Usually the rules have asked already, but
+// they are not evaluated for a paused cluster or a refused plan.
+func (r *repository) findPullRequest(ctx context.Context, record rollouts.Record) {
+	reviews, hasPullRequests := r.host.(promotion.Reviews)
+	if record.Published.Origin || !hasPullRequests {
+		return
+	}
+	pr, err := reviews.Merged(ctx, cmp.Or(r.Git.Branch, "main"), record.Commit)
+	if err == nil || errors.Is(err, host.ErrNotFound) && time.Since(record.Created) > mergeIndexTime {
+		r.rollouts.Modify(record, func(record *rollouts.Record) {
+			if !record.Published.Origin {
+				record.PullRequest, record.Published.Origin = rollouts.PullRequest{Number: pr.Number, URL: pr.URL}, true
+			}
+		})
+	}
+}
+
+// mergedPullRequests is what the pull request planner needs to follow the rollouts of merged pull requests.
+func (r *repository) mergedPullRequests() review.Rollouts {
+	return review.Rollouts{
+		Tracker: r.rollouts, FindPullRequest: r.findPullRequest,
+		Cluster: func(name string) (desired.Cluster, bool) {
+			ref, cluster := r.service.findCluster(name)
+			return cluster, ref != nil
+		},
+	}
+}
+
+// rolloutRecorder marks the audit records of reconciles with the rollout that they belong to.
+type rolloutRecorder struct {
+	audit.Recorder
+	rollouts *rollouts.Tracker
+}
+
+func (r rolloutRecorder) Begin(record audit.Record) error { return r.Recorder.Begin(r.mark(record)) }
+
+func (r rolloutRecorder) Record(ctx context.Context, record audit.Record) error {
+	return r.Recorder.Record(ctx, r.mark(record))
+}
+
+// mark includes the reconcile that ended the rollout.
+func (r rolloutRecorder) mark(record audit.Record) audit.Record {
+	if rollout, _ := r.rollouts.Latest(record.Cluster); !rollout.Started.IsZero() && (rollout.Open() || record.Began.Before(rollout.Ended)) {
+		record.Rollout = rollout.ID
+	}
+	return record
+}

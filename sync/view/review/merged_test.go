@@ -1,0 +1,80 @@
+package review
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/view/rollouts"
+)
+
+// commentHost records what is written.
+type commentHost struct {
+	host.Host
+	comments []host.Comment
+	written  []string
+}
+
+func (h *commentHost) Comments(context.Context, int, time.Time) ([]host.Comment, error) {
+	return append([]host.Comment{}, h.comments...), nil
+}
+
+func (*commentHost) StickyComments(context.Context, int) (map[string]host.Comment, error) {
+	return nil, nil
+}
+
+func (*commentHost) Role(context.Context, string) (host.Role, error) { return host.Admin, nil }
+
+func (h *commentHost) Keep(_ context.Context, _ int, c host.StickyComment) error {
+	h.written = append(h.written, c.Body)
+	return nil
+}
+
+func followerOf(t *testing.T, h host.Host, records ...rollouts.Record) *Service {
+	t.Helper()
+	doc, log := statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json")), slog.New(slog.DiscardHandler)
+	if err := doc.Save(map[string][]rollouts.Record{"a.example.com": records}); err != nil {
+		t.Fatal(err)
+	}
+	tracker := rollouts.Open(doc, log, func(string, []rollouts.Record) {})
+	return &Service{cfg: Config{Host: h, Log: log, Rollouts: Rollouts{Tracker: tracker, FindPullRequest: func(context.Context, rollouts.Record) {}}}}
+}
+
+func TestTheProgressCommentIsWrittenOnlyWhenItChanges(t *testing.T) {
+	h := &commentHost{}
+	record := rollouts.Record{
+		ID: "1", Cluster: "a.example.com", PullRequest: rollouts.PullRequest{Number: 7}, State: rollouts.InProgress, Instances: 2,
+		Change: "<img src=x> @all [a](https://evil.example)\n# title",
+	}
+	s := followerOf(t, h, record)
+	for range 3 {
+		s.followMerged(t.Context(), nil, 0)
+	}
+	s.cfg.Rollouts.Tracker.Modify(record, func(r *rollouts.Record) { r.State, r.Replaced, r.Ended = rollouts.Succeeded, 2, time.Now() })
+	for range 3 {
+		s.followMerged(t.Context(), nil, 0)
+		clear(s.merged) // as after a restart
+	}
+	if len(h.written) != 2 || !strings.Contains(h.written[0], "0 of 2 instances") || !strings.Contains(h.written[1], "rollout succeeded") {
+		t.Fatalf("written: %q", h.written)
+	}
+	for _, markup := range []string{"<img", "@all", "[a]", "://", "\n# "} {
+		if strings.Contains(h.written[0], markup) {
+			t.Errorf("%q is not escaped:\n%s", markup, h.written[0])
+		}
+	}
+}
+
+func TestACommandOnAClosedPullRequestWithoutARolloutIsAnswered(t *testing.T) {
+	h := &commentHost{comments: []host.Comment{{ID: 1, Author: "ada", Body: "/quorate pause now", At: time.Now()}}}
+	s := followerOf(t, h)
+	s.followMerged(t.Context(), nil, 7)
+	if len(h.written) != 1 || !strings.Contains(h.written[0], "has no rollout") {
+		t.Errorf("written: %q", h.written)
+	}
+}

@@ -1,0 +1,87 @@
+package review
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/view/rollouts"
+)
+
+const (
+	progressCommentName = "rollout"
+	// barWidth is in characters. With more clusters than maxUnfolded, those that need no attention are folded.
+	barWidth    = 20
+	maxUnfolded = 3
+)
+
+// inlineEscapes keep text from a manifest or a user from becoming markup, a link, a mention or a reference.
+var inlineEscapes = strings.NewReplacer(
+	"&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "@\u200b", "#", "#\u200b", "://", ":\u200b//", "www.", "www\u200b.",
+	"`", "&#96;", "[", "&#91;", "*", "&#42;", "_", "&#95;", "~", "&#126;", "\\", "&#92;", "$", "&#36;",
+)
+
+func escapeInline(text string) string { return inlineEscapes.Replace(printable.Line(text)) }
+
+// progressComment is the comment on a merged pull request. It has nothing that changes by the clock alone.
+func progressComment(records []rollouts.Record) string {
+	var b strings.Builder
+	for _, r := range records {
+		title := fmt.Sprintf("%s: rollout %s", escapeInline(r.Cluster), r.State)
+		if len(records) > maxUnfolded && (r.State == rollouts.Succeeded || r.State == rollouts.Waiting) {
+			fmt.Fprintf(&b, "<details><summary>%s</summary>\n\n%s\n</details>\n\n", title, describeRollout(r))
+		} else {
+			fmt.Fprintf(&b, "### %s\n\n%s\n", title, describeRollout(r))
+		}
+	}
+	if slices.ContainsFunc(records, rollouts.Record.Open) {
+		b.WriteString("Comment `/quorate pause REASON`, `/quorate resume` or `/quorate explain` to control the rollout.\n")
+	}
+	return b.String()
+}
+
+func describeRollout(r rollouts.Record) string {
+	var b strings.Builder
+	row := func(label, text string) {
+		if text != "" {
+			fmt.Fprintf(&b, "- **%s:** %s\n", label, escapeInline(text))
+		}
+	}
+	if r.Instances > 0 {
+		filled := barWidth * r.Replaced / r.Instances
+		fmt.Fprintf(&b, "`%s%s` %s\n\n", strings.Repeat("█", filled), strings.Repeat("░", barWidth-filled), r.Progress())
+	}
+	row("Change", r.Change)
+	if r.State == rollouts.InProgress {
+		row("Now", r.Reason.Message)
+	} else {
+		row("Reason", strings.TrimPrefix(r.Reason.Message, "paused: "))
+	}
+	if r.State != rollouts.Paused { // the last line of the comment says how to resume
+		row("To continue", r.Reason.Remedy)
+	}
+	row("Approved by", r.Approvers)
+	row("Rules overridden", r.Override)
+	row("Started", formatTime(r.Started))
+	if took := r.Duration(); took != "" {
+		row("Ended", formatTime(r.Ended)+", after "+took)
+	}
+	if r.LowestQuorum.Members > 0 {
+		row("Lowest etcd quorum", r.LowestQuorum.String()+" members healthy")
+	}
+	if len(r.Rollbacks) > 0 {
+		row("Rollbacks", printable.Some(r.Rollbacks, maxUnfolded, ", "))
+	} else if r.Instances > 0 && r.Duration() != "" {
+		row("Rollbacks", "none")
+	}
+	return b.String()
+}
+
+func formatTime(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format("2006-01-02 15:04 UTC")
+}

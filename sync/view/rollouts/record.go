@@ -1,0 +1,149 @@
+// Package rollouts answers: how far has a change come on a cluster, and how did it end?
+//
+// A rollout is the application of one version of a cluster's manifests, over as many reconciles as that takes. Its [Record] is
+// the one source for the comment on the merged pull request, the audit log, notifications and the UI. A [Tracker] updates the
+// records from the results of reconciles, and saves them in the state store. No decision about a cluster depends on them.
+package rollouts
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/render"
+)
+
+// State is where a rollout is, or its result.
+type State string
+
+// The states.
+const (
+	// Waiting has not started: it waits for a window, an earlier environment or its turn.
+	Waiting    State = "waiting"
+	InProgress State = "in progress"
+	Paused     State = "paused"
+	// Blocked needs a person, or AWS refuses a request.
+	Blocked State = "blocked"
+	// Halted made something unhealthy. The record ends once the rollback has finished.
+	Halted    State = "halted"
+	Succeeded State = "succeeded"
+	// Superseded was not finished, because a later commit changed or removed the cluster's manifests.
+	Superseded State = "superseded"
+)
+
+// A Record describes one rollout of one cluster. Times are UTC.
+type Record struct {
+	ID      string `json:"id"`
+	Cluster string `json:"cluster"`
+	// Digest is desired.Cluster.Digest of the manifests, and Commit the last commit of the branch that changed them.
+	Digest string `json:"manifestDigest"`
+	Commit string `json:"commit"`
+	Author string `json:"author,omitempty"`
+	// PullRequest is zero for a direct push, for maintenance, and while the Git host has not said which it is.
+	PullRequest PullRequest `json:"pullRequest,omitzero"`
+	// Approvers is a list of user names, separated by commas. Override is the reason for overriding the rules.
+	Approvers string `json:"approvers,omitempty"`
+	Override  string `json:"override,omitempty"`
+	// Maintenance replaces instances although the manifests did not change.
+	Maintenance bool `json:"maintenance,omitempty"`
+
+	// Change is the headline of the first plan. Summary and Diff are its details, and are dropped when the next rollout begins.
+	Change  string       `json:"change"`
+	Summary []render.Row `json:"summary,omitempty"`
+	Diff    []DiffLine   `json:"diff,omitempty"`
+
+	State State `json:"state"`
+	// Reason is what it waits for, or why it ended without success.
+	Reason Reason `json:"reason,omitzero"`
+	// Created is when the change was first planned. Started is zero until the plan may be carried out, and Ended until there is a result.
+	Created time.Time `json:"created"`
+	Started time.Time `json:"started,omitzero"`
+	Ended   time.Time `json:"ended,omitzero"`
+
+	// Instances is how many are to be replaced in all, and Replaced how many of them are terminated. Remaining are the IDs of the others.
+	Instances int      `json:"instances"`
+	Replaced  int      `json:"replaced"`
+	Remaining []string `json:"remaining,omitempty"`
+	// LowestQuorum is zero unless instances are replaced and etcd was observed.
+	LowestQuorum Quorum `json:"lowestQuorum,omitzero"`
+	// Rollbacks names the Auto Scaling groups that were rolled back.
+	Rollbacks []string `json:"rollbacks,omitempty"`
+
+	Published Published `json:"published,omitzero"`
+}
+
+// A PullRequest is the merged one that brought a commit.
+type PullRequest struct {
+	Number int    `json:"number"`
+	URL    string `json:"url"`
+}
+
+// A DiffLine is one changed field. For a resource that is created or deleted, Field is empty and only one of Old and New is set.
+type DiffLine struct {
+	Resource string `json:"resource"`
+	Field    string `json:"field,omitempty"`
+	Old      string `json:"old,omitempty"`
+	New      string `json:"new,omitempty"`
+}
+
+// A Reason is a condition as it was worded when it began.
+type Reason struct {
+	Code    condition.Code `json:"code,omitempty"`
+	About   string         `json:"about,omitempty"`
+	Message string         `json:"message"`
+	Remedy  string         `json:"remedy,omitempty"`
+}
+
+// A Quorum is how many voting members of an etcd cluster were healthy.
+type Quorum struct {
+	Healthy int `json:"healthy"`
+	Members int `json:"members"`
+}
+
+func (q Quorum) String() string { return fmt.Sprintf("%d of %d", q.Healthy, q.Members) }
+
+// Published says which outputs are up to date, so that the next leader completes them and repeats none.
+type Published struct {
+	// Start is the notification of the start, End that of the result with the audit record, and Comment the final comment.
+	Start   bool `json:"start,omitempty"`
+	End     bool `json:"end,omitempty"`
+	Comment bool `json:"comment,omitempty"`
+	// Origin is set once it is known which pull request brought the commit, or that none did.
+	Origin bool `json:"origin,omitempty"`
+}
+
+// Open reports that the rollout has no result yet.
+func (r Record) Open() bool { return r.Ended.IsZero() }
+
+// Duration is the time from start to end in words; empty unless it has both.
+func (r Record) Duration() string {
+	if r.Started.IsZero() || r.Open() {
+		return ""
+	}
+	return printable.Duration(max(r.Ended.Sub(r.Started), time.Second))
+}
+
+// Progress is such as "1 of 3 instances replaced"; empty if none is to be replaced.
+func (r Record) Progress() string {
+	if r.Instances == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d of %s replaced", r.Replaced, printable.Count(r.Instances, "instance"))
+}
+
+// Statistics lists the progress, the lowest quorum and the rollbacks in one line; empty if there is none of them.
+func (r Record) Statistics() string {
+	var parts []string
+	if r.Instances > 0 {
+		parts = append(parts, r.Progress())
+	}
+	if r.LowestQuorum.Members > 0 {
+		parts = append(parts, "lowest etcd quorum "+r.LowestQuorum.String())
+	}
+	if len(r.Rollbacks) > 0 {
+		parts = append(parts, "rolled back "+printable.Some(r.Rollbacks, 3, ", "))
+	}
+	return strings.Join(parts, ", ")
+}

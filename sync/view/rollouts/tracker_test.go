@@ -1,0 +1,141 @@
+package rollouts
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/topology"
+)
+
+const cluster = "ha.example.com"
+
+var group = topology.AutoScalingGroup{Name: "nodes"}
+
+// rolling is a reconcile that still has to replace the instances, while so many of three etcd members are healthy.
+func rolling(healthy int, instances ...string) reconcile.Result {
+	r := reconcile.Result{Mode: reconcile.Apply}
+	r.Planned.State.Topology, _ = topology.New(group)
+	r.Report.Etcd = []quorum.Verdict{{Margin: quorum.Margin{Voters: 3, HealthyNow: healthy}}}
+	if len(instances) == 0 {
+		return r
+	}
+	stage := render.Stage{Group: group.Ref()}
+	for _, id := range instances {
+		r.Planned.State.Instances = append(r.Planned.State.Instances, topology.Instance{ID: id, State: "running"})
+		stage.Instances = append(stage.Instances, render.Going{ID: id})
+	}
+	r.Planned.Rollout.Stages = []render.Stage{stage}
+	r.Planned.Plan.Changes = []diff.Change{{Ref: group.Ref(), Effect: diff.Roll}}
+	r.Report.Outcomes = []apply.Outcome{{Ref: group.Ref(), State: apply.Waiting, Reason: condition.Of(condition.NodeNotGivenBack)}}
+	return r
+}
+
+func with(r reconcile.Result, change func(*reconcile.Result)) reconcile.Result {
+	change(&r)
+	return r
+}
+
+func repairing(code condition.Code) reconcile.Result {
+	return with(rolling(3, "b"), func(r *reconcile.Result) {
+		var repair controlplane.Repair
+		repair.Group, repair.Reason = group.Ref(), condition.Of(code)
+		r.Report.Halted, r.Report.Repairs = true, []controlplane.Repair{repair}
+	})
+}
+
+func TestARolloutHasOneRecord(t *testing.T) {
+	type step struct {
+		digest string
+		result reconcile.Result
+	}
+	var (
+		begin, half, done = step{"1", rolling(3, "a", "b")}, step{"1", rolling(2, "b")}, step{"1", rolling(3)}
+		rollsBack, halted = step{"1", repairing(condition.WorkersStepBack)}, step{"1", repairing(condition.RollHalted)}
+		noManifests       = step{"", reconcile.Result{Err: errors.New("no manifests")}}
+		window            = step{"1", with(begin.result, func(r *reconcile.Result) {
+			r.Mode, r.Decision = reconcile.FinishInFlight, &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}, PullRequest: "https://git.example.com/pulls/7"}
+		})}
+		drifted = with(begin.result, func(r *reconcile.Result) { r.Planned.Drift = &drift.Report{Known: true} })
+	)
+	for name, c := range map[string]struct {
+		steps []step
+		want  []string // newest first
+	}{
+		"nothing to do":         {[]step{done}, nil},
+		"waiting for a window":  {[]step{window}, []string{"waiting, open #7: 0 of 2 instances replaced"}},
+		"half way":              {[]step{window, begin, half}, []string{"in progress, open #7: 1 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
+		"finished":              {[]step{begin, half, done, done}, []string{"succeeded #0: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
+		"an error ends nothing": {[]step{begin, noManifests}, []string{"blocked, open #0: 0 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
+		"rolling back":          {[]step{begin, rollsBack}, []string{"halted, open #0: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},
+		"halted":                {[]step{begin, rollsBack, halted, halted}, []string{"halted #0: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},
+		"the halt ends":         {[]step{begin, halted, done}, []string{"succeeded #0: 2 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
+		"another commit": {[]step{begin, half, {"2", rolling(3, "b")}}, []string{
+			"in progress, open #0: 0 of 1 instance replaced, lowest etcd quorum 3 of 3", "superseded #0: 1 of 2 instances replaced, lowest etcd quorum 2 of 3",
+		}},
+		"drift in place":      {[]step{{"1", with(drifted, func(r *reconcile.Result) { r.Planned.Rollout.Stages = nil })}}, nil},
+		"drift that replaces": {[]step{{"1", drifted}}, []string{"in progress, open, maintenance #0: 0 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			doc := statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json"))
+			var tracker *Tracker
+			for _, s := range c.steps { // each by a new leader
+				tracker = Open(doc, slog.New(slog.DiscardHandler), func(string, []Record) {})
+				target := Target{Cluster: cluster, Digest: s.digest, LastChange: func() (string, string) { return strings.Repeat(s.digest, 40), "Ada" }}
+				if !s.result.Planned.Plan.Empty() {
+					tracker.Start(target, s.result)
+				}
+				tracker.Update(target, s.result)
+			}
+			var got []string
+			for _, r := range tracker.Records(cluster) {
+				state := string(r.State)
+				if r.Open() {
+					state += ", open"
+				}
+				if r.Maintenance {
+					state += ", maintenance"
+				}
+				got = append(got, fmt.Sprintf("%s #%d: %s", state, r.PullRequest.Number, r.Statistics()))
+			}
+			if d := cmp.Diff(c.want, got); d != "" {
+				t.Errorf("-want +got:\n%s", d)
+			}
+		})
+	}
+}
+
+func TestAWaitThatCountsSecondsChangesNoRecord(t *testing.T) {
+	changes := 0
+	tracker := Open(statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json")), slog.New(slog.DiscardHandler), func(string, []Record) { changes++ })
+	target := Target{Cluster: cluster, Digest: "1", LastChange: func() (string, string) { return "1", "Ada" }}
+	for seconds := range 5 {
+		result := rolling(3, "a")
+		result.Report.Outcomes[0].Reason.After = fmt.Sprintf(", for %d s", seconds)
+		tracker.Start(target, result)
+		tracker.Update(target, result)
+	}
+	if changes != 2 {
+		t.Errorf("%d changes, want one for the start and one for the wait", changes)
+	}
+	tracker.EndRemoved("2", func(string) bool { return true })
+	if r, _ := tracker.Latest(cluster); r.Open() || r.State != Superseded {
+		t.Errorf("after the manifests were removed: %+v", r)
+	}
+}
