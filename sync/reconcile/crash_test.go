@@ -105,6 +105,9 @@ func (l *life) RoundTrip(request *http.Request) (response *http.Response, err er
 		}
 	}()
 	recorder := httptest.NewRecorder()
+	if request.Host == "" {
+		request.Host = request.URL.Host // S3 finds a bucket without dots there
+	}
 	if request.Body == nil {
 		request.Body = http.NoBody // what a server makes of it
 	}
