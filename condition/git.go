@@ -19,6 +19,7 @@ var (
 	PathWithoutSigner     = code("PathWithoutSigner", Author, "commit {commit} changes {path}, and no rule says who may; {do}", "quorate.yaml has no signing rule for this path. A new rule takes effect with the next push.", "drop it, and push a rule first")
 	PlanningCrashed       = code("PlanningCrashed", Operator, "planning failed because of a bug in Quorate; the effect of this change is unknown", "The service's log has the details.", "report the bug")
 	PullRequestTooLarge   = code("PullRequestTooLarge", Author, "the pull request is too large: {why}", "The service limits the size of the pull requests that it plans.", "split the pull request")
+	MergeConflict         = code("MergeConflict", Author, "merge conflict with {base} in {files}; {do}", "Quorate plans the result of the merge, so the conflict must be resolved first.", "merge {base} into the pull request")
 	PullRequestUnrelated  = code("PullRequestUnrelated", Author, "it shares no history with {base}: {do}", "A plan needs a common ancestor of the two branches.", "rebase it onto {base}")
 	SignatureRefused      = code("SignatureRefused", Author, "commit {commit} {why}; {do}", "The signature is invalid, or its key is unknown, expired or weak.", "replace that commit")
 	SignaturesUnchecked   = code("SignaturesUnchecked", Author, "commit {commit}: {why}", "The signature policy has an error, or the push exceeds a limit.", "correct the push")

@@ -2,7 +2,7 @@ package condition
 
 // What the rules of the repository, in quorate.yaml, say of a change.
 var (
-	ApprovalsMissing   = code("ApprovalsMissing", Reviewer, "a {risk} change in {environment} needs {needed}{whose}, and has {has}", "The author's own approval does not count.", "approve the pull request")
+	ApprovalsMissing   = code("ApprovalsMissing", Reviewer, "a {risk} change in {environment} needs {needed}{whose}, and has {has}", "The author's own approval does not count. After the merge, open a pull request that changes the cluster, if only by a comment. Approve it once Quorate has posted its plan.", "approve a new pull request")
 	ApprovalsNeedHost  = code("ApprovalsNeedHost", Operator, "plain Git has no approvals", "The rules require approvals, which needs a Git host with pull requests, such as GitHub, GitLab or Gitea.", "set --host")
 	ApprovalsStale     = code("ApprovalsStale", Reviewer, "pull request {number} changed after {count} of its approvals", "An approval counts only for the last commit of a pull request.", "revert, and get it approved again")
 	ApprovalsUnknown   = code("ApprovalsUnknown", Service, "approvals are unknown: {why}", "Quorate could not read the approvals from Git or the Git host, and retries in a minute.", "")
@@ -10,7 +10,7 @@ var (
 	ClustersAtWork     = code("ClustersAtWork", Service, "at most {most} at once, and in progress: {busy}", "quorate.yaml limits how many clusters change at the same time.", "")
 	DestroysTooMuch    = code("DestroysTooMuch", Author, "it would delete {destroys} of {resources} resources, and {environment} allows at most {most} % at once; {do}", "The destroy limit in quorate.yaml keeps a mistake in a manifest from deleting much of a cluster.", "split it, or revert it and raise destroy first")
 	UpgradeEdited      = code("UpgradeEdited", Reviewer, "pull request {number} was edited and needs two approvers", "Quorate opened the pull request, and a user pushed to it. With a single approver, that user could approve their own change.", "revert, and open a pull request of your own")
-	DirectPush         = code("DirectPush", Author, "{commit} is a direct push", "The rules require approvals, and a direct push has none.", "revert, and open a pull request")
+	DirectPush         = code("DirectPush", Author, "{commit} is a direct push", "The rules require approvals, and a direct push has none. To keep the change, open a pull request that changes the cluster, if only by a comment. Approve it once Quorate has posted its plan, which includes the push.", "revert it, or approve a new pull request")
 	EarlierLacksChange = code("EarlierLacksChange", Service, "{environment} comes after {earlier}, and {cluster} does not have the change yet{why}", "Changes reach environments in the order that quorate.yaml sets.", "")
 	EarlierUnhealthy   = code("EarlierUnhealthy", Operator, "{environment} comes after {earlier}, and {cluster} is not healthy with the change{why}", "A change is promoted to the next environment only when the earlier one is healthy with it.", "run quorate explain")
 	EnvironmentFrozen  = code("EnvironmentFrozen", Service, "{environment} is frozen until {until}{why}", "No change starts during a freeze that quorate.yaml sets.", "")

@@ -193,7 +193,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 			f.Steps, f.Holder.Value = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}}, "the service holds the lease"
 			f.Blockers = []condition.Condition{condition.Of(condition.DirectPush, "commit", "9f2c")}
 		}, []told{
-			{What: "1 change is to be made: autoscaling-group/nodes; 9f2c is a direct push", Who: condition.Author, Action: "revert, and open a pull request"},
+			{What: "1 change is to be made: autoscaling-group/nodes; 9f2c is a direct push", Who: condition.Author, Action: "revert it, or approve a new pull request"},
 		}},
 		"the bucket is away": {func(f *Facts) { f.Holder.Unknown = "S3 is throttling" }, []told{
 			{What: "the cluster's lease cannot be read, so nothing is changed: S3 is throttling", Who: condition.Operator, Action: "make its lease in the state store readable: docs/permissions.md"},

@@ -162,6 +162,7 @@ type pull struct {
 //	merge AUTHOR MERGER [REVIEWER[:how]…]  it comes by a pull request that the reviewers approved
 //	comment REVIEWER AUTHOR CLUSTER        the reviewer says /quorate approve on the author's pull request, which
 //	                                       makes the cluster what the working copy says
+//	shown REVIEWER AUTHOR CLUSTER          the same on the pull request that is merged next, which is up to date
 //	unhealthy CLUSTER WHY… | well CLUSTER       how the cluster is
 //	restart | forget                       the service ends and another starts, with its state or without
 //	audit                                  what the audit log says of overrides and approvals
@@ -204,9 +205,9 @@ func (k *talk) hear(words []string) error {
 		k.push(trailers, nil)
 	case "merge":
 		k.merge(words[1], words[2], words[3:])
-	case "comment":
+	case "comment", "shown":
 		approves := approved{words[3] + ".example.com", built(k.t, k.repo[k.manifest(words[3])]).Digest}
-		k.comments[approves] = append(k.comments[approves], promotion.Approval{By: words[1], Author: words[2]})
+		k.comments[approves] = append(k.comments[approves], promotion.Approval{By: words[1], Author: words[2], PullRequest: len(k.pulls) + 1, CoversUnapplied: verb == "shown"})
 	case "unhealthy":
 		k.land[words[1]+".example.com"].unhealthy = rest
 	case "well":
@@ -280,6 +281,10 @@ func (k *talk) change(name, how string) error {
 	switch how {
 	case "access":
 		text = strings.Replace(text, "  - 10.0.0.0/8\n", "  - 10.1.0.0/16\n", 1)
+	case "access-back":
+		text = strings.Replace(text, "  - 10.1.0.0/16\n", "  - 10.0.0.0/8\n", 1)
+	case "comment":
+		text += "# a comment\n"
 	case "nodes":
 		text = masters + "  name: nodes\n" + strings.Replace(workers, "t3.medium", "t3.large", 1)
 	case "masters":
@@ -331,6 +336,10 @@ func (k *talk) push(trailers gitrepo.Trailers, by *pull) {
 		}
 	}
 	slices.Sort(l.Paths)
+	l.Files = map[string]gitrepo.FileChange{}
+	for _, path := range l.Paths {
+		l.Files[path] = gitrepo.FileChange{Before: before[path], After: l.files[path]}
+	}
 	k.line = append(k.line, l)
 }
 
@@ -377,7 +386,7 @@ func (k *talk) Post(_ context.Context, s commitstatus.Status) error {
 	defer k.mu.Unlock()
 	name := strings.TrimPrefix(s.Context, "quorate/apply/")
 	says := unsaid.ReplaceAllString(fmt.Sprintf("%s %s: %s", name, s.State, s.Description), "$1")
-	if s.Description != "observing AWS" && !strings.Contains(s.Description, "comes back") && k.seen[name] != says {
+	if s.Context != "quorate/apply" && s.Description != "observing AWS" && !strings.Contains(s.Description, "comes back") && k.seen[name] != says {
 		k.seen[name] = says
 		k.fresh = append(k.fresh, "  "+time.Now().In(k.zone).Format("15:04 ")+says+"\n")
 	}
@@ -476,10 +485,11 @@ func (k *talk) Landings(older, newer string, touches func(string) bool) ([]gitre
 	return found, nil
 }
 
-func (k *talk) Holds(_, older string) (bool, error) {
+func (k *talk) Holds(commit, older string) (bool, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return slices.ContainsFunc(k.line, func(l landed) bool { return l.Hash == older }), nil
+	end := slices.IndexFunc(k.line, func(l landed) bool { return l.Hash == commit })
+	return slices.ContainsFunc(k.line[:end+1], func(l landed) bool { return l.Hash == older }), nil
 }
 
 // The Git host.
@@ -649,7 +659,7 @@ func (b *pretendedAWS) Planner(_ context.Context, c desired.Cluster) (reconcile.
 		Status: func(context.Context, desired.Cluster, topology.Bindings) (controlplane.Status, error) {
 			return controlplane.Status{}, errors.New("there is no etcd")
 		},
-		Identity: &identity.Checker{Account: func(context.Context) (string, error) { return "", nil }, Store: b.ClusterStore},
+		Identity: &identity.Checker{Account: func(context.Context) (string, error) { return "", nil }, Store: b.ClusterStore, Stores: emptyKopsStore{}},
 	}, nil
 }
 
@@ -684,4 +694,19 @@ func (b *pretendedAWS) Put(_ context.Context, key string, data []byte, _ string)
 		b.settings.Store(key, data)
 	}
 	return "", nil
+}
+
+// emptyKopsStore is a state store that kops has never written.
+type emptyKopsStore struct{ kopsstore.Store }
+
+func (s emptyKopsStore) Open(context.Context, string) (kopsstore.Store, error) { return s, nil }
+
+func (emptyKopsStore) List(context.Context, string) ([]string, error) { return nil, nil }
+
+func (emptyKopsStore) Objects(context.Context, string, string) ([]kopsstore.Object, error) {
+	return nil, nil
+}
+
+func (emptyKopsStore) Stat(context.Context, string) (kopsstore.Object, error) {
+	return kopsstore.Object{}, fs.ErrNotExist
 }

@@ -43,6 +43,10 @@ type controllerConfig struct {
 	Poster   commitstatus.Poster
 	// Pending are the statuses that were posted and never ended, of all commits.
 	Pending func() []commitstatus.Status
+	// Statuses are the last ones of each context on a commit.
+	Statuses func(commit string) []commitstatus.Status
+	// Title names the ref among those of the service; empty for the only one.
+	Title string
 	// Auditor, if set, is told what every reconcile came to.
 	Auditor audit.Recorder
 	// Signatures, if set, decide which commits are applied at all.
@@ -98,6 +102,11 @@ type controller struct {
 	units     map[string]manifests.Unit // by path
 	clusters  map[string]*member        // by name
 	inventory map[string]inventoryEntry // by name
+	removing  map[string]bool           // the clusters whose manifests are gone, until that has been posted
+
+	// rollUpMu is taken before mu. rollUp is the one that was posted last.
+	rollUpMu sync.Mutex
+	rollUp   commitstatus.Status
 }
 
 // A task is one reconcile of one cluster.
@@ -111,12 +120,20 @@ type task struct {
 	// memo and waited are those of [reconcile.Request].
 	memo   *reconcile.Memo
 	waited bool
+	// files and touches are the member's when the reconcile began.
+	files   string
+	touches int
 }
 
 // member is a cluster that the head of the branch asks for.
 type member struct {
 	want desired.Cluster
 	unit string
+	// files is the hash of the unit.
+	files  string
+	status clusterStatus
+	// supersededBy is the last commit for which earlier pending ones were ended. Only the running reconcile touches it.
+	supersededBy string
 	// skip, if set, is why the cluster has no valid manifests. want then only says where it is.
 	skip    error
 	running bool
@@ -143,7 +160,7 @@ type member struct {
 }
 
 func newController(cfg controllerConfig) *controller {
-	s := &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema}, clusters: map[string]*member{}, inventory: map[string]inventoryEntry{}}
+	s := &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema}, clusters: map[string]*member{}, inventory: map[string]inventoryEntry{}, removing: map[string]bool{}}
 	s.manifests.Owner = s.ownerUnit
 	s.loadInventory()
 	return s
@@ -245,14 +262,14 @@ func (s *controller) work(ctx context.Context, m *member, reason schedule.Reason
 func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.Reason) {
 	s.mu.Lock()
 	entry, head, began := s.inventory[m.want.Name], s.head, time.Now()
-	t := task{cluster: m.want, commit: head.Hash, skip: m.skip, accepted: entry.Location, memo: m.memo, waited: reason == schedule.Retry}
+	t := task{cluster: m.want, commit: head.Hash, skip: m.skip, accepted: entry.Location, memo: m.memo, waited: reason == schedule.Retry, files: m.files, touches: m.status.touches}
 	gone := s.clusters[m.want.Name] != m
 	s.mu.Unlock()
 	if gone {
 		return // its manifest was removed while it waited for its turn, and that is reported
 	}
 	want := t.cluster
-	if t.skip == nil && reason != schedule.Drift && reason != schedule.Retry {
+	if t.skip == nil && reason != schedule.Drift && reason != schedule.Retry && s.claimStatus(m, want.Name, t.commit, false) {
 		m.succeeded = ""
 		s.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.observed})
 	}
@@ -260,6 +277,9 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	m.memo = result.Memo
 	s.recordAccepted(m, t, result)
 	state, text := s.reportResult(ctx, m, t, result)
+	if ctx.Err() == nil || state == commitstatus.Success {
+		s.postRollUp(ctx)
+	}
 	m.observed, m.final = true, state != commitstatus.Pending
 	head.Hash = cmp.Or(head.Hash, entry.Commit) // a repair is audited also without Git
 	s.audit(ctx, head, reason, want, result, began)
@@ -281,7 +301,7 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 		"changes", len(result.Planned.Plan.Changes), "text", text, "code", code)
 	s.cfg.OnResult(reason, want, result)
 	if errors.Is(t.skip, errManifestGone) {
-		s.releaseRemoved(m, result)
+		s.releaseRemoved(ctx, m, result)
 	}
 }
 
@@ -298,7 +318,9 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	case stopping && m.succeeded == commit:
 		return state, text
 	case stopping && (m.final || !m.observed) && !result.Report.Acted(): // the result may be from before a restart
-		s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: applyContext(want.Name), State: state, Description: text, First: true})
+		if s.claimStatus(m, want.Name, commit, false) {
+			s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: applyContext(want.Name), State: state, Description: text, First: true})
+		}
 		return state, text
 	}
 	s.mu.Lock()
@@ -312,7 +334,7 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	}
 	if t.skip != nil {
 		if commit != "" && !gone { // reportRemovedManifest says more
-			s.postApplyStatus(ctx, commit, want.Name, state, text)
+			s.reportApply(ctx, m, t, false, state, "", text)
 		}
 		return state, text
 	}
@@ -322,8 +344,11 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	if m.succeeded = ""; state == commitstatus.Success {
 		m.succeeded = commit
 	}
-	s.postApplyStatus(ctx, commit, want.Name, state, m.changes+text)
-	s.endPending(ctx, commit, want, state, text)
+	s.reportApply(ctx, m, t, result.Planned.Cluster.Policy.Paused != "", state, m.changes, text)
+	if state != commitstatus.Pending || m.supersededBy != commit {
+		m.supersededBy = commit
+		s.endPending(ctx, commit, want, state, text)
+	}
 	if !result.Cached {
 		s.reportDrift(ctx, m, commit, want, result)
 	}

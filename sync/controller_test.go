@@ -98,6 +98,9 @@ type wall struct {
 func (w *wall) Post(_ context.Context, s commitstatus.Status) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if s.First && s.Context == "quorate/apply" && slices.ContainsFunc(w.posted, func(o commitstatus.Status) bool { return o.Commit == s.Commit && o.Context == s.Context }) {
+		return nil // as the spool does
+	}
 	w.posted = append(w.posted, s)
 	return nil
 }
@@ -149,7 +152,7 @@ func (w *world) config(t *testing.T, stream *schedule.Schedule) controllerConfig
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	return alone(controllerConfig{
-		Repository: &w.branch, Poster: &w.wall, Pending: w.wall.pending, Schedule: stream, Run: w.run, Inventory: &w.inventory, Plan: w.plan, Log: log,
+		Repository: &w.branch, Poster: &w.wall, Pending: w.wall.pending, Statuses: w.wall.statuses, Schedule: stream, Run: w.run, Inventory: &w.inventory, Plan: w.plan, Log: log,
 		Promotion: promotion.New(promotion.Config{History: &w.branch, Branch: "main", State: statetest.Document(t, filepath.Join(t.TempDir(), "promotion.json")), Log: log}),
 	})
 }
@@ -160,6 +163,9 @@ func alone(cfg controllerConfig) controllerConfig {
 	cfg.OnRemoved = func(string) {}
 	cfg.OnTurn, cfg.OnPoll = func() {}, func(string, error) {}
 	cfg.OnHead = func(gitrepo.Commit, map[string]manifests.Unit, []string) {}
+	if cfg.Statuses == nil {
+		cfg.Statuses = func(string) []commitstatus.Status { return nil }
+	}
 	if cfg.Inventory == nil {
 		cfg.Inventory = &memoryDocument{}
 	}
@@ -645,7 +651,7 @@ func TestNoCommitStaysPending(t *testing.T) {
 				}
 			}
 		}
-		const done, superseded = "success: 0 resources as the manifest says", "success: superseded by commit dddddddddd before it was applied"
+		const done, superseded = "success: 0 resources as the manifest says", "success: superseded by commit cccccccccc before it was applied"
 		if diff := cmp.Diff([]string{"a " + superseded, "b " + superseded, "c " + done, "d " + done}, said); diff != "" {
 			t.Errorf("-want +said:\n%s", diff)
 		}

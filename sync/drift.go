@@ -18,6 +18,7 @@ const calmPause = 6 * time.Hour
 func (s *controller) reportDrift(ctx context.Context, m *member, commit string, want desired.Cluster, r reconcile.Result) {
 	if why := r.Planned.KopsDrift; why.Code != "" && r.Err == nil {
 		m.noDriftCommit = ""
+		s.recordDrift(m, want.Name, commit, commitstatus.Failure)
 		s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: commitstatus.Failure, Description: commitstatus.Describe(why)})
 		return
 	}
@@ -27,10 +28,22 @@ func (s *controller) reportDrift(ctx context.Context, m *member, commit string, 
 	}
 	now := time.Now()
 	state, text := report.Status(want.Name, now)
+	if !s.recordDrift(m, want.Name, commit, state) {
+		return
+	}
 	if calm := state == commitstatus.Success; calm && m.noDriftCommit == commit && now.Sub(m.noDriftAt) < calmPause {
 		return
 	} else if m.noDriftCommit, m.noDriftAt = "", now; calm {
 		m.noDriftCommit = commit
 	}
 	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: state, Description: text})
+}
+
+// recordDrift saves the state for the roll-up, and reports whether it is posted on the commit.
+func (s *controller) recordDrift(m *member, name, commit string, state commitstatus.State) bool {
+	s.mu.Lock()
+	noteworthy := worseState(m.status.drift, state) != commitstatus.Success
+	m.status.drift = state
+	s.mu.Unlock()
+	return s.claimStatus(m, name, commit, noteworthy)
 }

@@ -1,6 +1,7 @@
 package sync
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -29,6 +30,8 @@ type inventoryEntry struct {
 	DriftSchedule string `json:"driftSchedule,omitempty"`
 	// InFlight says that the last reconcile left something unfinished.
 	InFlight bool `json:"inFlight,omitempty"`
+	// Files is the hash of the unit at Commit.
+	Files string `json:"filesHash,omitempty"`
 }
 
 // clusterAt has only what is needed to find the cluster's lease and its last accepted settings.
@@ -69,7 +72,7 @@ func (s *controller) recordAccepted(m *member, t task, r reconcile.Result) {
 	_, listed := s.inventory[t.cluster.Name]
 	accepted := r.Mode != "" && r.Hold.Code == ""
 	if t.skip == nil && s.clusters[t.cluster.Name] == m && (accepted || !listed && (r.Err == nil || r.HealthKnown())) {
-		s.inventory[t.cluster.Name] = inventoryEntry{locationOf(t.cluster), t.commit, m.unit, t.cluster.Policy.DriftSchedule, r.InProgress()}
+		s.inventory[t.cluster.Name] = inventoryEntry{locationOf(t.cluster), t.commit, m.unit, t.cluster.Policy.DriftSchedule, r.InProgress(), t.files}
 		s.saveInventory()
 	} else if entry := s.inventory[t.cluster.Name]; listed && r.HealthKnown() && entry.InFlight != r.InProgress() {
 		entry.InFlight = r.InProgress()
@@ -144,7 +147,7 @@ var errManifestGone = condition.Fail(condition.Of(condition.ManifestGone))
 const maxUnobserved = 5
 
 // releaseRemoved stops managing a cluster without manifests once it is at a safe point.
-func (s *controller) releaseRemoved(m *member, r reconcile.Result) {
+func (s *controller) releaseRemoved(ctx context.Context, m *member, r reconcile.Result) {
 	if !r.HealthKnown() {
 		m.unobserved++
 	}
@@ -161,6 +164,7 @@ func (s *controller) releaseRemoved(m *member, r reconcile.Result) {
 	head, units, names := s.head, s.units, slices.Sorted(maps.Keys(s.clusters))
 	s.mu.Unlock()
 	s.cfg.OnHead(head, units, names)
+	s.postRollUp(ctx)
 }
 
 // forget ends the schedule and the metrics of a cluster that is no longer managed.

@@ -99,10 +99,13 @@ func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, bo
 	s.cfg.OnHead(commit, units, slices.Sorted(maps.Keys(members)))
 
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	changed := s.replaceMembers(units, members)
-	s.head, s.units = commit, units
+	changed, before := s.replaceMembers(units, members), s.cfg.Promotion.Current()
+	s.units = units
 	changed = append(changed, s.acceptRules(commit, book)...)
+	s.markTouched(changed, before, book)
+	s.head = commit
+	s.mu.Unlock()
+	s.postRollUp(ctx)
 	slices.Sort(changed)
 	return slices.Compact(changed)
 }
@@ -168,7 +171,7 @@ func (s *controller) reportManifests(ctx context.Context, commit string, old, un
 		held = held && !errors.Is(next.skip, errManifestGone)
 		invalid := slices.ContainsFunc(paths[name], func(path string) bool { return len(units[path].Errors()) > 0 }) // they may still describe it
 		if !described && !held && !invalid {
-			s.tasks.Go(func() { s.reportRemovedManifest(ctx, commit, c) })
+			s.startRemovalReport(ctx, commit, c)
 		}
 	}
 }
@@ -186,7 +189,7 @@ func (s *controller) replaceMembers(units map[string]manifests.Unit, members map
 		if !known || m.unit != next.unit || s.units[next.unit].Hash != units[next.unit].Hash || (m.skip == nil) != (next.skip == nil) {
 			changed = append(changed, name)
 		}
-		m.want, m.unit, m.skip = next.want, next.unit, next.skip
+		m.want, m.unit, m.skip, m.files = next.want, next.unit, next.skip, units[next.unit].Hash
 		clusters[name] = m
 		s.scheduleDrift(name, m.want.Policy.DriftSchedule)
 	}

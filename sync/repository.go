@@ -228,7 +228,7 @@ func (r *repository) openPromotion(name string) error {
 	cfg.Reviews, _ = r.host.(promotion.Reviews) // plain Git has none
 	cfg.Approvals = func(cluster, digest string) (given []promotion.Approval) {
 		for _, a := range r.approvals.ForManifest(cluster, digest) {
-			given = append(given, promotion.Approval{By: a.By, Author: a.Author})
+			given = append(given, promotion.Approval{By: a.By, Author: a.Author, PullRequest: a.PullRequest, CoversUnapplied: a.CoversUnapplied})
 		}
 		return given
 	}
@@ -267,7 +267,7 @@ func (r *repository) runController(ctx context.Context) {
 	r.log.Info("watching", "host", r.host.String(), "repository", r.git.String(), "follows", r.Git.Follows(), "path", r.Path)
 	s := r.service
 	c := newController(controllerConfig{
-		Repository: r.git, Path: r.Path, Own: r.owns, Claimant: r.claimant, Pending: r.spool.Pending, Auditor: r.auditor(), Signatures: r.signatures, Promotion: r.promotion,
+		Repository: r.git, Path: r.Path, Own: r.owns, Claimant: r.claimant, Pending: r.spool.Pending, Statuses: r.spool.Statuses, Title: r.title(), Auditor: r.auditor(), Signatures: r.signatures, Promotion: r.promotion,
 		Poster:   notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
 		Schedule: r.schedule, Judge: r.validateWithKops, Expand: access.ExpandTemplates(ctx), Schema: s.access.KopsSchema(ctx),
 		Run: r.reconcile, Inventory: r.inventory, Plan: r.plan, Slots: r.slots, Log: r.log,

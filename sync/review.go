@@ -79,10 +79,40 @@ func (r *repository) openReviews() (*review.Service, error) {
 		},
 		Owner: r.ownerUnit,
 		State: doc, Approvals: r.approvals, ClusterStore: s.clusterStore, OnCommand: s.onCommand, Explain: r.explain,
-		Audit: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending, Rollouts: r.mergedPullRequests(),
+		Audit: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending, Rollouts: r.mergedPullRequests(), Unapplied: r.listUnapplied,
 		Rules:    func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanOnly: s.cfg.PlanOnly, Forks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
 	})
+}
+
+// listUnapplied lists the commits up to base that changed a cluster since it was last applied completely, newest first.
+func (r *repository) listUnapplied(c desired.Cluster, base string) ([]review.Commit, error) {
+	applied, touches := r.promotion.LastApplied(c.Name, c.Digest)
+	if applied == "" {
+		return nil, nil
+	}
+	landings, err := r.proposals.Landings(applied, base, touches)
+	if errors.Is(err, gitrepo.ErrTooLarge) {
+		return nil, nil // the rules cannot count approvals of so many commits either
+	}
+	if err != nil || len(landings) == 0 {
+		return nil, err
+	}
+	if onBranch, err := r.proposals.Holds(base, applied); err == nil && onBranch {
+		// If there is no commit since, Landings returns the last one before.
+		if done, err := r.proposals.Holds(applied, landings[0].Hash); err != nil || done {
+			return nil, err
+		}
+	}
+	var commits []review.Commit
+	for _, l := range landings {
+		author, subject, err := r.proposals.About(l.Hash)
+		if err != nil {
+			return nil, err
+		}
+		commits = append(commits, review.Commit{Hash: l.Hash, Author: author, Subject: subject})
+	}
+	return commits, nil
 }
 
 // pullRequestAccess is read-only, and has no access to Kubernetes: a manifest names the address of its API and the store

@@ -52,22 +52,18 @@ func (w wait) after(r reconcile.Result, now time.Time) wait {
 	return w
 }
 
-// endPending gives the statuses of earlier commits their last word when the one that counts has its own: it is
-// the same if they say the same of the cluster. Otherwise nothing is to be done for them any more, which is no failure of
-// their authors; no Git host has a state of its own for that.
+// endPending ends the pending statuses of earlier commits. Those with the same manifests share the result of this commit. The
+// others are superseded at once, as a success: their authors did nothing wrong, and no Git host has a state for it.
 func (s *controller) endPending(ctx context.Context, commit string, want desired.Cluster, state commitstatus.State, text string) {
-	if state == commitstatus.Pending {
-		return
-	}
 	commits := []string{commit}
 	for _, old := range slices.Backward(s.cfg.Pending()) {
 		switch {
 		case old.Context != applyContext(want.Name) || old.Commit == commit:
-		case s.digestAt(old.Commit, want.Name) == want.Digest:
+		case s.digestAt(old.Commit, want.Name) != want.Digest:
+			s.postApplyStatus(ctx, old.Commit, want.Name, commitstatus.Success, fmt.Sprintf("superseded by commit %.10s before it was applied", commit))
+		case state != commitstatus.Pending:
 			commits = append(commits, old.Commit) // its change may have been applied while later commits counted
 			s.postApplyStatus(ctx, old.Commit, want.Name, state, s.changes(ctx, want, state, commits...)+text)
-		default:
-			s.postApplyStatus(ctx, old.Commit, want.Name, commitstatus.Success, fmt.Sprintf("superseded by commit %.10s before it was applied", commit))
 		}
 	}
 }

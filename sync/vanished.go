@@ -9,6 +9,20 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
+// startRemovalReport runs [controller.reportRemovedManifest], which may call AWS. The roll-up is pending meanwhile.
+func (s *controller) startRemovalReport(ctx context.Context, commit string, c desired.Cluster) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.removing[c.Name] = true
+	s.tasks.Go(func() {
+		s.reportRemovedManifest(ctx, commit, c)
+		s.mu.Lock()
+		delete(s.removing, c.Name)
+		s.mu.Unlock()
+		s.postRollUp(ctx)
+	})
+}
+
 // reportRemovedManifest says what it means that a cluster's manifest is gone from the branch:
 // nothing is wrong if the cluster was deleted before.
 func (s *controller) reportRemovedManifest(ctx context.Context, commit string, c desired.Cluster) {

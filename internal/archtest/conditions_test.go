@@ -104,6 +104,7 @@ var mayRead = map[string]string{
 	"internal/awsapi/explain.go":         "it renders AWS's errors",
 	"preflight/launches.go":              "EC2 names what it refused only in its message",
 	"sync/git/gitrepo/errors.go":         "Git servers and SSH report errors as text",
+	"sync/hosts/commitstatus/status.go":  "it shortens a sentence without cutting its remedy",
 }
 
 func TestNoDecisionDependsOnASentence(t *testing.T) {

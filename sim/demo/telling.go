@@ -127,7 +127,7 @@ func (s *story) onStatus(status commitstatus.Status) {
 		return
 	}
 	s.tell("%.7s %s: %s: %s", status.Commit, status.Context, status.State, status.Description)
-	if status.State == commitstatus.Failure { // a status has no room for all of them
+	if status.State == commitstatus.Failure && status.Context != "quorate/apply" { // a status has no room for all of them
 		for _, p := range s.stage.repo.problems(status.Commit, s.stage.schema) {
 			s.tell("%s", p)
 		}

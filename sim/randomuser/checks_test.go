@@ -104,8 +104,10 @@ type view struct {
 
 var (
 	statusTime = regexp.MustCompile(`(?m) \([^()]*\)$`)
-	applied    = regexp.MustCompile(`(?m)^quorate/apply/\S+ success: `)
+	applied    = regexp.MustCompile(`(?m)^quorate/apply(/\S+ success: |: success: 1 cluster up to date)`)
 	noDrift    = regexp.MustCompile(`(?m)^quorate/drift/\S+ success: no drift`)
+	// upToDate includes drift. A commit that does not touch the cluster gets no other status.
+	upToDate = regexp.MustCompile(`(?m)^quorate/apply: success: 1 cluster up to date`)
 )
 
 func (v view) applied() bool { return applied.MatchString(v.statuses) }

@@ -113,7 +113,7 @@ func (w *world) watchQuorum() (stop func()) {
 }
 
 var (
-	needsUser  = regexp.MustCompile(`(?m)^quorate/(apply|manifests)\S* (failure|error): |paused: `)
+	needsUser  = regexp.MustCompile(`(?m)^quorate/(apply/|manifests)\S* (failure|error): |paused: `)
 	notManaged = regexp.MustCompile(`\[ManifestGone\]`)
 )
 
@@ -200,7 +200,7 @@ func (w *world) converge() {
 					follow = func() { r.follow(w, m[1]) }
 				}
 			}
-			return follow != nil || w.settled && v.noDrift() && v.state == "ready"
+			return follow != nil || w.settled && (v.noDrift() || upToDate.MatchString(v.statuses)) && v.state == "ready"
 		})
 		if follow == nil {
 			w.tell("converged")

@@ -35,6 +35,9 @@ type Approval struct {
 	At     time.Time `json:"time"`
 	// Comment is the ID of the comment that gave it; zero for a review in the Git host's own way.
 	Comment int64 `json:"comment,omitempty"`
+	// CoversUnapplied says that the reviewer was shown the plan, and that Head has exactly these manifests. The approval then also
+	// covers the commits of the base branch that are not applied yet.
+	CoversUnapplied bool `json:"coversUnapplied,omitempty"`
 }
 
 type document struct {
@@ -81,16 +84,19 @@ func (s *Store) list(match func(Approval) bool) []Approval {
 	return slices.DeleteFunc(slices.Clone(s.data.Approvals), func(a Approval) bool { return !match(a) })
 }
 
-// Add replaces the same reviewer's earlier approval of the same manifests.
+// Add replaces the same reviewer's earlier approval of the same manifests, unless that one covers more on the same pull request.
 func (s *Store) Add(a Approval) error {
 	a.At = a.At.UTC().Round(0) // as it is read back
 	return s.update(func(d *document) {
-		if slices.Contains(d.Approvals, a) {
+		same := func(b Approval) bool {
+			return b.Cluster == a.Cluster && b.Manifest == a.Manifest && strings.EqualFold(b.By, a.By)
+		}
+		if slices.ContainsFunc(d.Approvals, func(b Approval) bool {
+			return b == a || same(b) && b.PullRequest == a.PullRequest && b.Head == a.Head && b.CoversUnapplied && !a.CoversUnapplied
+		}) {
 			return
 		}
-		d.Approvals = append(slices.DeleteFunc(d.Approvals, func(b Approval) bool {
-			return b.Cluster == a.Cluster && b.Manifest == a.Manifest && strings.EqualFold(b.By, a.By)
-		}), a)
+		d.Approvals = append(slices.DeleteFunc(d.Approvals, same), a)
 		d.Approvals = d.Approvals[max(0, len(d.Approvals)-maxApprovals):]
 	})
 }

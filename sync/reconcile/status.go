@@ -123,7 +123,7 @@ func (r Result) waiting(waited time.Duration) string {
 	if waited >= 10*time.Second {
 		since = " " + printable.Age(inTens(waited))
 	}
-	return commitstatus.Describe(r.Why().Prefix(fmt.Sprintf("%s%swaiting%s: ", r.Planned.upgradeStepText(), far, since)))
+	return commitstatus.Describe(r.Why().Prefix(fmt.Sprintf("%s%swaiting%s: ", r.Planned.upgradeStepText(), far, since)), "."+r.Planned.Cluster.Name, far)
 }
 
 // inTens rounds a wait down, so that its status changes seldom.

@@ -49,8 +49,7 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 		return p.block(r.Cluster, rules.Verdict{Answer: rules.Refuse, Reason: why})
 	}
 	override := head.Trailers.Get(rules.OverrideTrailer)
-	before := Cluster{Unit: cmp.Or(applied.Unit, c.Unit)} // the approval of a move must not carry what was pushed to the old place
-	change := change{base: applied.Commit, head: r.Commit, touches: func(path string) bool { return c.Has(path) || before.Has(path) }, cluster: c, formerPath: applied.Path}
+	change := change{base: applied.Commit, head: r.Commit, allowed: applied.Allowed, touches: c.filesSince(applied), cluster: c, formerPath: applied.Path}
 	origin := p.origins.of(ctx, change)
 	p.origins.addTeams(ctx, &origin, book.Rules.Named(c.Path, origin.owners, r.Risks...))
 	if origin.err != nil && (book.Rules.NeedsApproval(c.Path, r.Risks...) || override != "") {
@@ -67,7 +66,7 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 		Override: override, OverriddenBy: cmp.Or(origin.mergedBy, head.Author), Vouched: origin.mergedBy != "",
 		Destroys: r.Destroys, Resources: r.Resources, Ends: r.Ends,
 	}
-	d := Decision{Verdict: p.admit(q, r.Digest, earlier, original), PullRequest: origin.pullRequest, Approvers: origin.approvers()}
+	d := Decision{Verdict: p.admit(q, r.Digest, r.Commit, earlier, original), PullRequest: origin.pullRequest, Approvers: origin.approvers()}
 	if d.Answer == rules.Proceed && r.Risk > diff.RiskNothing && override != "" {
 		d.Override = fmt.Sprintf("%s (%s)", override, q.OverriddenBy)
 	}
@@ -81,7 +80,7 @@ func askAgain(why error) rules.Verdict {
 
 // admit asks the rules and marks the cluster busy under one lock, so that a limit on clusters at once holds however many ask
 // at the same time.
-func (p *Promotion) admit(q rules.Question, digest string, earlier ...judge) rules.Verdict {
+func (p *Promotion) admit(q rules.Question, digest, commit string, earlier ...judge) rules.Verdict {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	progress := p.state.Progress[q.Cluster]
@@ -100,7 +99,7 @@ func (p *Promotion) admit(q rules.Question, digest string, earlier ...judge) rul
 	}
 	delete(p.blocked, q.Cluster)
 	if q.Risk > diff.RiskNothing {
-		progress.Busy, progress.Risk = digest, max(q.Risk, progress.Risk)
+		progress.Busy, progress.Risk, progress.Allowed = digest, max(q.Risk, progress.Risk), commit
 		p.setProgress(q.Cluster, progress)
 	}
 	return verdict

@@ -34,7 +34,12 @@ type Reviews interface {
 }
 
 // Approval is a person's approval, on a pull request, of exactly what the manifests of a cluster say.
-type Approval struct{ By, Author string }
+type Approval struct {
+	By, Author  string
+	PullRequest int
+	// CoversUnapplied says that the reviewer was shown the plan, and approved a commit that has exactly these manifests.
+	CoversUnapplied bool
+}
 
 // origins tells how changes came to the branch, and who agreed to them.
 type origins struct {
@@ -51,7 +56,9 @@ const indexLimit = 2 * time.Minute
 // A change is the commits after base, up to head, that touch certain files.
 type change struct {
 	base, head string
-	touches    func(path string) bool
+	// allowed is the last commit that the rules let the cluster begin to apply; empty if there is none.
+	allowed string
+	touches func(path string) bool
 	// cluster is zero for a change of the rules.
 	cluster Cluster
 	// formerPath is the cluster's Path at base; empty if it is unknown.
@@ -63,6 +70,12 @@ type change struct {
 // Has reports whether a file is among the cluster's manifests, or among the files that they are made from.
 func (c Cluster) Has(path string) bool {
 	return c.contains(path) || gitrepo.DependsOn(c.Inputs, path)
+}
+
+// filesSince also matches the folder that the cluster was applied from: the approval of a move must not cover what was pushed there.
+func (c Cluster) filesSince(applied progress) func(path string) bool {
+	before := Cluster{Unit: cmp.Or(applied.Unit, c.Unit)}
+	return func(path string) bool { return c.Has(path) || before.Has(path) }
 }
 
 func (c Cluster) contains(path string) bool {
@@ -103,7 +116,7 @@ type merge struct {
 	stale   int
 }
 
-// of asks about every merge of a change: the approval of one pull request must not carry another.
+// of finds who approved a change: those who approved each of its commits, and those who approved the plan of all of them.
 func (o *origins) of(ctx context.Context, c change) origin {
 	head, err := o.merge(ctx, c.head)
 	if err != nil {
@@ -117,35 +130,39 @@ func (o *origins) of(ctx context.Context, c change) origin {
 	if o.cfg.Reviews == nil {
 		out.uncounted = condition.Of(condition.ApprovalsNeedHost)
 	}
-	var merges []merge
+	all := make([]branchCommit, len(landings))
 	for i, l := range landings {
-		p, err := o.merge(ctx, l.Hash)
-		if err != nil {
-			return origin{err: err}
-		}
-		merges = append(merges, p)
-		if err := o.join(&out, l, p, c, i == 0); err != nil {
+		all[i].Landing = l
+		if all[i].merge, err = o.merge(ctx, l.Hash); err != nil {
 			return origin{err: err}
 		}
 	}
-	commenters, err := o.byComment(ctx, c, merges)
-	if err != nil {
+	commits := all
+	if c.cluster.Name != "" {
+		commits = dropReverted(all, c.touches)
+	}
+	for i, b := range commits {
+		if err := o.join(ctx, &out, b, c, i == 0); err != nil {
+			return origin{err: err}
+		}
+	}
+	out.approvals = slices.DeleteFunc(out.approvals, func(p rules.Person) bool {
+		return slices.ContainsFunc(commits, func(b branchCommit) bool { return strings.EqualFold(b.pullRequest.Author, p.Name) })
+	})
+	if err := o.supersede(ctx, &out, c, all); err != nil {
 		return origin{err: err}
 	}
-	out.approvals = slices.DeleteFunc(append(out.approvals, commenters...), func(p rules.Person) bool {
-		return slices.ContainsFunc(merges, func(m merge) bool { return strings.EqualFold(m.pullRequest.Author, p.Name) })
-	})
-	o.discountEditor(&out, merges, c.cluster.Digest)
+	o.discountEditor(&out, commits, c.cluster.Digest)
 	return out
 }
 
 // discountEditor keeps a user from approving their own commit in a pull request that the service opened. The host names the service as
 // the author, and does not say who pushed: of two approvers, one is another user.
-func (o *origins) discountEditor(out *origin, merges []merge, digest string) {
+func (o *origins) discountEditor(out *origin, commits []branchCommit, digest string) {
 	if o.cfg.IsEditedUpgrade == nil || slices.ContainsFunc(out.approvals, func(p rules.Person) bool { return !strings.EqualFold(p.Name, out.approvals[0].Name) }) {
 		return
 	}
-	for _, m := range merges {
+	for _, m := range commits {
 		if m.found && o.cfg.IsEditedUpgrade(m.pullRequest.Number, m.pullRequest.Head, digest) {
 			out.approvals, out.uncounted = nil, condition.Of(condition.UpgradeEdited, "number", m.pullRequest.Number)
 		}
@@ -153,13 +170,18 @@ func (o *origins) discountEditor(out *origin, merges []merge, digest string) {
 }
 
 // join takes in one merge of a change, newest first.
-func (o *origins) join(out *origin, l gitrepo.Landing, p merge, c change, first bool) error {
+func (o *origins) join(ctx context.Context, out *origin, b branchCommit, c change, first bool) error {
+	l, p := b.Landing, b.merge
 	owners, err := o.owners(l, c)
 	if err != nil {
 		return err
 	}
+	stored, err := o.listApprovers(ctx, c, p, func(a Approval) bool { return first || a.PullRequest == p.pullRequest.Number })
+	if err != nil {
+		return err
+	}
 	var reviewers []rules.Person
-	for _, name := range p.approved {
+	for _, name := range slices.Concat(p.approved, stored) {
 		reviewers = append(reviewers, rules.Person{Name: name})
 	}
 	if first {
@@ -170,7 +192,7 @@ func (o *origins) join(out *origin, l gitrepo.Landing, p merge, c change, first 
 	}
 	switch {
 	case o.cfg.Reviews == nil:
-	case !p.found && time.Since(l.When).Abs() < indexLimit:
+	case b.isUnindexed():
 		out.err = fmt.Errorf("the Git host does not know yet how commit %.10s came", l.Hash)
 	case !p.found:
 		out.uncounted = condition.Of(condition.DirectPush, "commit", fmt.Sprintf("%.10s", l.Hash))
@@ -183,29 +205,6 @@ func (o *origins) join(out *origin, l gitrepo.Landing, p merge, c change, first 
 		}
 	}
 	return nil
-}
-
-// byComment are the reviewers who approved by a comment exactly what the manifests say now. That covers all merges, on
-// whichever pull request it stands. Authors do not count, so all must be known. Nor do reviewers who asked for changes.
-func (o *origins) byComment(ctx context.Context, c change, merges []merge) ([]rules.Person, error) {
-	if o.cfg.Approvals == nil || len(merges) == 0 || slices.ContainsFunc(merges, func(p merge) bool { return !p.found }) {
-		return nil, nil
-	}
-	var reviewers []rules.Person
-	for _, a := range o.cfg.Approvals(c.cluster.Name, c.cluster.Digest) {
-		is := func(name string) bool { return strings.EqualFold(name, a.By) }
-		if is(a.Author) || slices.ContainsFunc(merges, func(p merge) bool { return slices.ContainsFunc(p.against, is) }) {
-			continue
-		}
-		may, err := o.mayWrite(ctx, a.By)
-		if err != nil {
-			return nil, err
-		}
-		if may {
-			reviewers = append(reviewers, rules.Person{Name: a.By})
-		}
-	}
-	return reviewers, nil
 }
 
 // addTeams notes for each approver which of the named teams they are in. A team that the host hides counts as empty.

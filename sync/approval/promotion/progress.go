@@ -16,6 +16,8 @@ type progress struct {
 	// Applied is the last commit at which nothing was left to change, and Path was its Cluster's file then.
 	Applied string `json:"appliedCommit,omitempty"`
 	Path    string `json:"path,omitempty"`
+	// Allowed is the last commit that the rules let the cluster begin to apply.
+	Allowed string `json:"allowedCommit,omitempty"`
 	// Healthy is when its soak began.
 	Healthy time.Time `json:"healthySince,omitzero"`
 	// Trouble says why it has not been healthy since Troubled.

@@ -19,7 +19,12 @@ type Landing struct {
 	Author string
 	When   time.Time // committer's
 	Paths  []string  // files that differ from the parent's, sorted
+	// Files are the versions of those files, by path.
+	Files map[string]FileChange
 }
+
+// A FileChange identifies the content and mode of a file before and after a commit. The values are only good for comparing.
+type FileChange struct{ Before, After string }
 
 // Landings lists how files came to be as they are in the newer commit, newest first: the landings since the older
 // commit that touch a path which touches accepts. Without any, or if the older commit is empty or unknown, it is only
@@ -96,6 +101,9 @@ func (r *Repo) landing(c *object.Commit) (Landing, plumbing.Hash, error) {
 	if err != nil {
 		return l, parent, fmt.Errorf("what commit %.12s changes: %w", l.Hash, err)
 	}
-	l.Paths = slices.Sorted(maps.Keys(changes))
+	l.Paths, l.Files = slices.Sorted(maps.Keys(changes)), make(map[string]FileChange, len(changes))
+	for path, file := range changes {
+		l.Files[path] = FileChange{file.was.hash.String() + file.was.mode.String(), file.is.hash.String() + file.is.mode.String()}
+	}
 	return l, parent, nil
 }

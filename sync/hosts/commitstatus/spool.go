@@ -90,6 +90,19 @@ func (s *Spool) Pending() []Status {
 	return all
 }
 
+// Statuses are the last ones of each context on a commit, including those that are not posted yet, in no order.
+func (s *Spool) Statuses(commit string) []Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var all []Status
+	for k, e := range s.known {
+		if k.commit == commit {
+			all = append(all, *cmp.Or(e.Queued, &e.Last))
+		}
+	}
+	return all
+}
+
 func oldestFirst(a, b Status) int {
 	return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Context, b.Context), cmp.Compare(a.Commit, b.Commit))
 }

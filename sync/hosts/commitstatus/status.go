@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
@@ -92,12 +93,26 @@ func (s Status) Normal() (Status, error) {
 }
 
 // Describe is a condition as the description of a status. It always ends with the code, which leads to the documentation
-// and to the line where the condition arose.
-func Describe(why condition.Condition) string {
+// and to the line where the condition arose. If it is too long, the texts in omit are left out first. A remedy is never cut.
+func Describe(why condition.Condition, omit ...string) string {
 	if why.Code == "" {
 		return why.String()
 	}
 	code := fmt.Sprintf(" [%s]", why.Code)
 	room := MaxDescription - len(code)
-	return printable.Shorten(why.Within(room), room) + code
+	text, remedy := why.Within(room), why.Remedy()
+	for _, optional := range omit {
+		if len(optional) > 1 && utf8.RuneCountInString(text) > room && !strings.Contains(remedy, optional) {
+			text = strings.ReplaceAll(text, optional, "")
+		}
+	}
+	short := printable.Shorten(text, room)
+	if utf8.RuneCountInString(text) <= room || !strings.Contains(text, remedy) || strings.Contains(short, remedy) {
+		return short + code
+	}
+	const minCause = 20
+	if why.Code == condition.HealthRegressed || utf8.RuneCountInString(remedy) > room-minCause {
+		remedy = "run quorate explain" // the remedy would leave no room for the cause; this prints both
+	}
+	return printable.Shorten(why.Cause(), room-utf8.RuneCountInString(remedy)-2) + "; " + remedy + code
 }

@@ -100,3 +100,23 @@ func TestADescriptionOfAnyLengthKeepsItsCodeAndItsRemedy(t *testing.T) {
 		}
 	}
 }
+
+func TestALongDescriptionKeepsItsRemedy(t *testing.T) {
+	long := strings.Repeat("long ", 40)
+	for want, why := range map[string]condition.Condition{
+		"…; revert it, or approve a new pull request [DirectPush]": condition.Of(condition.DirectPush, "commit", "9f2c").Prefix(long),
+		"…; run quorate explain [HealthRegressed]":                 condition.Of(condition.HealthRegressed, "why", long, "id", "pod/shop/web"),
+	} {
+		if got := Describe(why); !strings.HasSuffix(got, want) || utf8.RuneCountInString(got) > MaxDescription {
+			t.Errorf("got %q, want it to end with %q", got, want)
+		}
+	}
+}
+
+func TestALongDescriptionDropsTheClusterNameBeforeTheCause(t *testing.T) {
+	const cluster = ".production.eu-central-1.k8s.example.com"
+	why := condition.Of(condition.NodeNotJoined, "instance", "i-0123456789abcdef0").Prefix("waiting 10 min: autoscaling-group/nodes-a" + cluster + ": ")
+	if got := Describe(why, cluster); !strings.Contains(got, "nodes-a: instance i-0123456789abcdef0 has not joined Kubernetes") {
+		t.Errorf("got %q", got)
+	}
+}

@@ -509,6 +509,9 @@ func merged(t *testing.T, g ground) {
 			t.Errorf("%s: while it is open: %v", way, err)
 		}
 		commit := g.merge(t, number, way)
+		if gitea, is := g.(*giteaGround); is {
+			gitea.pushToLastProposal(t) // it must not change which head was merged
+		}
 		got, err := merger(t, h).Merged(t.Context(), "main", commit)
 		if err != nil {
 			t.Errorf("%s: %v", way, err)

@@ -177,7 +177,18 @@ func (h *giteaHost) merged(ctx context.Context, branch, commit string) (PullRequ
 	if err != nil || pr == nil || !pr.HasMerged || pr.Base == nil || pr.Base.Ref != branch {
 		return PullRequest{}, err
 	}
-	return giteaPullRequest(pr), nil
+	// Gitea reports the present tip of the source branch as the head, even after the merge. The pull request's own ref stays.
+	out := giteaPullRequest(pr)
+	refs, _, err := h.client(ctx).GetRepoRefs(h.owner, h.name, out.HeadRef)
+	if err != nil && !errors.Is(classed(ctx, err), ErrNotFound) { // an administrator can clean up these refs
+		return PullRequest{}, err
+	}
+	for _, ref := range present(refs) {
+		if ref.Ref == out.HeadRef && ref.Object != nil {
+			out.Head = ref.Object.SHA
+		}
+	}
+	return out, nil
 }
 
 func (h *giteaHost) me(ctx context.Context) (string, error) {

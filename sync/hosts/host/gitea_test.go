@@ -130,6 +130,14 @@ func (g *giteaGround) propose(t *testing.T, author string, fork bool, files ...s
 	return g.pull(t, person, from), g.git(t, g.clone, "rev-parse", "HEAD")
 }
 
+// pushToLastProposal adds a commit to the source branch of the newest pull request.
+func (g *giteaGround) pushToLastProposal(t *testing.T) {
+	t.Helper()
+	branch := fmt.Sprintf("proposal-%d", g.count)
+	commit := g.git(t, g.clone, "commit-tree", "-p", branch, "-m", "Push after the merge", branch+"^{tree}")
+	g.git(t, g.clone, "push", "--quiet", "origin", commit+":refs/heads/"+branch)
+}
+
 func (g *giteaGround) pull(t *testing.T, person giteatest.Person, head string) int {
 	t.Helper()
 	var pr struct{ Number int }

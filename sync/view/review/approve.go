@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -49,6 +50,7 @@ func (s *Service) approve(ctx context.Context, h hearing, c host.Comment, cmd co
 func (s *Service) note(h hearing, a approval.Approval, saw shown) error {
 	for _, ch := range h.p.touched.changes {
 		a.Cluster, a.Manifest, a.Plan = ch.name, ch.want.Digest, saw.plans[ch.name]
+		a.CoversUnapplied = a.Plan != "" && !ch.behind
 		a.PullRequest, a.Head, a.Author = h.pr.Number, h.pr.Head, h.pr.Author
 		if err := s.cfg.Approvals.Add(a); err != nil {
 			return err
@@ -85,7 +87,8 @@ func (s *Service) takeApprovals(ctx context.Context, h hearing, comments []host.
 		if may < host.Write {
 			continue
 		}
-		saw, why := h.shownTo(host.Comment{At: r.At})
+		// Unlike a comment, a review names its commit, so one from the same second as the plan cannot be meant for an earlier head.
+		saw, why := h.shownTo(host.Comment{At: r.At.Add(time.Nanosecond)})
 		if why != "" {
 			saw = shown{} // they saw the files, and no plan
 		}

@@ -46,6 +46,7 @@ func (f finding) comment() string {
 	for _, rows := range groups {
 		f.writeSummary(&b, rows)
 	}
+	f.writeUnapplied(&b)
 	f.problems(&b)
 	f.ruled(&b)
 	// All summaries come before any details, so that the host's limit on a comment never hides one.

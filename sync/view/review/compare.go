@@ -19,18 +19,19 @@ import (
 // change is what a pull request does to one cluster.
 type change struct {
 	name, path string
-	// want is the cluster as the pull request has it; as the branch has it, if it is gone.
+	// want is the cluster as the merge result has it; as the branch has it, if it is gone.
 	want desired.Cluster
 	// gone says that no manifest of the cluster is left.
 	gone bool
-	// stale says that the branch has changed the same files meanwhile: what is planned is not what a merge
-	// would bring.
-	stale bool
+	// behind says that the branch has changed the cluster since the pull request forked, so that its head lacks some of what is planned.
+	behind bool
+	// unapplied are the commits of the branch that the plan includes, newest first.
+	unapplied []Commit
 	// store says that the cluster is kept in a state store that the branch names, too.
 	store bool
 	// described says that the branch has the cluster, or lets a pull request adopt it.
 	described bool
-	// files stands for the files of the cluster in the pull request and on the branch.
+	// files stands for the files of the cluster in the merge result.
 	files string
 }
 
@@ -38,6 +39,8 @@ type change struct {
 type touched struct {
 	changes  []change // by name
 	problems []desired.Problem
+	// conflicts are the files that cannot be merged.
+	conflicts []string
 	// broken are clusters of the branch whose manifest is no longer valid, sorted.
 	broken []string
 	// rules says that the pull request changes quorate.yaml.
@@ -60,31 +63,28 @@ func (t touched) errors() []desired.Problem {
 	return slices.DeleteFunc(slices.Clone(t.problems), func(p desired.Problem) bool { return p.Severity != desired.Error })
 }
 
-// compare tells what lies between where a pull request began and its head, and whether the branch went on
-// with the same files. All three are units by path.
-func compare(fork, head, branch map[string]manifests.Unit) touched {
+// compare finds what the merge result changes on the branch. Both are units by path.
+func compare(branch, merged map[string]manifests.Unit) touched {
 	t := touched{branch: manifests.Clusters(branch)}
-	now := manifests.Paths(head)
-	for _, path := range slices.Sorted(maps.Keys(head)) {
-		u := head[path]
-		if u.Hash == fork[path].Hash || u.Hash == branch[path].Hash {
+	now := manifests.Paths(merged)
+	for _, path := range slices.Sorted(maps.Keys(merged)) {
+		u := merged[path]
+		if u.Hash == branch[path].Hash {
 			continue
 		}
 		t.addProblems(u)
 		if len(u.Errors()) > 0 {
-			for _, c := range fork[path].Clusters {
+			for _, c := range branch[path].Clusters {
 				t.broken = append(t.broken, c.Name)
 			}
 			continue
 		}
 		for _, c := range u.Clusters {
-			t.changes = append(t.changes, change{
-				name: c.Name, path: path, want: c, stale: fork[path].Hash != branch[path].Hash, files: u.Hash + branch[path].Hash,
-			})
+			t.changes = append(t.changes, change{name: c.Name, path: path, want: c, files: u.Hash})
 		}
 	}
-	for _, path := range slices.Sorted(maps.Keys(fork)) {
-		if head[path].Hash == fork[path].Hash || len(head[path].Errors()) > 0 || branch[path].Hash == "" {
+	for _, path := range slices.Sorted(maps.Keys(branch)) {
+		if merged[path].Hash == branch[path].Hash || len(merged[path].Errors()) > 0 {
 			continue
 		}
 		for _, c := range branch[path].Clusters {
@@ -155,32 +155,29 @@ func (s *Service) units(commit string, kops manifests.Kops) (map[string]manifest
 // kopsTimeout bounds the runs of kops that reading one pull request takes.
 const kopsTimeout = time.Minute
 
-// readUnits reads the fork point, the head and the branch of a pull request. kops reads the head only if that does not change
+// readUnits reads the branch and the merge result of a pull request. kops reads the latter only if that does not change
 // too many clusters, and expands its templates only if it may be planned.
-func (s *Service) readUnits(ctx context.Context, fork string, pr host.PullRequest, mayPlan bool) (units [3]map[string]manifests.Unit, err error) {
+func (s *Service) readUnits(ctx context.Context, commit string, pr host.PullRequest, mayPlan bool) (branch, merged map[string]manifests.Unit, err error) {
 	kops := func(ctx context.Context) manifests.Kops {
 		if s.cfg.Kops == nil {
 			return manifests.Kops{}
 		}
 		return s.kopsOutOfTurn(pr, s.cfg.Kops(ctx))
 	}
-	if units[0], err = s.units(fork, kops(ctx)); err != nil {
-		return units, err
+	if branch, err = s.units(pr.BaseCommit, kops(ctx)); err != nil {
+		return nil, nil, err
 	}
-	if units[2], err = s.units(pr.BaseCommit, kops(ctx)); err != nil {
-		return units, err
+	if merged, err = s.units(commit, manifests.Kops{}); err != nil {
+		return nil, nil, err
 	}
-	if units[1], err = s.units(pr.Head, manifests.Kops{}); err != nil {
-		return units, err
-	}
-	if t := compare(units[0], units[1], units[2]); max(t.notExpanded, len(t.changes)) <= s.cfg.MaxClusters {
+	if t := compare(branch, merged); max(t.notExpanded, len(t.changes)) <= s.cfg.MaxClusters {
 		limited, cancel := context.WithTimeout(ctx, kopsTimeout)
 		defer cancel()
 		head := kops(limited)
 		if !mayPlan {
 			head.Expand = nil // the check of fields shows kops only their names
 		}
-		units[1], err = s.units(pr.Head, head)
+		merged, err = s.units(commit, head)
 	}
-	return units, cmp.Or(err, ctx.Err())
+	return branch, merged, cmp.Or(err, ctx.Err())
 }

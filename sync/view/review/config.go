@@ -19,7 +19,7 @@ import (
 // propose is fetched into it.
 type Repository interface {
 	Fetch(ctx context.Context, ref string) (commit string, err error)
-	MergeBase(a, b string) (string, error)
+	Merge(base, head string) (gitrepo.MergeResult, error)
 	Units(commit, dir string) (gitrepo.Listing, error)
 	File(commit, path string) ([]byte, error)
 }
@@ -42,6 +42,8 @@ type Config struct {
 	CheckManaged func(ctx context.Context, c desired.Cluster, described bool) error
 	// Owner is [manifests.Reader.Owner].
 	Owner func(cluster string) string
+	// Unapplied lists the commits up to base that changed a cluster of the branch and are not completely applied, newest first.
+	Unapplied func(c desired.Cluster, base string) ([]Commit, error)
 	// Rules finds the problems of quorate.yaml at a commit.
 	Rules func(commit string) []desired.Problem
 	// State holds the open pull requests over restarts.

@@ -253,12 +253,32 @@ func (d *desk) Fetch(_ context.Context, ref string) (string, error) {
 	return d.refs[ref], nil
 }
 
-// MergeBase is the commit named a, unless the other one is named f.
-func (d *desk) MergeBase(_, b string) (string, error) {
-	if b == hash("f") {
-		return "", gitrepo.ErrUnrelated
+// Merge takes the commit named a for the common ancestor, unless the head is named f. Comments that the branch appended to a
+// file merge with the pull request's changes; other changes of the same file conflict.
+func (d *desk) Merge(base, head string) (gitrepo.MergeResult, error) {
+	if head == hash("f") {
+		return gitrepo.MergeResult{}, gitrepo.ErrUnrelated
 	}
-	return hash("a"), nil
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if base == hash("a") {
+		return gitrepo.MergeResult{Commit: head}, nil
+	}
+	result, files := gitrepo.MergeResult{Commit: base + head}, maps.Clone(d.commits[head])
+	for path, text := range d.commits[base] {
+		ancestor := d.commits[hash("a")][path]
+		switch added, appended := strings.CutPrefix(text, ancestor); {
+		case text == ancestor || text == files[path]:
+		case files[path] == ancestor:
+			files[path] = text
+		case appended:
+			files[path] += added
+		default:
+			result.Conflicts = append(result.Conflicts, path)
+		}
+	}
+	d.commits[result.Commit] = files
+	return result, nil
 }
 
 func (d *desk) Units(commit, _ string) (gitrepo.Listing, error) {
@@ -397,6 +417,7 @@ func (d *desk) service(t *testing.T, more ...func(*Config)) *Service {
 		Host: d, Repository: d, Branch: "main", Plan: d.look, Poster: d, Log: slog.New(slog.DiscardHandler),
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
 		Rules:     func(string) []desired.Problem { return nil },
+		Unapplied: func(desired.Cluster, string) ([]Commit, error) { return nil, nil },
 		OnCommand: func(string) {}, Audit: func(context.Context, Command) error { return nil }, Show: func(Page) (string, string) { return "", "" },
 		Pending: func() []commitstatus.Status { return nil }, Explain: func(context.Context, desired.Cluster) (string, error) { return "", nil },
 	}

@@ -70,7 +70,7 @@ func (s *Service) plan(ctx context.Context, changes []change, before map[string]
 	return byName
 }
 
-// holds says that a row need not be made again: the files are the same, here and on the branch, and AWS is
+// holds says that a row need not be made again: the merge result has the same files, and AWS is
 // not known to have moved since it was checked.
 func (s *Service) holds(r row, c change) bool {
 	s.mu.Lock()
@@ -111,9 +111,6 @@ func plannedRow(c change, p reconcile.Planned) row {
 	r.why = noCondition(statusText(r, p))
 	if p.Plan.EndsCluster() {
 		r.notes = append(r.notes, inventory(p)...)
-	}
-	if c.stale {
-		r.notes = append(r.notes, "The branch has changed this cluster since the pull request was begun: bring the branch into it to see what a merge would do.")
 	}
 	if forbidden := p.Plan.Forbidden(); len(forbidden) > 0 {
 		r.state = commitstatus.Failure

@@ -112,6 +112,8 @@ func (h hearing) shownTo(c host.Comment) (saw shown, why string) {
 	switch {
 	case saw.head != h.pr.Head:
 		why = fmt.Sprintf("commit %.12s came after what you saw; review it, and comment again", h.pr.Head)
+	case saw.hasOtherMerge(h.p.touched.changes):
+		why = "the base branch has changed the plan; review the new plan, and comment again"
 	case h.p.edited(plan):
 		why = "another user has edited the comment above; have it written again with /quorate plan, review it, and comment again"
 	case !c.At.After(plan.At):

@@ -352,3 +352,35 @@ func TestAHostThatDoesNotTellRolesHoldsUpNoPlan(t *testing.T) {
 type roleless struct{ *desk }
 
 func (roleless) Role(context.Context, string) (host.Role, error) { return host.None, errors.New("403") }
+
+func TestAnApprovalCoversUnappliedCommitsOnlyIfTheyWereShown(t *testing.T) {
+	pushed := map[string]string{"one": cluster("one.example.com") + "# pushed\n"}
+	review := func(d *desk) {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.reviews[7] = []host.Review{{Author: "ada", Commit: d.pulls[7].Head, Approved: true, At: time.Now()}}
+		d.touch(7)
+	}
+	for name, c := range map[string]struct {
+		story  func(d *desk)
+		covers bool
+	}{
+		"after the plan": {review, true},
+		"before the plan": {func(d *desk) {
+			d.propose(7, "c", wider(90))
+			review(d)
+		}, false},
+		"the head lacks a commit of the branch": {func(d *desk) { d.push("c", pushed); after(time.Minute); review(d) }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d, s, _ := approving(t)
+				c.story(d)
+				after(5 * time.Minute)
+				if got := s.cfg.Approvals.ForPullRequest(7); len(got) != 1 || got[0].CoversUnapplied != c.covers {
+					t.Errorf("approvals: %+v", got)
+				}
+			})
+		})
+	}
+}

@@ -189,6 +189,9 @@ func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (
 	if err := s.expandAgain(ctx, pr, p, moved); err != nil {
 		return false, err
 	}
+	if err := s.findUnapplied(pr, p.touched); err != nil {
+		return false, err
+	}
 	f := s.find(ctx, pr, p)
 	if ctx.Err() != nil {
 		return false, ctx.Err() // what was broken off says nothing
@@ -238,6 +241,9 @@ func (s *Service) open(ctx context.Context, pr host.PullRequest, mayPlan bool) (
 		t.changes = nil
 	}
 	p.touched = t
+	if len(t.conflicts) > 0 {
+		p.refused = t.conflict(pr.Base)
+	}
 	return p, nil
 }
 
@@ -254,30 +260,35 @@ func (s *Service) touch(ctx context.Context, pr host.PullRequest, mayPlan bool) 
 	return s.between(ctx, pr, mayPlan)
 }
 
-// between reads what a pull request touches, of commits that are here.
+// between finds what merging a pull request would change. Both of its commits must be in the mirror.
 func (s *Service) between(ctx context.Context, pr host.PullRequest, mayPlan bool) (touched, error) {
-	fork, err := s.cfg.Repository.MergeBase(pr.BaseCommit, pr.Head)
+	result, err := s.cfg.Repository.Merge(pr.BaseCommit, pr.Head)
 	if err != nil {
 		return touched{}, err
 	}
-	units, err := s.readUnits(ctx, fork, pr, mayPlan)
+	branch, merged, err := s.readUnits(ctx, result.Commit, pr, mayPlan)
 	if err != nil {
 		return touched{}, err
 	}
-	t := compare(units[0], units[1], units[2])
+	t := compare(branch, merged)
 	t.trust(s.stateStore(pr.BaseCommit))
 	s.markDescribed(t, pr.BaseCommit)
+	s.markBehind(t.changes, pr.Head, result.Commit)
+	if t.conflicts = result.Conflicts; len(t.conflicts) > 0 {
+		t.problems = nil // they may come from the half-merged files
+		return t, nil
+	}
 	var texts [2][]byte
-	for i, commit := range []string{fork, pr.Head} {
+	for i, commit := range []string{pr.BaseCommit, result.Commit} {
 		if texts[i], err = s.cfg.Repository.File(commit, rules.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return t, err
 		}
 	}
 	if t.rules = !bytes.Equal(texts[0], texts[1]); t.rules {
-		t.problems = append(t.problems, s.cfg.Rules(pr.Head)...)
+		t.problems = append(t.problems, s.cfg.Rules(result.Commit)...)
 	}
 	if t.rules && len(t.errors()) == 0 {
-		t.ruled = rulesChange(texts, filesOf(units[1]))
+		t.ruled = rulesChange(texts, filesOf(merged))
 	}
 	return t, nil
 }
@@ -323,6 +334,12 @@ func (s *Service) tell(ctx context.Context, p *pull, f finding) error {
 		ours, err := s.cfg.Host.StickyComments(ctx, f.pr.Number)
 		if _, spoken := ours[commentName]; err != nil || !spoken {
 			return err
+		}
+	}
+	if p.told != "" && slices.ContainsFunc(f.touched.changes, func(c change) bool { return len(c.unapplied) > 0 }) {
+		// An approval that came while the plan was made would seem older than the comment after this edit.
+		if err := s.runCommands(ctx, f.pr, p); err != nil {
+			p.unsettled = true
 		}
 	}
 	if err := s.cfg.Host.Keep(ctx, f.pr.Number, host.StickyComment{Name: commentName, Body: body, Full: f.all}); err != nil {

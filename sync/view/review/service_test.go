@@ -129,7 +129,6 @@ func TestAPlanIsMadeAgainWhenItsGroundMoved(t *testing.T) {
 		if got := d.looked(); got != "one.example.com" {
 			t.Errorf("the branch changed the first: %q", got)
 		}
-		contains(t, "comment", d.remark(7, "plan"), "The branch has changed this cluster since")
 		s.Moved("two.example.com")
 		after(time.Second)
 		if got := d.looked(); got != "two.example.com" {

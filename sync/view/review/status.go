@@ -41,6 +41,11 @@ func (f finding) statuses() []commitstatus.Status {
 	for _, name := range f.touched.broken {
 		add(rollUp+"/"+name, commitstatus.Failure, condition.Of(condition.ClusterNotPlanned), "")
 	}
+	if len(f.touched.conflicts) > 0 { // an earlier plan of the same head may have succeeded
+		for _, name := range f.clusters() {
+			add(rollUp+"/"+name, commitstatus.Failure, f.refused, "")
+		}
+	}
 	for _, r := range f.sorted() {
 		add(rollUp+"/"+r.name, r.state, r.why, r.link)
 	}
