@@ -40,7 +40,8 @@ func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s stored, e
 	if s.accepted, _, err = AcceptedSettings(awsapi.WithConfiguration(ctx), store); err != nil {
 		return s, err
 	}
-	if s.accepted.Digest != c.Digest { // accepted manifests have passed the check
+	// Accepted manifests have passed the check. Repairs without a plan have no checker: they use only the accepted settings.
+	if p.Identity != nil && s.accepted.Digest != c.Digest {
 		if err := p.Identity.CheckClaims(awsapi.WithConfiguration(ctx), c); err != nil {
 			return s, err
 		}
