@@ -21,5 +21,5 @@ var (
 	QuorumWouldBeLost    = code("QuorumWouldBeLost", Author, "{etcd}: without {members} only {stay} of {voters} voters would be left, and a majority is {majority}.", "The etcd cluster has too few members to keep quorum without these. Waiting does not help.", "add control-plane nodes in other zones")
 	SeveralZonesAsked    = code("SeveralZonesAsked", Service, "{etcd}: {members} are in different zones, and only one zone at a time may be down.", "Quorate never takes two control-plane zones down at once, even if etcd would keep quorum.", "")
 	ZoneInProgress       = code("ZoneInProgress", Service, "{etcd}: work in {zones} is not finished, and only one zone at a time may be down.", "The next zone starts when the control plane in the current zone has recovered.", "")
-	ZoneNotRecovered     = code("ZoneNotRecovered", Service, "zone {zone} is in progress: {why}", "Another control-plane node of the same zone has to recover first.", "")
+	ZoneNotRecovered     = code("ZoneNotRecovered", Service, "another control-plane node in {zone} is not ready: {why}", "The zone has several control-plane nodes, and Quorate replaces one only while the others are ready.", "")
 )

@@ -48,7 +48,7 @@ var (
 		lifecycleOverrides: {isLifecycleOverrides, "a list, as for kops: `\"IAMRole=ExistsAndWarnIfChanges, SecurityGroupRule=Ignore\"`",
 			"Marks resources that another team manages. Quorate only compares them, or ignores them ([ownership](ownership.md#leave-resources-to-another-team))"},
 		removeUnmanaged: {isUnmanagedPatterns, "`exposed`, or names from the plan: `\"exposed, iam-role/nodes.* inlinePolicies[old]\"`",
-			"Lists the unmanaged resources that Quorate should remove. Default: none ([ownership](ownership.md#remove-something-that-is-unmanaged))"},
+			"Lists AWS resources that were added outside Git and that Quorate should remove. `exposed` stands for all such security group rules that open SSH, the API or etcd. Default: none ([ownership](ownership.md#remove-something-that-is-unmanaged))"},
 
 		share: {isShares, "a list of `KIND=CLUSTER`: `\"instance-profile=green.example.com\"`",
 			"lets another cluster use something that belongs to this one ([sharing](ownership.md#share-something-between-clusters))"},
@@ -60,7 +60,7 @@ var (
 			"Sets how long a rollout waits for a new instance, a failing pod or a failing check to become healthy before it halts. Default: 15 minutes, as in kops"},
 		parallelGroups: {isGroupCount, "a number: `\"3\"`", "Sets how many worker groups are updated at once, after the first new node is healthy. Default: one, as in kops"},
 		ignoreHealth: {isHealthSubjects, "a list: `\"kube-system/DaemonSet/cilium, check/error-rate\"`",
-			"Lists workloads, instances, addons and checks that may fail without stopping a rollout or a promotion. Add `bake` to skip the bake time ([health](rollout-health.md))"},
+			"Lists workloads, instances, addons and checks that may fail without stopping a rollout or holding the change back from later environments. Add `bake` to skip the wait after the first new node ([health](rollout-health.md))"},
 		upgradeStepVersions: {isUpgradeSteps, "versions: `\"1.32.9,1.33.5\"`",
 			"Sets the intermediate versions of an upgrade across several Kubernetes minor versions. Default: the patch versions that the kops channel recommends"},
 		lost: {isLost, "ids: `\"vol-0a1b2c3d\"`",

@@ -37,7 +37,7 @@ func TestAnElasticIPThatIsInUseIsFoundBeforeANATGatewayFailsWithIt(t *testing.T)
 	must(err)
 
 	subnet := topology.Subnet{Name: "a", CIDR: netip.MustParsePrefix("10.0.1.0/24"), Ownership: topology.Shared}
-	inUse := "is in use at " + *instance.Instances[0].InstanceId
+	inUse := "is associated with " + *instance.Instances[0].InstanceId
 	for _, c := range []struct{ name, id, want string }{
 		{"free", *free.AllocationId, ""},
 		{"in use", *used.AllocationId, inUse},

@@ -196,7 +196,7 @@ func TestAWorkerThatJoinsAfterItWasJudgedStays(t *testing.T) {
 		return checksFail(body)
 	}
 	n.reconcile()
-	n.wantHeard("no longer seems broken")
+	n.wantHeard("the instance has recovered")
 	if zones := n.zones(); len(zones) != 3 {
 		t.Errorf("in service: %v", zones)
 	}
