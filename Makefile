@@ -418,9 +418,9 @@ docs/node_modules: docs/package.json docs/package-lock.json
 	touch $@
 
 .PHONY: pictures
-pictures: $(KOPS) ## Take the screenshots of the UI again; with QUORATE_GITEA=path/to/a/gitea/release also those of a rollout
+pictures: $(KOPS) ## Take the screenshots of the UI again; with QUORATE_GITEA=path/to/a/gitea/release also those of pull requests
 	QUORATE_SCREENSHOTS=$(CURDIR)/docs/pictures go test -count=1 -v -run '^TestPictures$$' ./cmd/quorate
-	[ -z "$(QUORATE_GITEA)" ] || QUORATE_SCREENSHOTS=$(CURDIR)/docs/pictures go test -count=1 -v -run '^TestGiteaScript$$/follows-its-rollout' ./cmd/quorate
+	[ -z "$(QUORATE_GITEA)" ] || QUORATE_SCREENSHOTS=$(CURDIR)/docs/pictures go test -count=1 -v -run '^TestGiteaScript$$/(follows-its-rollout|ten-typical)' ./cmd/quorate
 
 ##@ Release
 

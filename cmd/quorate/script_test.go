@@ -135,7 +135,6 @@ func conversations(dir string, setup func(*testscript.Env) error) testscript.Par
 			"see":                    seeCommand,
 			"type":                   typeCommand,
 			"press":                  pressCommand,
-			"screenshot":             screenshotCommand,
 			"shoot":                  shootCommand,
 			"metrics-are-documented": metricsCommand,
 		},

@@ -97,14 +97,3 @@ func shootCommand(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	page.Shoot(args[0])
 }
-
-// screenshotCommand is: screenshot NAME URL
-//
-// It saves a picture of the page if QUORATE_SCREENSHOTS names a folder. Otherwise it starts no browser.
-func screenshotCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 2, "screenshot NAME URL")
-	if os.Getenv("QUORATE_SCREENSHOTS") != "" {
-		browseCommand(ts, false, args[1:])
-		shootCommand(ts, false, []string{args[0], "1200", "light"})
-	}
-}
