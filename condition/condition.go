@@ -130,7 +130,15 @@ func (c Condition) Lasting(since, until time.Time) Condition {
 func (c Condition) Same(other Condition) bool { return c.Code == other.Code && c.About == other.About }
 
 // String is the sentence.
-func (c Condition) String() string { return c.Before + c.fill(table[c.Code].says) + c.After }
+func (c Condition) String() string { return c.withAffixes(c.fill(table[c.Code].says)) }
+
+// withAffixes drops the full stop of a sentence that a suffix continues.
+func (c Condition) withAffixes(text string) string {
+	if strings.HasPrefix(c.After, ",") {
+		text = strings.TrimSuffix(text, ".")
+	}
+	return c.Before + text + c.After
+}
 
 // Remedy is what to do about it; empty where it ends by itself.
 func (c Condition) Remedy() string { return c.fill("{do}") }
@@ -138,7 +146,7 @@ func (c Condition) Remedy() string { return c.fill("{do}") }
 // Cause is the sentence without what to do about it, for who tells that beside it.
 func (c Condition) Cause() string {
 	cause, _ := strings.CutSuffix(table[c.Code].says, "{do}")
-	return c.Before + c.fill(strings.TrimRight(cause, " ;:,")) + c.After
+	return c.withAffixes(c.fill(strings.TrimRight(cause, " ;:,")))
 }
 
 // Within is the sentence with its remedy, for a place of so many characters. The remedy comes first if it would be cut off.

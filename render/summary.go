@@ -34,10 +34,10 @@ func Summarize(p Plan) Summary {
 	blockers := p.blockers()
 	switch {
 	case p.counts()[diff.Forbid] > 0: // nothing of such a plan is applied
-		s.Add("Refused", p.refusals()...)
+		s.Add("Refused", append([]string{"No part of this plan is applied until you fix this:"}, p.refusals()...)...)
 		s.Add("Security", p.securityLines()...)
 	case len(p.Lines)+len(p.Security) > 0:
-		s.Add("Risk", p.riskLine())
+		s.Add("Risk", p.riskLines(len(blockers) > 0)...)
 		s.Add("Replaces", p.replacesLine())
 		s.Add("Deletes", p.deletesLines()...)
 		s.Add("Availability", p.availabilityLine())
@@ -96,6 +96,18 @@ var riskMeanings = map[diff.Risk]string{
 	diff.RiskRolling:     "workers can be replaced or terminated",
 	diff.RiskQuorum:      "etcd members are replaced or added",
 	diff.RiskDestructive: "something that may be in use is removed",
+}
+
+// riskLines repeat what a reviewer must not miss in the rows below.
+func (p Plan) riskLines(blocked bool) []string {
+	lines := []string{p.riskLine()}
+	if p.Irreversible() || p.DeletesCluster {
+		lines = append(lines, "⚠ cannot be undone")
+	}
+	if blocked {
+		lines = append(lines, "⚠ would not finish now: see Blockers")
+	}
+	return lines
 }
 
 func (p Plan) riskLine() string {
@@ -226,15 +238,15 @@ func (p Plan) availabilityLine() string {
 	case replaced[topology.Worker] > 0:
 		sentences = append(sentences, "Pods are evicted; each new worker starts before an old one is drained.")
 	case removed[topology.Worker] > 0:
-		sentences = append(sentences, "Pods are evicted, and must fit on the remaining workers.")
+		sentences = append(sentences, "Pods are evicted. Check that they fit on the remaining workers.")
 	}
 	if len(sentences) == 0 && (p.Risk == diff.RiskDestructive || p.anyChange(diff.Change.Destroys)) {
 		return "Whatever still uses the removed resources stops working."
 	}
-	if len(sentences) == 0 && p.anyChange(func(c diff.Change) bool {
+	if len(sentences)+len(p.Security) == 0 && p.anyChange(func(c diff.Change) bool {
 		return c.Ref.Kind == topology.KindSecurityGroupRule && c.Effect == diff.Delete
 	}) {
-		return "No downtime is expected, except for clients that only the deleted security group rules allow."
+		return "No downtime is expected. Clients that rely on a deleted security group rule lose access."
 	}
 	return cmp.Or(strings.Join(sentences, " "), "No downtime is expected.")
 }
@@ -260,7 +272,7 @@ func (p Plan) rollbackLine() string {
 	case p.anyChange(diff.Change.Destroys):
 		return "A revert creates the deleted resources again, but not their data or addresses."
 	case len(nameNodes(replaced)) > 0:
-		return "A group rolls back if its new nodes are unhealthy. After that, revert the commit."
+		return "A group rolls back automatically if its new nodes are unhealthy. To undo a finished rollout, revert the commit."
 	}
 	return "Revert the commit."
 }
@@ -281,7 +293,7 @@ func (p Plan) blockers() []string {
 
 func (p Plan) securityLines() (lines []string) {
 	for _, f := range p.Security {
-		lines = append(lines, f.Summary+".")
+		lines = append(lines, "⚠ "+f.Summary+".")
 	}
 	return lines
 }
@@ -292,7 +304,7 @@ func (p Plan) accessLine() string {
 	case p.isOutage():
 		return ""
 	case p.createsCluster():
-		return "Nothing sensitive was found."
+		return "The network access and images of a new cluster are not checked. Review them in its manifests."
 	case p.anyChange(func(c diff.Change) bool {
 		return c.Ref.Kind == topology.KindSecurityGroupRule || c.Ref.Kind == topology.KindIAMRole
 	}):

@@ -313,14 +313,7 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	if wasCancelledByShutdown(ctx, result) {
 		state, text = commitstatus.Pending, commitstatus.Describe(condition.Of(condition.ServiceStopping))
 	}
-	// A shutdown also fails probes and steps without an error of the reconcile. None of that replaces a result of the commit.
-	switch stopping := ctx.Err() != nil && state != commitstatus.Success && commit != ""; {
-	case stopping && m.succeeded == commit:
-		return state, text
-	case stopping && (m.final || !m.observed) && !result.Report.Acted(): // the result may be from before a restart
-		if s.claimStatus(m, want.Name, commit, false) {
-			s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: applyContext(want.Name), State: state, Description: text, First: true})
-		}
+	if s.reportShutdown(ctx, m, t, result, state, text) {
 		return state, text
 	}
 	s.mu.Lock()
@@ -353,6 +346,23 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 		s.reportDrift(ctx, m, commit, want, result)
 	}
 	return state, m.changes + text
+}
+
+// reportShutdown reports whether it has dealt with the result. A shutdown also fails probes and steps without an error of the
+// reconcile, and none of that replaces a result of the commit.
+func (s *controller) reportShutdown(ctx context.Context, m *member, t task, result reconcile.Result, state commitstatus.State, text string) bool {
+	switch {
+	case ctx.Err() == nil || state == commitstatus.Success || t.commit == "":
+		return false
+	case m.succeeded == t.commit:
+		return true
+	case !m.final && m.observed || result.Report.Acted():
+		return false
+	}
+	if s.claimStatus(m, t.cluster.Name, t.commit, false) { // the result may be from before a restart
+		s.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(t.cluster.Name), State: state, Description: text, First: true})
+	}
+	return true
 }
 
 // wasCancelledByShutdown reports whether the shutdown of the service cancelled the reconcile.

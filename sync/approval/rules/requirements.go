@@ -19,16 +19,19 @@ func (r Rules) Requirements(path string, risks []diff.Risk, now time.Time) (sent
 			continue
 		}
 		from := ""
-		if len(a.From) > 0 {
-			from = " from " + strings.ReplaceAll(strings.Join(a.From, " or "), CodeOwners, "the code owners")
+		if len(a.From) > 1 {
+			from = " from among " + strings.Join(a.From, ", ")
+		} else if len(a.From) == 1 {
+			from = " from " + a.From[0]
 		}
+		from = strings.ReplaceAll(from, CodeOwners, "the code owners")
 		sentences = append(sentences, printable.Count(a.Count, "approval")+from+".")
 	}
 	if len(sentences) == 0 {
 		sentences = append(sentences, "No approval.")
 	}
 	if after := strings.Join(e.After, " and "); after != "" && e.Soak > 0 {
-		sentences = append(sentences, fmt.Sprintf("Starts after %s has been healthy for %s.", after, printable.Duration(e.Soak)))
+		sentences = append(sentences, fmt.Sprintf("Starts after %s has been healthy with it for %s.", after, printable.Duration(e.Soak)))
 	} else if after != "" {
 		sentences = append(sentences, "Starts after "+after+" has the change.")
 	}

@@ -19,9 +19,9 @@ var program = regexp.MustCompile(`\[bot\]$|^(project|group)_\d+_bot(_|$)`)
 func (h hearing) mayApprove(who string) string {
 	switch {
 	case strings.EqualFold(who, h.pr.Author):
-		return "your own pull request is for others to approve of"
+		return "you cannot approve your own pull request"
 	case program.MatchString(who), strings.EqualFold(who, h.ours[commentName].Author):
-		return "a bot cannot approve; a reviewer has to, in their own name"
+		return "a bot cannot approve; ask a reviewer"
 	}
 	return ""
 }
@@ -35,7 +35,7 @@ func (s *Service) approve(ctx context.Context, h hearing, c host.Comment, cmd co
 		return span(why), nil
 	}
 	if unseen := saw.lacks(h.p.clusters()); len(unseen) > 0 {
-		return fmt.Sprintf("there is no plan of %s that could be carried out; approve of it when there is one.", spans(unseen)), nil
+		return fmt.Sprintf("there is no plan of %s that can be applied; approve when there is one.", spans(unseen)), nil
 	}
 	if err := s.note(h, approval.Approval{By: c.Author, At: c.At, Comment: c.ID}, saw); err != nil {
 		return "", err
@@ -43,7 +43,7 @@ func (s *Service) approve(ctx context.Context, h hearing, c host.Comment, cmd co
 	if err := s.audit(ctx, h, c, cmd, h.p.clusters()...); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("approved of %s at `%.12s`. It counts for these manifests and no others, while your comment stands as it is.", spans(h.p.clusters()), h.pr.Head), nil
+	return fmt.Sprintf("approved %s at `%.12s`. The approval is withdrawn if the manifests change, or if you edit or delete your comment.", spans(h.p.clusters()), h.pr.Head), nil
 }
 
 // note keeps an approval of everything that the pull request touches.

@@ -40,17 +40,17 @@ func parse(body string) (c command, complaint string, addressed bool) {
 		return command{}, "", false
 	}
 	if len(words) == 1 {
-		return command{}, "say what to do: " + usage(), true
+		return command{}, "give a command: " + usage(), true
 	}
 	c = command{words[1], strings.Join(words[2:], " ")}
 	verb, known := verbs[c.verb]
 	switch {
 	case !known:
-		return c, "there is no such command; say one of " + usage(), true
+		return c, "there is no such command; use one of " + usage(), true
 	case verb.argument == "" && c.argument != "":
-		return c, "nothing is written behind " + c.verb, true
+		return c, c.verb + " takes no argument", true
 	case verb.argument == "REASON" && c.argument == "":
-		return c, "say why, for those who find it paused: /quorate pause REASON", true
+		return c, "give a reason: /quorate pause REASON", true
 	case verb.argument == "GROUP" && !groupName.MatchString(c.argument):
 		return c, "name one instance group: /quorate roll GROUP", true
 	}
@@ -69,13 +69,13 @@ func usage() string {
 func (c command) allow(comment host.Comment, role host.Role) string {
 	switch need := verbs[c.verb].role; {
 	case comment.Edited:
-		return "an edited comment is not obeyed, for others may have edited it; write a new one"
+		return "edited comments are ignored, because other users can edit them; write a new one"
 	case role < need:
-		return fmt.Sprintf("%s needs the right to %s here, and you have %s", c.verb, right(need), right(role))
+		return fmt.Sprintf("%s needs %s permission, and you have %s", c.verb, right(need), right(role))
 	}
 	return ""
 }
 
 func right(r host.Role) string {
-	return map[host.Role]string{host.None: "none", host.Read: "read", host.Write: "write", host.Admin: "administer"}[r]
+	return map[host.Role]string{host.None: "none", host.Read: "read", host.Write: "write", host.Admin: "admin"}[r]
 }

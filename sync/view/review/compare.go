@@ -37,6 +37,9 @@ type change struct {
 
 // touched is all that a pull request does.
 type touched struct {
+	// landed says that the branch has the pull request already. A host can list one as open just after its merge, and its comment
+	// must then stay what the reviewers approved.
+	landed   bool
 	changes  []change // by name
 	problems []desired.Problem
 	// conflicts are the files that cannot be merged.

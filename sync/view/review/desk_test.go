@@ -261,8 +261,8 @@ func (d *desk) Merge(base, head string) (gitrepo.MergeResult, error) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if base == hash("a") {
-		return gitrepo.MergeResult{Commit: head}, nil
+	if base == hash("a") || base == head {
+		return gitrepo.MergeResult{Commit: head, Landed: base == head}, nil
 	}
 	result, files := gitrepo.MergeResult{Commit: base + head}, maps.Clone(d.commits[head])
 	for path, text := range d.commits[base] {

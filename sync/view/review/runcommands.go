@@ -82,14 +82,14 @@ func (s *Service) answer(ctx context.Context, h hearing, c host.Comment, cmd com
 		complaint = cmd.allow(c, role)
 	}
 	if age := time.Since(c.At); complaint == "" && age > maxCommandAge {
-		complaint = "this was written while the service was away; write it again if it still holds"
+		complaint = "this comment is too old, because Quorate was not running; comment again if you still want it"
 	}
 	complaint = cmp.Or(complaint, h.p.refuseAfterMerge(cmd.verb))
 	if complaint == "" && h.p.closed && cmd.verb == "plan" {
-		complaint = "the pull request is closed, and nothing of it is planned any more"
+		complaint = "the pull request is closed, so it is not planned"
 	}
 	if complaint == "" && s.cfg.PlanOnly && cmd.verb != "plan" && cmd.verb != "explain" {
-		complaint = "this service only plans, and carries nothing out: there is nothing to " + cmd.verb
+		complaint = "Quorate runs with --plan-only, so there is nothing to " + cmd.verb
 	}
 	if complaint == "" && len(h.p.touched.changes) == 0 {
 		complaint = "this pull request has no cluster that could be planned"
@@ -111,11 +111,11 @@ func (h hearing) shownTo(c host.Comment) (saw shown, why string) {
 	saw = readShown(plan.Body)
 	switch {
 	case saw.head != h.pr.Head:
-		why = fmt.Sprintf("commit %.12s came after what you saw; review it, and comment again", h.pr.Head)
+		why = fmt.Sprintf("commit %.12s was pushed after the plan that you saw; review it, and comment again", h.pr.Head)
 	case saw.hasOtherMerge(h.p.touched.changes):
 		why = "the base branch has changed the plan; review the new plan, and comment again"
 	case h.p.edited(plan):
-		why = "another user has edited the comment above; have it written again with /quorate plan, review it, and comment again"
+		why = "another user has edited the comment above; restore it with /quorate plan, review it, and comment again"
 	case !c.At.After(plan.At):
 		why = "the plan above is newer than your comment; review it, and comment again"
 	}
@@ -149,7 +149,7 @@ func (s *Service) replan(_ context.Context, h hearing, c host.Comment, _ command
 
 func (s *Service) explain(ctx context.Context, h hearing, _ host.Comment, _ command) (string, error) {
 	var b strings.Builder
-	b.WriteString("what the clusters wait for, as the branch has them\n")
+	b.WriteString("this is what the clusters on the branch are waiting for\n")
 	for _, c := range h.p.touched.changes {
 		was, known := h.p.touched.branch[c.name]
 		if !known {
@@ -199,7 +199,7 @@ func (s *Service) resume(ctx context.Context, h hearing, c host.Comment, _ comma
 		return ended != nil, err
 	})
 	if len(resumed) == 0 {
-		return fmt.Sprintf("no command paused %s. A pause in the manifest ends by a commit, and so does a halt of a roll.", spans(h.p.clusters())), err
+		return fmt.Sprintf("no command paused %s. To end a pause in the manifest, or to resume a halted rollout, push a commit.", spans(h.p.clusters())), err
 	}
 	annotated := slices.DeleteFunc(slices.Clone(resumed), func(name string) bool { return h.p.touched.branch[name].Policy.Paused == "" })
 	if len(annotated) > 0 {
@@ -244,7 +244,7 @@ func (s *Service) roll(ctx context.Context, h hearing, c host.Comment, cmd comma
 		}
 	}
 	if len(of) != 1 {
-		return fmt.Sprintf("%s is an instance group of %d of the clusters that this pull request touches, as the branch has them; it must be one.", span(cmd.argument), len(of)), nil
+		return fmt.Sprintf("%s is an instance group of %d of the clusters that this pull request changes; it must be in exactly one, on the branch.", span(cmd.argument), len(of)), nil
 	}
 	if err := s.cfg.Approvals.RequestRollout(of[0], cmd.argument, c.At); err != nil {
 		return "", err
@@ -253,7 +253,7 @@ func (s *Service) roll(ctx context.Context, h hearing, c host.Comment, cmd comma
 	if err := s.audit(ctx, h, c, cmd, of[0]); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("the instances of %s in %s that were launched before now are replaced, one after another as in every roll.", span(cmd.argument), span(of[0])), nil
+	return fmt.Sprintf("the instances of %s in %s that were launched before now will be replaced in a rolling update.", span(cmd.argument), span(of[0])), nil
 }
 
 func (p *pull) clusters() []string {

@@ -33,19 +33,19 @@ func TestCommandsAreObeyedOnceAndOnlyFromThoseWhoMay(t *testing.T) {
 	}{
 		"pause":                       {author: "bob", body: "/quorate pause the shop is open", want: "`bob`: paused `one.example.com`"},
 		"pause without a reason":      {author: "bob", body: "/quorate pause", want: "say why"},
-		"pause by a reader":           {author: "cleo", body: "/quorate pause now", want: "pause needs the right to write here, and you have read"},
+		"pause by a reader":           {author: "cleo", body: "/quorate pause now", want: "pause needs write permission, and you have read"},
 		"pause by a stranger":         {author: "mallory", body: "/quorate pause now", want: "and you have none"},
-		"pause that was edited":       {author: "ada", body: "/quorate pause now", edited: true, want: "an edited comment is not obeyed"},
-		"pause of long ago":           {author: "ada", body: "/quorate pause now", age: 2 * time.Hour, want: "written while the service was away"},
+		"pause that was edited":       {author: "ada", body: "/quorate pause now", edited: true, want: "edited comments are ignored"},
+		"pause of long ago":           {author: "ada", body: "/quorate pause now", age: 2 * time.Hour, want: "this comment is too old"},
 		"resume of nothing":           {author: "bob", body: "/quorate resume", want: "no command paused"},
-		"roll by a writer":            {author: "bob", body: "/quorate roll nodes", want: "roll needs the right to administer here, and you have write"},
+		"roll by a writer":            {author: "bob", body: "/quorate roll nodes", want: "roll needs admin permission, and you have write"},
 		"roll":                        {author: "ada", body: "/quorate roll nodes", want: "the instances of `nodes` in `one.example.com`"},
 		"roll of control-plane nodes": {author: "ada", body: "/quorate roll master-us-east-1a", want: "the instances of `master-us-east-1a`"},
 		"roll of no group":            {author: "ada", body: "/quorate roll nobody", want: "is an instance group of 0 of the clusters"},
 		"explain":                     {author: "bob", body: "/quorate explain", want: "    it waits for the moon"},
 		"something else":              {author: "bob", body: "/quorate destroy", want: "there is no such command"},
 		"approval of one's own":       {author: "bob", body: "/quorate approve", want: "your own pull request is for others"},
-		"approval":                    {author: "ada", body: "/quorate approve\n\nWell done.", want: "approved of `one.example.com` at `bbbbbbbbbbbb`"},
+		"approval":                    {author: "ada", body: "/quorate approve\n\nWell done.", want: "approved `one.example.com` at `bbbbbbbbbbbb`"},
 		"markup in what is quoted":    {author: "bob", body: "/quorate `@ada` <img src=x> | [x](https://evil.example)", want: "there is no such command"},
 		"a quote":                     {author: "bob", body: "> /quorate pause now"},
 		"something in between":        {author: "bob", body: "I would say\n/quorate pause now"},
@@ -192,7 +192,7 @@ func TestAnApprovalIsOfAPlanThatWasShownBefore(t *testing.T) {
 			id := d.say(7, "ada", "/quorate approve")
 			d.propose(7, "c", wider(90))
 			return id
-		}, "c", "came after what you saw", false},
+		}, "c", "was pushed after the plan that you saw", false},
 		"before a push, and read when its plan is shown": {func(d *desk, _ *Service) int64 {
 			d.refuseRoles(true)
 			id := d.say(7, "ada", "/quorate approve")
@@ -215,7 +215,7 @@ func TestAnApprovalIsOfAPlanThatWasShownBefore(t *testing.T) {
 		"when somebody threw our comment away": {func(d *desk, _ *Service) int64 {
 			d.drop(7, d.plan(7).ID)
 			return d.say(7, "ada", "/quorate approve")
-		}, "b", "came after what you saw", false},
+		}, "b", "was pushed after the plan that you saw", false},
 		"by the account of the service":   {func(d *desk, _ *Service) int64 { return d.say(7, robot, "/quorate approve") }, "b", "a bot cannot approve", false},
 		"by a program":                    {func(d *desk, _ *Service) int64 { return d.say(7, "actions[bot]", "/quorate approve") }, "b", "a bot cannot approve", false},
 		"by the author, in other letters": {func(d *desk, _ *Service) int64 { return d.say(7, "BOB", "/quorate approve") }, "b", "your own pull request", false},
@@ -226,12 +226,12 @@ func TestAnApprovalIsOfAPlanThatWasShownBefore(t *testing.T) {
 			d.grant("ada", host.Read)
 			d.refuseRoles(false)
 			return id
-		}, "b", "approve needs the right to write here", false},
+		}, "b", "approve needs write permission", false},
 		"by an edited comment": {func(d *desk, _ *Service) int64 {
 			id := d.say(7, "ada", "Interesting.")
 			d.alter(7, id, func(c *host.Comment) { c.Body, c.Edited, c.At = "/quorate approve", true, time.Now() })
 			return id
-		}, "b", "an edited comment is not obeyed", false},
+		}, "b", "edited comments are ignored", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -271,6 +271,7 @@ func (s *Service) between(ctx context.Context, pr host.PullRequest, mayPlan bool
 		return touched{}, err
 	}
 	t := compare(branch, merged)
+	t.landed = result.Landed
 	t.trust(s.stateStore(pr.BaseCommit))
 	s.markDescribed(t, pr.BaseCommit)
 	s.markBehind(t.changes, pr.Head, result.Commit)
@@ -327,7 +328,7 @@ func (p *pull) planned() bool {
 // tell keeps the comment. A pull request that never touched a cluster gets none.
 func (s *Service) tell(ctx context.Context, p *pull, f finding) error {
 	body := f.comment()
-	if body == p.told {
+	if body == p.told || f.touched.landed {
 		return nil
 	}
 	if f.touched.nothing() && f.refused.Code == "" && p.told == "" {

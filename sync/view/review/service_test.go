@@ -213,7 +213,7 @@ func TestRemovedFoldersAndDeletionsShowWhatTheyMean(t *testing.T) {
 			"Remove the folder in a second pull request", "`vpc/two.example.com`")
 		id := d.say(7, "ada", "/quorate approve")
 		after(time.Minute)
-		contains(t, "approval", d.remark(7, fmt.Sprintf("answer-%d", id)), "there is no plan of `one.example.com` that could be carried out")
+		contains(t, "approval", d.remark(7, fmt.Sprintf("answer-%d", id)), "there is no plan of `one.example.com` that can be applied")
 	})
 }
 
@@ -404,5 +404,19 @@ func TestTheCommentIsKeptWhenTheHostRecovers(t *testing.T) {
 		if got := d.looked(); got != "one.example.com" {
 			t.Errorf("AWS was checked for %q", got)
 		}
+	})
+}
+
+func TestAPullRequestThatIsListedAfterItsMergeKeepsItsComment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDesk(t)
+		merged := map[string]string{"one": cluster("one.example.com")}
+		d.push("a", nil)
+		d.propose(7, "b", merged)
+		d.serve(t)
+		after(time.Second)
+		d.push("b", merged)
+		after(time.Minute)
+		contains(t, "comment", d.remark(7, "plan"), "### one.example.com: create the cluster")
 	})
 }
