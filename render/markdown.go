@@ -25,15 +25,15 @@ func Markdown(w io.Writer, plans ...Plan) error {
 	for _, headline := range headlines {
 		parts = append(parts, Merge(clusters[headline], summaries[headline]).Markdown(strings.Join(clusters[headline], ", ")))
 	}
-	text := strings.Join(parts, "\n")
+	parts = []string{strings.Join(parts, "\n")}
 	for _, p := range plans {
 		if len(plans) == 1 {
-			text += Details(p)
+			parts = append(parts, Details(p))
 		} else {
-			text += FoldDetails(p.Cluster, Details(p))
+			parts = append(parts, FoldDetails(p.Cluster, Details(p)))
 		}
 	}
-	_, err := io.WriteString(w, text)
+	_, err := io.WriteString(w, strings.Join(parts, ""))
 	return err
 }
 

@@ -363,17 +363,7 @@ const maxLineLength = 600
 // Merge summarizes clusters that have the same headline. Where a row differs, each line names its clusters.
 func Merge(clusters []string, summaries []Summary) Summary {
 	merged := Summary{Headline: summaries[0].Headline}
-	var labels []string
-	for _, s := range summaries {
-		at := 0
-		for _, row := range s.Rows {
-			if !slices.Contains(labels, row.Label) {
-				labels = slices.Insert(labels, at, row.Label)
-			}
-			at = slices.Index(labels, row.Label) + 1
-		}
-	}
-	for _, label := range labels {
+	for _, label := range mergeLabels(summaries) {
 		row, owners := Row{Label: label}, map[string][]string{}
 		for i, s := range summaries {
 			for _, line := range s.lines(label) {
@@ -391,6 +381,20 @@ func Merge(clusters []string, summaries []Summary) Summary {
 		merged.Rows = append(merged.Rows, row)
 	}
 	return merged
+}
+
+// mergeLabels keeps the order of the rows, of which each summary has only some.
+func mergeLabels(summaries []Summary) (labels []string) {
+	for _, s := range summaries {
+		at := 0
+		for _, row := range s.Rows {
+			if !slices.Contains(labels, row.Label) {
+				labels = slices.Insert(labels, at, row.Label)
+			}
+			at = slices.Index(labels, row.Label) + 1
+		}
+	}
+	return labels
 }
 
 func (s Summary) lines(label string) []string {

@@ -23,7 +23,7 @@ func TestSchemasAcceptTheDocumentedFilesAndRejectTypos(t *testing.T) {
 		{"quorate.json", header + "signatures: {allowedSignersFile: signers}", ""},
 		{"quorate.json", header + "signatures: {allowedSigner: x}", "allowedSigner"},
 		{"annotations.json", "kind: Cluster\nmetadata: {annotations: {quorate.dev/paused: why, example.com/team: sre}}", ""},
-		{"annotations.json", "kind: Cluster\nmetadata: {annotations: {quorate.dev/pased: why}}", "pased"},
+		{"annotations.json", "kind: Cluster\nmetadata: {annotations: {quorate.dev/pawsed: why}}", "pawsed"},
 		{"annotations.json", "kind: Cluster\nmetadata: {annotations: {quorate.dev/prune: false}}", "want string"},
 		{"annotations.json", "kind: InstanceGroup\nmetadata: {annotations: {quorate.dev/paused: why}}", "paused"},
 	}
