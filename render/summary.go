@@ -180,8 +180,11 @@ func (p Plan) replacesLine() string {
 }
 
 func (p Plan) deletesLines() (lines []string) {
-	if p.DeletesCluster {
-		return []string{printable.Count(len(p.Lines), "resource") + " and " + printable.Count(len(p.Instances), "instance") + "."}
+	switch resources := printable.Count(len(p.Lines), "resource"); {
+	case p.DeletesCluster && len(p.Instances) == 0:
+		return []string{resources + "."}
+	case p.DeletesCluster:
+		return []string{resources + " and " + printable.Count(len(p.Instances), "instance") + "."}
 	}
 	if _, removed := p.countNodes(); len(nameNodes(removed)) > 0 {
 		lines = append(lines, strings.Join(nameNodes(removed), " and ")+", drained first.")
