@@ -28,7 +28,7 @@ type annotation struct {
 var (
 	clusterAnnotations = map[string]annotation{
 		"deletion":  {isOwnName, "the cluster's name", "Deletes the cluster and every resource it owns ([deleting a cluster](#deleting-a-cluster))"},
-		"paused":    {isSentence, "your reason for pausing", "Pauses the cluster. Quorate finishes replacing the current node and starts nothing new ([pausing](#pausing))"},
+		"paused":    {isPauseReason, "your reason for pausing", "Pauses the cluster. Quorate finishes replacing the current node and starts nothing new ([pausing](#pausing))"},
 		"prune":     {isBool, "`true` (default), `false`", "Set to `false` to keep resources that you remove from the manifests"},
 		"resume":    {isSentence, "any new text", "Resumes a halted rollout"}, // any new text changes the digest, which ends a halt
 		alarmsTopic: {isTopic, "the ARN of an SNS topic in the cluster's region", "Creates [CloudWatch alarms](#alarms) for the cluster that notify this topic"},
@@ -227,6 +227,13 @@ func isSentence(_ manifest, value string) string {
 	return ""
 }
 
+func isPauseReason(m manifest, value string) string {
+	if slices.Contains([]string{"false", "no", "off"}, strings.ToLower(strings.TrimSpace(value))) {
+		return "any value pauses the cluster; to resume it, remove the annotation"
+	}
+	return isSentence(m, value)
+}
+
 var annotationRules = []rule{
 	{"annotations for Quorate are known and well-formed", annotationRule},
 }
@@ -243,6 +250,9 @@ func checkAnnotations(m manifest, s kopsspec.Source, written map[string]string, 
 	for _, name := range slices.Sorted(maps.Keys(written)) {
 		ours, isOurs := strings.CutPrefix(name, annotationPrefix)
 		if !isOurs {
+			if meant, is := misspeltPrefix(name, known); is {
+				r.errorf(s, `metadata.annotations["`+name+`"]`, "Quorate ignores this prefix; did you mean %s?", meant)
+			}
 			continue
 		}
 		path := annotationPath(ours)
@@ -255,6 +265,15 @@ func checkAnnotations(m manifest, s kopsspec.Source, written map[string]string, 
 			r.errorf(s, path, "%s", complaint)
 		}
 	}
+}
+
+// misspeltPrefix finds one of our annotations under a prefix such as quorate.io or qourate.dev.
+func misspeltPrefix(name string, known map[string]annotation) (meant string, is bool) {
+	domain, rest, _ := strings.Cut(name, "/")
+	label, _, _ := strings.Cut(domain, ".")
+	_, exists := known[rest]
+	_, near := kopsspec.Nearest(label, slices.Values([]string{"quorate"}))
+	return annotationPrefix + rest, exists && near && strings.HasPrefix(strings.ToLower(label), "q")
 }
 
 func annotationPath(name string) string {

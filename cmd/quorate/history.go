@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -19,6 +20,9 @@ import (
 
 // readTrail reads the trail of a clone.
 func readTrail(dir string) (audit.Trail, *gitrepo.Archive, error) {
+	if strings.Contains(dir, "://") { // which may have a password, so it is not repeated
+		return audit.Trail{}, nil, errors.New("--repo takes the folder of a clone, not a URL; clone the repository, and fetch its notes")
+	}
 	archive, err := gitrepo.OpenArchive(dir)
 	if err != nil {
 		return audit.Trail{}, nil, err

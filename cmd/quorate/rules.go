@@ -11,15 +11,21 @@ import (
 )
 
 // checkRules finds what is wrong with quorate.yaml files.
-func checkRules(files []gitrepo.File) (problems []desired.Problem) {
+func checkRules(files []gitrepo.File, clusters []desired.Cluster) (problems []desired.Problem) {
 	for _, f := range files {
-		_, wrong := rules.Read(f.Data)
+		read, wrong := rules.Read(f.Data)
 		if len(wrong) == 0 {
 			_, wrong = signature.Read(f.Data, func(path string) ([]byte, error) {
 				return os.ReadFile(filepath.Join(filepath.Dir(f.Path), filepath.FromSlash(path)))
 			})
 		}
-		for _, p := range wrong {
+		manifests := map[string]string{}
+		for _, c := range clusters {
+			if path, err := filepath.Rel(filepath.Dir(f.Path), c.File); err == nil && filepath.IsLocal(path) {
+				manifests[c.Name] = filepath.ToSlash(path)
+			}
+		}
+		for _, p := range append(wrong, read.Unmatched(manifests)...) {
 			if p.File == rules.File {
 				p.File = f.Path
 			}

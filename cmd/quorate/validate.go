@@ -30,7 +30,7 @@ only warnings.`,
 			if len(m.clusters) == 0 && len(m.rules) == 0 && !slices.ContainsFunc(m.problems, isError) {
 				return noCluster(chosen.paths, m.problems)
 			}
-			return printProblems(c, output, m.clusters, append(checkRules(m.rules), m.problems...))
+			return printProblems(c, output, m.clusters, append(checkRules(m.rules, m.clusters), m.problems...))
 		},
 	}
 	chosen.pathFlags(c)

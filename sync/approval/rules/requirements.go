@@ -2,10 +2,12 @@ package rules
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 )
@@ -44,4 +46,21 @@ func (r Rules) Requirements(path string, risks []diff.Risk, now time.Time) (sent
 		}
 	}
 	return sentences
+}
+
+// Unmatched warns of a likely typo in paths: an environment without clusters, while other clusters have no environment. The map
+// has the path of each cluster's manifest by its name.
+func (r Rules) Unmatched(manifests map[string]string) (warnings []desired.Problem) {
+	members := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(manifests)) {
+		environment := r.Of(manifests[name]).Name
+		members[environment] = append(members[environment], name)
+	}
+	for _, e := range r.Environments {
+		if len(members[e.Name]) == 0 && len(members[""]) > 0 {
+			warnings = append(warnings, desired.Problem{File: File, Severity: desired.Warning, Message: fmt.Sprintf(
+				"environment %s matches no manifest, and no rules apply to %s; check its paths", e.Name, printable.Some(members[""], 3, ", "))})
+		}
+	}
+	return warnings
 }

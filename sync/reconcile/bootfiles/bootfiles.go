@@ -84,6 +84,10 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 		return c, state, err
 	}
 	c.StoredManifests, c.RenderedManifests = manifestsAmong(request.Store, nil), manifestsAmong(result.Files, request.Store)
+	if request.Store[addonsFile] != "" && result.Files[addonsFile] == "" {
+		c.Warnings = append(c.Warnings, fmt.Sprintf("the manifests have no addon objects, but kops keeps installing those that were applied before. "+
+			"To remove them, run aws s3 rm %s/%s, let Quorate apply the next plan, and delete them with kubectl", c.ConfigBase, addonsFile))
+	}
 	c.SecretsDigest = request.secretsDigest(result.Secrets)
 	if err := f.notAgain(ctx, c, state); err != nil {
 		return c, state, err
@@ -248,7 +252,7 @@ func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, r *request)
 	config := nodeupConfig(objects)
 	r.objects = objects
 	for _, o := range objects {
-		if slices.Contains([]string{topology.KopsVersionFile, "config", "clusteraddons/default", config.Key}, o.Key) || strings.HasPrefix(o.Key, "instancegroup/") || strings.HasPrefix(o.Key, "pki/ssh/public/") {
+		if slices.Contains([]string{topology.KopsVersionFile, "config", addonsFile, config.Key}, o.Key) || strings.HasPrefix(o.Key, "instancegroup/") || strings.HasPrefix(o.Key, "pki/ssh/public/") {
 			text, err := store.Read(ctx, o.Key)
 			if err != nil {
 				return err

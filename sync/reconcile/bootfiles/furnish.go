@@ -91,10 +91,13 @@ func filesOf(g rendering.Group) []topology.BootFile {
 	return files
 }
 
+// addonsFile is where kops stores the Kubernetes objects among the manifests.
+const addonsFile = "clusteraddons/default"
+
 // manifestsAmong picks the Cluster, the InstanceGroups and the addon objects from the files of a state store. As with kops replace,
 // the addon objects of the earlier files stay if there are no new ones.
 func manifestsAmong(files, earlier map[string]string) []string {
-	texts := []string{files["config"], cmp.Or(files["clusteraddons/default"], earlier["clusteraddons/default"])}
+	texts := []string{files["config"], cmp.Or(files[addonsFile], earlier[addonsFile])}
 	for path, text := range files {
 		if strings.HasPrefix(path, "instancegroup/") {
 			texts = append(texts, text)

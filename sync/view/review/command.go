@@ -36,7 +36,7 @@ var groupName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9.-]{0,254}$`)
 func parse(body string) (c command, complaint string, addressed bool) {
 	line, _, _ := strings.Cut(strings.TrimSpace(body), "\n")
 	words := strings.Fields(line)
-	if len(words) == 0 || words[0] != "/quorate" {
+	if len(words) == 0 || !strings.EqualFold(words[0], "/quorate") {
 		return command{}, "", false
 	}
 	if len(words) == 1 {

@@ -79,12 +79,30 @@ func (f finding) groupByHeadline() (groups [][]row) {
 	return groups
 }
 
+// requirements are those of the cluster's environment. A cluster that moves out of one must still satisfy it.
+func (f finding) requirements(r row) (lines []string) {
+	if old := f.leavesEnvironment(r); old != "" {
+		needs := f.rules.Requirements(f.touched.branch[r.name].File, diff.Risks(), f.at)
+		return []string{fmt.Sprintf("⚠ The cluster leaves the environment %s, whose rules still apply to this change: %s", old, strings.Join(needs, " "))}
+	}
+	return []string{strings.Join(f.rules.Requirements(r.file, r.risks, f.at), " ")}
+}
+
+// leavesEnvironment is the name of the environment that the cluster is moved out of, or empty.
+func (f finding) leavesEnvironment(r row) string {
+	before, exists := f.touched.branch[r.name]
+	if old := f.rules.Of(before.File).Name; exists && old != f.rules.Of(r.file).Name {
+		return old
+	}
+	return ""
+}
+
 func (f finding) writeSummary(b *strings.Builder, rows []row) {
 	var names, notes []string
 	var summaries []render.Summary
 	for _, r := range rows {
-		if r.state == commitstatus.Success && r.risk != diff.RiskNothing {
-			r.summary.Add("Needs", strings.Join(f.rules.Requirements(r.file, r.risks, f.at), " "))
+		if r.state == commitstatus.Success && (r.risk != diff.RiskNothing || f.leavesEnvironment(r) != "") {
+			r.summary.Add("Needs", f.requirements(r)...)
 		}
 		names, summaries = append(names, r.name), append(summaries, r.summary)
 		for _, note := range r.notes {

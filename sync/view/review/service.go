@@ -171,6 +171,9 @@ func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (
 		if err != nil {
 			return false, err
 		}
+		if p != nil && fresh.touched.landed {
+			return false, nil // the approvals are read against p when the host reports the merge
+		}
 		if p != nil {
 			fresh.rows, fresh.told, fresh.permitted = p.rows, p.told, p.permitted
 		}
@@ -290,6 +293,7 @@ func (s *Service) between(ctx context.Context, pr host.PullRequest, mayPlan bool
 	}
 	if t.rules && len(t.errors()) == 0 {
 		t.ruled = rulesChange(texts, filesOf(merged))
+		t.problems = append(t.problems, s.readRules(result.Commit).Unmatched(filesOf(merged))...)
 	}
 	return t, nil
 }

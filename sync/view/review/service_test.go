@@ -420,3 +420,15 @@ func TestAPullRequestThatIsListedAfterItsMergeKeepsItsComment(t *testing.T) {
 		contains(t, "comment", d.remark(7, "plan"), "### one.example.com: create the cluster")
 	})
 }
+
+func TestMovingAClusterOutOfItsEnvironmentNeedsItsApprovals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDesk(t)
+		const prod = "apiVersion: quorate.dev/v1\nkind: Rules\nenvironments:\n- {name: prod, paths: [prod/**], approvals: [{risks: [destructive], count: 2}]}\n"
+		d.push("a", map[string]string{rules.File: prod, "prod": cluster("one.example.com")})
+		d.propose(7, "b", map[string]string{rules.File: prod, "old": cluster("one.example.com")})
+		d.serve(t)
+		after(time.Second)
+		contains(t, "comment", d.remark(7, "plan"), "The cluster leaves the environment prod, whose rules still apply to this change: 2 approvals.")
+	})
+}
