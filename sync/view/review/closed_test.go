@@ -82,7 +82,7 @@ func TestWhatWasSaidBeforeAMergeIsHeard(t *testing.T) {
 				if got := strings.Join(by, " "); got != "ada eve" {
 					t.Errorf("approved of by %q", got)
 				}
-				contains(t, "approval", d.remark(7, fmt.Sprintf("answer-%d", id)), "approved of")
+				contains(t, "approval", d.remark(7, fmt.Sprintf("answer-%d", id)), "approved `")
 				contains(t, "plan", d.remark(7, fmt.Sprintf("answer-%d", id+1)), "the pull request is closed")
 				if got := d.looked(); got != "" || len(s.tracked) != 0 {
 					t.Errorf("AWS was checked for %q; still followed: %v", got, s.tracked)

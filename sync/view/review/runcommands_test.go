@@ -32,7 +32,7 @@ func TestCommandsAreObeyedOnceAndOnlyFromThoseWhoMay(t *testing.T) {
 		want         string
 	}{
 		"pause":                       {author: "bob", body: "/quorate pause the shop is open", want: "`bob`: paused `one.example.com`"},
-		"pause without a reason":      {author: "bob", body: "/quorate pause", want: "say why"},
+		"pause without a reason":      {author: "bob", body: "/quorate pause", want: "give a reason"},
 		"pause by a reader":           {author: "cleo", body: "/quorate pause now", want: "pause needs write permission, and you have read"},
 		"pause by a stranger":         {author: "mallory", body: "/quorate pause now", want: "and you have none"},
 		"pause that was edited":       {author: "ada", body: "/quorate pause now", edited: true, want: "edited comments are ignored"},
@@ -44,7 +44,7 @@ func TestCommandsAreObeyedOnceAndOnlyFromThoseWhoMay(t *testing.T) {
 		"roll of no group":            {author: "ada", body: "/quorate roll nobody", want: "is an instance group of 0 of the clusters"},
 		"explain":                     {author: "bob", body: "/quorate explain", want: "    it waits for the moon"},
 		"something else":              {author: "bob", body: "/quorate destroy", want: "there is no such command"},
-		"approval of one's own":       {author: "bob", body: "/quorate approve", want: "your own pull request is for others"},
+		"approval of one's own":       {author: "bob", body: "/quorate approve", want: "you cannot approve your own pull request"},
 		"approval":                    {author: "ada", body: "/quorate approve\n\nWell done.", want: "approved `one.example.com` at `bbbbbbbbbbbb`"},
 		"markup in what is quoted":    {author: "bob", body: "/quorate `@ada` <img src=x> | [x](https://evil.example)", want: "there is no such command"},
 		"a quote":                     {author: "bob", body: "> /quorate pause now"},
@@ -182,7 +182,7 @@ func TestAnApprovalIsOfAPlanThatWasShownBefore(t *testing.T) {
 		want   string // of the answer
 		counts bool
 	}{
-		"after the plan": {func(d *desk, _ *Service) int64 { return d.say(7, "ada", "/quorate approve") }, "b", "approved of", true},
+		"after the plan": {func(d *desk, _ *Service) int64 { return d.say(7, "ada", "/quorate approve") }, "b", "approved `", true},
 		"in the second of the plan": {func(d *desk, _ *Service) int64 {
 			id, shown := d.say(7, "ada", "/quorate approve"), d.plan(7).At
 			d.alter(7, id, func(c *host.Comment) { c.At = shown })
