@@ -42,7 +42,7 @@ func TestAStatusBeginsWithWhatMatters(t *testing.T) {
 func TestALongRefusalBeginsWithWhatToDo(t *testing.T) {
 	change := diff.Change{Ref: topology.Ref{Kind: topology.KindSubnet, Name: "us-east-1a.ha.example.com"}, Effect: diff.Forbid, Reason: condition.Of(condition.SubnetImmutable)}
 	_, got := Result{Planned: Planned{Plan: diff.Plan{Changes: []diff.Change{change}}}}.Status(0)
-	if !strings.HasPrefix(got, "refused: subnet/us-east-1a.ha.example.com: give the subnet another name in the manifest") {
+	if !strings.HasPrefix(got, "refused: subnet/us-east-1a.ha.example.com: add a subnet with a new name") {
 		t.Errorf("it says %q", got)
 	}
 }

@@ -285,7 +285,7 @@ func TestGiteaTellsTheWholeStory(t *testing.T) {
 	head := s.push("add", strings.Replace(small, "  networkCIDR:", "  networkCIDRR:", 1), true)
 	first := s.propose("add")
 	s.until(head, planOfAll, "failure: ")
-	s.shows(first, "this must not be merged as it is", "`ha/cluster.yaml:", "networkCIDRR")
+	s.shows(first, "fix this before merging", "`ha/cluster.yaml:", "networkCIDRR")
 	if said := s.told(head, planOf); len(said) > 0 {
 		t.Errorf("a cluster that nobody can read has a plan: %q", said)
 	}
@@ -317,7 +317,7 @@ func TestGiteaTellsTheWholeStory(t *testing.T) {
 	head = s.push("larger", large, true)
 	second := s.propose("larger")
 	s.until(head, planOf, "success: quorum-affecting: ")
-	s.shows(second, "| quorum-affecting |", "2 of 3, majority 2")
+	s.shows(second, "| Risk | quorum-affecting: ", "etcd stays at 2 of 3 members")
 	release := s.sim.hold()
 	defer release()
 	merged = s.merge(second)
