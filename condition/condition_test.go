@@ -93,7 +93,7 @@ func TestWhatToDoComesFirstWhereThePlaceIsShort(t *testing.T) {
 	if cause, what, _ := strings.Cut(whole, "; "); c.Cause() != cause || c.Remedy() != what {
 		t.Errorf("%q is told as %q and %q", whole, c.Cause(), c.Remedy())
 	}
-	if got := c.Within(100); !strings.HasPrefix(got, "subnet/a: give the subnet another name in the manifest") || !strings.HasSuffix(got, ": AWS cannot change it on a subnet") {
+	if got := c.Within(80); !strings.HasPrefix(got, "subnet/a: add a subnet with a new name") || !strings.HasSuffix(got, ": AWS cannot change it on a subnet") {
 		t.Errorf("it has no room, and says %q", got)
 	}
 }

@@ -111,6 +111,9 @@ func Describe(why condition.Condition, omit ...string) string {
 		return short + code
 	}
 	const minCause = 20
+	if why.Code == condition.HealthRegressed {
+		why.Before = "" // the progress of the rollout matters less than why the pod fails, which comes last
+	}
 	if why.Code == condition.HealthRegressed || utf8.RuneCountInString(remedy) > room-minCause {
 		remedy = "run quorate explain" // the remedy would leave no room for the cause; this prints both
 	}
