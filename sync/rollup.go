@@ -42,6 +42,7 @@ func (s *controller) markTouched(changed []string, before, now promotion.Ruleboo
 		case before.Text != now.Text && (len(before.Problems)+len(now.Problems) > 0 || !before.Rules.Alike(m.want.File, now.Rules, m.want.File)):
 			// Invalid rules block every cluster.
 			m.status.due = true
+			m.status.touches++ // or a reconcile of the previous commit would clear due when it ends
 		}
 	}
 }
