@@ -227,7 +227,7 @@ func TestAClusterThatIsGoneTakesItsSeriesWithIt(t *testing.T) {
 // TestEveryLabelButThatOfClustersIsBounded knows the values beforehand.
 func TestEveryLabelButThatOfClustersIsBounded(t *testing.T) {
 	known := map[string]bool{"in-place": true}
-	for _, risk := range diff.Risks() {
+	for _, risk := range slices.DeleteFunc(diff.Risks(), func(r diff.Risk) bool { return r == diff.RiskSecurity }) {
 		known[label(risk.String())] = true
 	}
 	families, err := used(t).registry.Gather()
