@@ -99,7 +99,7 @@ func (p Plan) describeNewCluster() string {
 	return text
 }
 
-func (p Plan) settings() (all []diff.Setting) {
+func (p Plan) changedSettings() (all []diff.Setting) {
 	for _, l := range p.Lines {
 		all = append(all, l.Change.Settings()...)
 	}
@@ -128,7 +128,7 @@ func (p Plan) versionPhrases() (phrases []string) {
 			}
 		}
 	}
-	for _, s := range p.settings() {
+	for _, s := range p.changedSettings() {
 		if s.Path == kubernetesSetting && s.Have != "" {
 			from, to = s.Have, s.Want
 		}
@@ -194,7 +194,7 @@ func nameGroups(names []string) string {
 func (p Plan) groupPhrases() []string {
 	var list phraseList
 	machineTypes := map[string]string{}
-	for _, s := range p.settings() {
+	for _, s := range p.changedSettings() {
 		if s.Path == "spec.machineType" {
 			machineTypes[s.Group] = " × " + shorten(s.Want)
 		}

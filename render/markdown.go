@@ -55,7 +55,7 @@ func Details(p Plan) string {
 		}
 	}
 	fold("Security changes", fenceDiff(securityDiff(p.Security)))
-	fold("Settings", markdownSettings(p.settings()))
+	fold("Settings", markdownSettings(p.changedSettings()))
 	fold("Rollout order", markdownRollout(p.Rollout))
 	fold("AWS resources: "+p.Summary(), markdownChanges(p)+markdownCost(p))
 	fold("Notes", markdownNotes(p))
@@ -167,7 +167,7 @@ func markdownNotes(p Plan) string {
 	if annotation != "" {
 		notes[len(notes)-1] += " `" + annotation + "`"
 	}
-	if all := append(p.blockers(), p.allWarnings()...); len(all) > maxRowLines {
+	if all := append(p.listBlockers(), p.allWarnings()...); len(all) > maxRowLines {
 		for _, text := range all {
 			if !slices.Contains(notes, Prose(text)) {
 				notes = append(notes, Prose(text))

@@ -31,10 +31,10 @@ const maxRowLines = 3
 // Summarize leaves out the rows that have nothing to say.
 func Summarize(p Plan) Summary {
 	s := Summary{Headline: p.Headline()}
-	blockers := p.blockers()
+	blockers := p.listBlockers()
 	switch {
 	case p.counts()[diff.Forbid] > 0: // nothing of such a plan is applied
-		s.Add("Refused", append([]string{"No part of this plan is applied until you fix this:"}, p.refusals()...)...)
+		s.Add("Refused", append([]string{"No part of this plan is applied until you fix this:"}, p.listRefusals()...)...)
 		s.Add("Security", p.securityLines()...)
 	case len(p.Lines)+len(p.Security) > 0:
 		s.Add("Risk", p.riskLines(len(blockers) > 0)...)
@@ -73,7 +73,7 @@ func orElse(lines []string, otherwise string) []string {
 	return lines
 }
 
-func (p Plan) refusals() (lines []string) {
+func (p Plan) listRefusals() (lines []string) {
 	refs := map[string][]topology.Ref{}
 	for _, l := range p.Lines {
 		if l.Change.Effect != diff.Forbid {
@@ -280,8 +280,8 @@ func (p Plan) rollbackLine() string {
 	return "Revert the commit."
 }
 
-// blockers are what the plan would wait for if it started now.
-func (p Plan) blockers() []string {
+// listBlockers returns what the plan would wait for if it started now.
+func (p Plan) listBlockers() []string {
 	lines := slices.Clone(p.Blockers)
 	for _, s := range p.Rollout.Stages {
 		if s.Now != "" && s.Now != GateOpen {

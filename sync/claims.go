@@ -60,7 +60,7 @@ func (c *Claimant) claim(clusters []string, keep bool) (rivals map[string][]stri
 	defer all.mu.Unlock()
 	before := all.of[c.repository]
 	c.described = slices.Clone(clusters)
-	c.rivals = all.rivals(c)
+	c.rivals = all.findOtherClaimants(c)
 	now := slices.DeleteFunc(slices.Clone(clusters), func(name string) bool { return len(c.rivals[name]) > 0 })
 	if keep {
 		now = append(now, before...)
@@ -89,7 +89,7 @@ func (c *Claimant) disputed() bool {
 	}
 	c.claims.mu.Lock()
 	defer c.claims.mu.Unlock()
-	return !maps.EqualFunc(c.claims.rivals(c), c.rivals, slices.Equal)
+	return !maps.EqualFunc(c.claims.findOtherClaimants(c), c.rivals, slices.Equal)
 }
 
 // isTaken reports that another repository owns the cluster.
@@ -107,7 +107,7 @@ func (c *Claimant) isTaken(cluster string) bool {
 	return false
 }
 
-func (c *Claims) rivals(of *Claimant) map[string][]string {
+func (c *Claims) findOtherClaimants(of *Claimant) map[string][]string {
 	rivals := map[string][]string{}
 	for _, other := range slices.Sorted(maps.Keys(c.of)) {
 		for _, cluster := range c.of[other] {

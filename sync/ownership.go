@@ -53,8 +53,8 @@ func (r *claimRegistry) listLocked() (all []desired.Claims) {
 	return all
 }
 
-// unregistered are the claims of a cluster that it has not reserved.
-func (r *claimRegistry) unregistered(c desired.Cluster) []desired.Claim {
+// listUnregistered are the claims of a cluster that it has not reserved.
+func (r *claimRegistry) listUnregistered(c desired.Cluster) []desired.Claim {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return c.Claims().Without(r.clusters[c.Name].Items)
@@ -92,7 +92,7 @@ func (r *claimRegistry) retain(ref string, managed []string) error {
 // reserveClaims runs before the lease is taken, because the lease is written to the store that the manifests name. It makes no
 // request unless they claim something new.
 func (r *repository) reserveClaims(ctx context.Context, c desired.Cluster) error {
-	unregistered := r.claims.unregistered(c)
+	unregistered := r.claims.listUnregistered(c)
 	if len(unregistered) == 0 {
 		return nil
 	}

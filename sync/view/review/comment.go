@@ -79,8 +79,8 @@ func (f finding) groupByHeadline() (groups [][]row) {
 	return groups
 }
 
-// requirements are those of the cluster's environment. A cluster that moves out of one must still satisfy it.
-func (f finding) requirements(r row) (lines []string) {
+// listRequirements returns those of the cluster's environment. A cluster that moves out of one must still satisfy it.
+func (f finding) listRequirements(r row) (lines []string) {
 	if old := f.leavesEnvironment(r); old != "" {
 		needs := f.rules.Requirements(f.touched.branch[r.name].File, diff.Risks(), f.at)
 		return []string{fmt.Sprintf("⚠ The cluster leaves the environment %s, whose rules still apply to this change: %s", old, strings.Join(needs, " "))}
@@ -102,7 +102,7 @@ func (f finding) writeSummary(b *strings.Builder, rows []row) {
 	var summaries []render.Summary
 	for _, r := range rows {
 		if r.state == commitstatus.Success && (r.risk != diff.RiskNothing || f.leavesEnvironment(r) != "") {
-			r.summary.Add("Needs", f.requirements(r)...)
+			r.summary.Add("Needs", f.listRequirements(r)...)
 		}
 		names, summaries = append(names, r.name), append(summaries, r.summary)
 		for _, note := range r.notes {
