@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/rogpeppe/go-internal/testscript"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/quorate/quorate/sim/giteatest"
 )
@@ -69,20 +70,29 @@ func runWithGitea(t *testing.T, file string) {
 	testscript.Run(t, params)
 }
 
-// ask sends a request to the API as the person, below the repository.
-func ask(person, method, path, body string) []byte {
-	request, err := http.NewRequest(method, os.Getenv("GITEA")+"/api/v1/repos/robot/clusters/"+path, strings.NewReader(body))
-	leave(err)
-	request.Header.Set("Authorization", "token "+os.Getenv(strings.ToUpper(person)))
-	request.Header.Set("Content-Type", "application/json")
-	answer, err := http.DefaultClient.Do(request)
-	leave(err)
-	defer answer.Body.Close()
-	data, err := io.ReadAll(answer.Body)
-	leave(err)
-	if answer.StatusCode >= 300 {
-		leave(fmt.Errorf("%s %s: %s: %s", method, path, answer.Status, data))
-	}
+// callGitea sends a request to the API as the person, below the repository. Gitea checks in the background whether a pull
+// request can be merged, and until then tells the client to try again, which callGitea does.
+func callGitea(person, method, path, body string) (data []byte) {
+	leave(wait.PollUntilContextTimeout(context.Background(), 200*time.Millisecond, 2*time.Minute, true, func(context.Context) (bool, error) {
+		request, err := http.NewRequest(method, os.Getenv("GITEA")+"/api/v1/repos/robot/clusters/"+path, strings.NewReader(body))
+		leave(err)
+		request.Header.Set("Authorization", "token "+os.Getenv(strings.ToUpper(person)))
+		request.Header.Set("Content-Type", "application/json")
+		response, err := http.DefaultClient.Do(request)
+		leave(err)
+		defer response.Body.Close()
+		data, err = io.ReadAll(response.Body)
+		leave(err)
+		if response.StatusCode < 300 {
+			return true, nil
+		}
+		err = fmt.Errorf("%s %s: %s: %s", method, path, response.Status, data)
+		if strings.Contains(string(data), "Please try again later") {
+			fmt.Fprintln(os.Stderr, err)
+			return false, nil
+		}
+		return false, err
+	}))
 	return data
 }
 
@@ -96,7 +106,7 @@ func leave(err error) {
 
 // apiMain is the program: api PERSON METHOD PATH [JSON]
 func apiMain() {
-	fmt.Printf("%s\n", ask(os.Args[1], os.Args[2], os.Args[3], strings.Join(os.Args[4:], "")))
+	fmt.Printf("%s\n", callGitea(os.Args[1], os.Args[2], os.Args[3], strings.Join(os.Args[4:], "")))
 }
 
 // statusesMain is the program: statuses COMMIT
@@ -107,7 +117,7 @@ func statusesMain() {
 		Status, Context, Description string
 		TargetURL                    string `json:"target_url"`
 	}
-	leave(json.Unmarshal(ask("bob", http.MethodGet, "commits/"+os.Args[1]+"/statuses?sort=leastindex&limit=50", ""), &all))
+	leave(json.Unmarshal(callGitea("bob", http.MethodGet, "commits/"+os.Args[1]+"/statuses?sort=leastindex&limit=50", ""), &all))
 	for _, s := range all {
 		fmt.Printf("%s: %s: %s %s\n", s.Context, s.Status, s.Description, s.TargetURL)
 	}
@@ -122,7 +132,7 @@ func commentsMain() {
 		User    struct{ Login string }
 		Updated time.Time `json:"updated_at"`
 	}
-	leave(json.Unmarshal(ask("bob", http.MethodGet, "issues/"+os.Args[1]+"/comments", ""), &all))
+	leave(json.Unmarshal(callGitea("bob", http.MethodGet, "issues/"+os.Args[1]+"/comments", ""), &all))
 	for _, c := range all {
 		fmt.Printf("%s, %d s ago: %s\n", c.User.Login, int(time.Since(c.Updated).Seconds()), c.Body)
 	}
