@@ -10,11 +10,15 @@ import (
 
 // TestPrivateKeysAreOpenedInOnePlace finds every mention of the functions that open private keys.
 func TestPrivateKeysAreOpenedInOnePlace(t *testing.T) {
-	wantOnlyInKopsKeys(t, "ReadPrivateKeyset(", 1)
-	wantOnlyInKopsKeys(t, "Unguarded(", 2)
+	wantOnlyIn(t, "internal/kopskeys", "ReadPrivateKeyset(", 1)
+	wantOnlyIn(t, "internal/kopskeys", "Unguarded(", 2)
 }
 
-func wantOnlyInKopsKeys(t *testing.T, opens string, places int) {
+func TestBackupsAreOpenedInOnePlace(t *testing.T) {
+	wantOnlyIn(t, "internal/etcdbackup", "OpenBackup(", 2)
+}
+
+func wantOnlyIn(t *testing.T, pkg, opens string, places int) {
 	t.Helper()
 	mentions := map[string]int{}
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
@@ -32,12 +36,12 @@ func wantOnlyInKopsKeys(t *testing.T, opens string, places int) {
 		t.Fatal(err)
 	}
 	for dir, n := range mentions {
-		allowed := strings.HasSuffix(dir, "internal/kopsstore") || strings.HasSuffix(dir, "internal/kopskeys")
+		allowed := strings.HasSuffix(dir, "internal/kopsstore") || strings.HasSuffix(dir, pkg)
 		if n > 0 && !allowed {
-			t.Errorf("%s opens private keys; only internal/kopskeys may", dir)
+			t.Errorf("%s calls %s), which opens secrets; only %s may", dir, opens, pkg)
 		}
 	}
-	if mentions["../../internal/kopskeys"] != places {
-		t.Errorf("internal/kopskeys opens private keys in %d places, so this test finds nothing", mentions["../../internal/kopskeys"])
+	if mentions["../../"+pkg] != places {
+		t.Errorf("%s opens secrets in %d places, so this test finds nothing", pkg, mentions["../../"+pkg])
 	}
 }

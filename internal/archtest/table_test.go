@@ -212,6 +212,7 @@ var table = map[string]row{
 	"internal/permissions":    {[]string{"topology"}, "it writes down what the code calls, and calls nothing"},
 	"internal/pricelist":      {[]string{"internal/prices"}, "it asks AWS and writes down the answer"},
 	"internal/pathpattern":    {nil, "it compares a pattern with a path and knows what neither is for"},
+	"internal/etcdbackup":     {[]string{"internal/durable", "internal/kopsstore", "internal/sandbox"}, "it opens backups, which hold every Secret, so it is small, and knows no AWS"},
 	"internal/sandbox":        {nil, "it confines whatever program it is given"},
 	"internal/printable":      {nil, "everybody who shows what others wrote imports it, so it may import nobody"},
 	"internal/prices":         {[]string{"topology"}, "a bill is a function of a topology and a table; fetching prices is somebody else's"},
@@ -292,8 +293,8 @@ var outsiders = []struct {
 	},
 	{
 		"go.etcd.io/etcd/server",
-		[]string{"sim/chaos", "sim/kubetest", "sim/etcdmanager", "sim/demo"},
-		"the service asks etcd members how they are and never runs one",
+		[]string{"sim/chaos", "sim/kubetest", "sim/etcdmanager", "sim/demo", "internal/etcdbackup"},
+		"the service asks etcd members how they are and never runs one; etcdbackup uses only the storage layer",
 	},
 }
 

@@ -2,7 +2,7 @@
 //
 // Start with [Buckets.Open], then [Read] (cluster.go). Objects that hold keys, secrets, tokens or the data of etcd are listed
 // and never opened: the stores of this package refuse. The exceptions are [ReadPrivateKeyset] and [Buckets.Unguarded],
-// whose only caller is internal/kopskeys.
+// whose only caller is internal/kopskeys, and [OpenBackup], whose only caller is internal/etcdbackup.
 package kopsstore
 
 import (
@@ -51,6 +51,8 @@ type Object struct {
 	Digest string
 	// Changed is when it was written last; zero where the store does not tell.
 	Changed time.Time
+	// Size is in bytes. Only listings tell it.
+	Size int64
 }
 
 // ErrSecret says that an object was not opened.
@@ -217,7 +219,11 @@ func (f folder) Objects(ctx context.Context, prefix, after string) ([]Object, er
 	var found []Object
 	for _, key := range keys {
 		if strings.HasPrefix(key, prefix) && key > after {
-			found = append(found, Object{Key: key})
+			o := Object{Key: key}
+			if info, err := fs.Stat(f.root, key); err == nil {
+				o.Size = info.Size()
+			}
+			found = append(found, o)
 		}
 	}
 	return found, err
@@ -259,7 +265,7 @@ func (b bucket) Objects(ctx context.Context, prefix, after string) ([]Object, er
 	var found []Object
 	for _, o := range listed {
 		key := strings.TrimPrefix(strings.TrimPrefix(aws.ToString(o.Key), b.prefix), "/")
-		found = append(found, Object{key, strings.Trim(aws.ToString(o.ETag), `"`), aws.ToTime(o.LastModified)})
+		found = append(found, Object{key, strings.Trim(aws.ToString(o.ETag), `"`), aws.ToTime(o.LastModified), aws.ToInt64(o.Size)})
 	}
 	return found, nil
 }
@@ -290,7 +296,7 @@ func (b bucket) Stat(ctx context.Context, key string) (Object, error) {
 	if err != nil {
 		return Object{}, b.failed("list", key, absent(err))
 	}
-	return Object{key, strings.Trim(aws.ToString(out.ETag), `"`), aws.ToTime(out.LastModified)}, nil
+	return Object{Key: key, Digest: strings.Trim(aws.ToString(out.ETag), `"`), Changed: aws.ToTime(out.LastModified)}, nil
 }
 
 // absent lets S3's word for what is not there be the usual one. A HEAD has no body, and so a code of its own.

@@ -31,6 +31,8 @@ type launch struct {
 	Dynamic bool
 	// MaxMapping is the size of the largest writable mapping, in bytes.
 	MaxMapping uint32
+	// MapsFiles adds [databaseCalls].
+	MapsFiles bool
 }
 
 // Go cannot run code between fork and exec, so the launcher is this executable again. As an init function, it works in every
@@ -150,8 +152,12 @@ func restrictSyscalls(l launch) error {
 	if err != nil {
 		return fmt.Errorf("send the seccomp listener: %w", err)
 	}
+	rules := allowedCalls(uint32(os.Getpid()), l.MaxMapping)
+	if l.MapsFiles {
+		rules = append(databaseCalls(), rules...)
+	}
 	// Go and the C library fall back to older calls on ENOSYS.
-	if _, err := installFilter(allowedCalls(uint32(os.Getpid()), l.MaxMapping), fail(unix.ENOSYS), 0); err != nil {
+	if _, err := installFilter(rules, fail(unix.ENOSYS), 0); err != nil {
 		return fmt.Errorf("install a seccomp filter: %w", err)
 	}
 	return nil

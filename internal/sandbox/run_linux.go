@@ -91,7 +91,7 @@ func runConfined(ctx context.Context, r *run) error {
 }
 
 func encodeLaunch(r *run) (string, error) {
-	l := launch{Path: r.Path, Args: r.Args, Env: r.environment(proxyAddress), MaxMapping: uint32(min(r.Limits.Memory/4, 1<<31))}
+	l := launch{Path: r.Path, Args: r.Args, Env: r.environment(proxyAddress), MaxMapping: uint32(min(r.Limits.Memory/4, 1<<31)), MapsFiles: r.Limits.MappedFiles > 0}
 	if r.Path != "" {
 		program, err := elf.Open(r.Path)
 		if err != nil {

@@ -50,6 +50,9 @@ type Limits struct {
 	Writes int64
 	// Threads bounds the threads that are started. The program can never start a process.
 	Threads int64
+	// MappedFiles, if not zero, lets the program map that much of its files read-only, as an embedded database does.
+	// File locks and syncs then report success and do nothing.
+	MappedFiles int64
 }
 
 // DefaultLimits leave room for kops to render a cluster of 200 instance groups. docs/sandbox.md has the measurements.
@@ -59,7 +62,7 @@ func (l Limits) withDefaults() Limits {
 	d := DefaultLimits
 	return Limits{
 		cmp.Or(l.Memory, d.Memory), cmp.Or(l.CPUTime, d.CPUTime), cmp.Or(l.WallTime, d.WallTime),
-		cmp.Or(l.Output, d.Output), cmp.Or(l.Writes, d.Writes), cmp.Or(l.Threads, d.Threads),
+		cmp.Or(l.Output, d.Output), cmp.Or(l.Writes, d.Writes), cmp.Or(l.Threads, d.Threads), l.MappedFiles,
 	}
 }
 

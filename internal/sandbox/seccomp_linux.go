@@ -113,6 +113,16 @@ func allowedCalls(pid, maxMapping uint32) []rule {
 	)
 }
 
+// databaseCalls are what bbolt and etcd's log need beyond [allowedCalls].
+func databaseCalls() []rule {
+	return []rule{
+		on(unix.SYS_MMAP, allow, arg(2, bpf.JumpEqual, unix.PROT_READ), arg(3, bpf.JumpBitsNotSet, unix.MAP_ANONYMOUS|unix.MAP_GROWSDOWN|unix.MAP_HUGETLB)),
+		on(unix.SYS_FLOCK, ignore),
+		on(unix.SYS_FDATASYNC, ignore),
+		on(unix.SYS_FALLOCATE, fail(unix.EOPNOTSUPP)), // it would take disk space that the supervisor does not count
+	}
+}
+
 // compileFilter turns rules into classic BPF. A call of the x32 ABI has a number that no rule names.
 func compileFilter(rules []rule, otherwise uint32) ([]bpf.RawInstruction, error) {
 	program := []bpf.Instruction{

@@ -194,8 +194,8 @@ func (s *supervisor) chargeThread(flags uint64) error {
 func (s *supervisor) setRlimits() error {
 	for resource, value := range map[int]int64{
 		unix.RLIMIT_DATA:       s.Limits.Memory,
-		unix.RLIMIT_AS:         s.Limits.Memory + 4<<30, // Go reserves over 1 GiB that it never uses; this bounds page tables
-		unix.RLIMIT_STACK:      2 << 20,                 // the C library gives every thread as much
+		unix.RLIMIT_AS:         s.Limits.Memory + s.Limits.MappedFiles + 4<<30, // Go reserves over 1 GiB that it never uses; this bounds page tables
+		unix.RLIMIT_STACK:      2 << 20,                                        // the C library gives every thread as much
 		unix.RLIMIT_CPU:        int64(s.Limits.CPUTime / time.Second),
 		unix.RLIMIT_FSIZE:      s.Limits.Writes / 4, // for sparse files, which the caller may read
 		unix.RLIMIT_NOFILE:     512,

@@ -1,0 +1,91 @@
+package etcdbackup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"syscall"
+
+	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/etcdutl/v3/snapshot"
+	"go.etcd.io/etcd/server/v3/lease"
+	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+	"go.uber.org/zap"
+)
+
+// childArgument is the only argument of the process that restores a snapshot.
+const childArgument = "--internal-restore-etcd-snapshot"
+
+// A report is a line of JSON from the child process. The last one counts. etcd and bbolt crash on some damaged pages,
+// so before each step the child reports what a crash in it would mean.
+type report struct {
+	Corrupt string  `json:"corrupt,omitempty"`
+	Failure string  `json:"failure,omitempty"`
+	Result  *Result `json:"result,omitempty"`
+}
+
+// As an init function, the child works in every program that links this package, test binaries included.
+func init() { //nolint:gochecknoinits // see above
+	if len(os.Args) != 2 || os.Args[1] != childArgument {
+		return
+	}
+	send := func(r report) { _ = json.NewEncoder(os.Stdout).Encode(r) }
+	send(restoreSnapshot(send))
+	syscall.Exit(0)
+}
+
+// restoreSnapshot checks and restores the snapshot in the working directory, as etcdutl does, and loads the result as a starting member does.
+func restoreSnapshot(ifCrashed func(report)) report {
+	damaged := report{Corrupt: "the database fails etcd's integrity check"}
+	ifCrashed(damaged)
+	manager := snapshot.NewV3(zap.NewNop())
+	status, err := manager.Status(snapshotFile)
+	if err == nil {
+		err = checkBuckets()
+	}
+	if errno, is := errors.AsType[syscall.Errno](err); is {
+		return report{Failure: "open the snapshot: " + errno.Error()}
+	} else if err != nil {
+		return damaged // the error quotes keys and values
+	}
+
+	ifCrashed(report{})
+	const dataDir, peer = "restored", "http://127.0.0.1:2380"
+	err = manager.Restore(snapshot.RestoreConfig{
+		SnapshotPath: snapshotFile, OutputDataDir: dataDir, Name: "verify", PeerURLs: []string{peer}, InitialCluster: "verify=" + peer, InitialClusterToken: "verify",
+	})
+	if err != nil {
+		return report{Failure: err.Error()}
+	}
+	database := backend.NewDefaultBackend(zap.NewNop(), datadir.ToBackendFileName(dataDir), backend.WithMmapSize(0))
+	store := mvcc.NewStore(zap.NewNop(), database, &lease.FakeLessor{}, mvcc.StoreConfig{})
+	all, err := store.Range(context.Background(), []byte{}, []byte{}, mvcc.RangeOptions{CountOnly: true})
+	if err != nil {
+		return report{Failure: "count the keys: " + err.Error()}
+	}
+	// The revision is higher than that of the last key if that key was deleted and compacted.
+	if all.Count != status.TotalKey || all.Rev < status.Revision {
+		return report{Corrupt: fmt.Sprintf("the snapshot has %d keys at revision %d, but restores %d keys at revision %d", status.TotalKey, status.Revision, all.Count, all.Rev)}
+	}
+	return report{Result: &Result{Revision: all.Rev, Keys: int64(all.Count)}}
+}
+
+// checkBuckets rejects a database that is not etcd's, which would restore as an empty cluster.
+func checkBuckets() error {
+	db, err := bolt.Open(snapshotFile, 0o400, &bolt.Options{ReadOnly: true})
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	return db.View(func(tx *bolt.Tx) error {
+		if tx.Bucket(schema.Key.Name()) == nil || tx.Bucket(schema.Meta.Name()) == nil {
+			return errors.New("a bucket is missing")
+		}
+		return nil
+	})
+}

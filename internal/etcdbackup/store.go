@@ -1,0 +1,69 @@
+// Package etcdbackup answers: which backups has etcd-manager taken, and can this one be restored?
+//
+// Start with [Open]. A backup holds every Secret of its cluster, so [Store.List] opens nothing, and [Store.Verify] returns
+// only numbers. ADR 45 has the design.
+package etcdbackup
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/kopsstore"
+)
+
+// The objects of a backup. etcd-manager writes the metadata last, and ignores a backup that has none.
+const (
+	dataObject = "etcd.backup.gz"
+	metaObject = "_etcd_backup.meta"
+)
+
+// A Backup is what the listing of a store says about one backup.
+type Backup struct {
+	// Name is the backup's folder, as in 2026-01-02T15:04:05Z-000001.
+	Name string
+	// Time is when the backup was taken, from its name.
+	Time time.Time
+	// Size is the compressed size in bytes. It is 0 if the data object is missing.
+	Size int64
+	// Version changes when one of the backup's objects is overwritten or deleted.
+	Version string
+}
+
+// A Store is the backup store of one etcd cluster.
+type Store struct {
+	url     string
+	objects kopsstore.Store
+}
+
+// Open opens a backup store by its URL, such as s3://bucket/cluster/backups/etcd/main. It reads no object.
+func Open(ctx context.Context, buckets kopsstore.Opener, url string) (Store, error) {
+	objects, err := buckets.Open(ctx, url)
+	return Store{strings.TrimRight(url, "/"), objects}, err
+}
+
+// List returns the backups that have a metadata object and a name in etcd-manager's format, oldest first.
+func (s Store) List(ctx context.Context) ([]Backup, error) {
+	objects, err := s.objects.Objects(ctx, "", "")
+	if err != nil {
+		return nil, err
+	}
+	byKey := map[string]kopsstore.Object{}
+	for _, o := range objects {
+		byKey[o.Key] = o
+	}
+	var backups []Backup
+	for _, meta := range objects {
+		name, isMeta := strings.CutSuffix(meta.Key, "/"+metaObject)
+		taken, err := time.Parse(time.RFC3339, name[:max(strings.LastIndexByte(name, '-'), 0)])
+		if !isMeta || err != nil || strings.Contains(name, "/") {
+			continue
+		}
+		data := byKey[name+"/"+dataObject]
+		backups = append(backups, Backup{Name: name, Time: taken, Size: data.Size, Version: meta.Digest + "/" + data.Digest})
+	}
+	slices.SortFunc(backups, func(a, b Backup) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Name, b.Name)) })
+	return backups, nil
+}

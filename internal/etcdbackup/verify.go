@@ -1,0 +1,233 @@
+package etcdbackup
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"time"
+
+	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/sandbox"
+)
+
+// MaxSize is the size in bytes of the largest database that is verified: twice the 8 GiB that etcd recommends as a maximum.
+const MaxSize = 16 << 30
+
+const (
+	scratchPrefix = "quorate-verify-"
+	snapshotFile  = "snapshot.db"
+)
+
+// A Result describes the data that a backup restores.
+type Result struct {
+	// Revision is etcd's revision when the backup was taken, and Keys the number of keys at that revision.
+	Revision int64 `json:"revision"`
+	Keys     int64 `json:"keys"`
+	// DatabaseSize is the uncompressed size in bytes.
+	DatabaseSize int64 `json:"databaseSize"`
+	// EtcdVersion is the version that etcd-manager will restore the backup with, as in 3.6.5.
+	EtcdVersion string `json:"etcdVersion"`
+}
+
+// A CorruptError means that a backup cannot be restored. Its text holds nothing of the backup's content.
+type CorruptError struct{ Name, Reason string }
+
+func (e *CorruptError) Error() string { return "backup " + e.Name + " is corrupt: " + e.Reason }
+
+// slot lets one verification run at a time, which bounds the memory and the disk space of the whole process.
+var slot = make(chan struct{}, 1)
+
+// Verify restores a backup into a scratch directory under [os.TempDir], in a sandboxed process, and removes the directory.
+// It needs disk space for twice the database, plus 128 MiB. The error is a [*CorruptError] if the backup is bad, and
+// wraps [fs.ErrNotExist] if there is no such backup. Any other error says nothing about the backup.
+func (s Store) Verify(ctx context.Context, name string) (Result, error) {
+	if name != path.Base(name) || name == "." || name == ".." {
+		return Result{}, fmt.Errorf("%q is not the name of a backup", name)
+	}
+	select {
+	case slot <- struct{}{}:
+		defer func() { <-slot }()
+	case <-ctx.Done():
+		return Result{}, fmt.Errorf("wait for another verification: %w", ctx.Err())
+	}
+	result, err := s.verify(ctx, name)
+	if corrupt, is := errors.AsType[*CorruptError](err); is {
+		corrupt.Name = name
+	} else if err != nil {
+		err = fmt.Errorf("verify backup %s/%s: %w", s.url, name, err)
+	}
+	return result, err
+}
+
+func (s Store) verify(ctx context.Context, name string) (_ Result, err error) {
+	version, err := s.readEtcdVersion(ctx, name)
+	if err != nil {
+		return Result{}, err
+	}
+	RemoveLeftovers()
+	dir, err := os.MkdirTemp("", scratchPrefix)
+	if err != nil {
+		return Result{}, fmt.Errorf("create a scratch directory: %v", err) //nolint:errorlint // ErrNotExist is about the backup
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	unlock, err := durable.Lock(dir)
+	if err != nil {
+		return Result{}, err
+	}
+	defer unlock()
+	size, err := s.download(ctx, name, filepath.Join(dir, snapshotFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		// etcd-manager may have just pruned the backup.
+		if _, err = s.readEtcdVersion(ctx, name); err == nil {
+			err = &CorruptError{Reason: dataObject + " is missing"}
+		}
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	result, err := restoreInSandbox(ctx, dir, size)
+	result.EtcdVersion, result.DatabaseSize = version, size
+	return result, err
+}
+
+// RemoveLeftovers removes the scratch directories of processes that died during a verification. [Store.Verify] calls it too.
+func RemoveLeftovers() {
+	// A directory is locked before anything is written to it, so one that is still empty is left alone.
+	files, _ := filepath.Glob(filepath.Join(os.TempDir(), scratchPrefix+"*", "*"))
+	for _, file := range files {
+		if unlock, err := durable.Lock(filepath.Dir(file)); err == nil {
+			_ = os.RemoveAll(filepath.Dir(file)) // it may belong to another user
+			unlock()
+		}
+	}
+}
+
+var etcdVersion = regexp.MustCompile(`^v?3\.\d+\.\d+[-+.\w]{0,32}$`)
+
+func (s Store) readEtcdVersion(ctx context.Context, name string) (string, error) {
+	body, err := kopsstore.OpenBackup(ctx, s.objects, name+"/"+metaObject)
+	if err != nil {
+		return "", err
+	}
+	defer body.Close()
+	text, err := io.ReadAll(io.LimitReader(body, kopsstore.MaxObject))
+	if err != nil {
+		return "", err
+	}
+	var meta struct {
+		EtcdVersion string `json:"etcdVersion"`
+	}
+	if json.Unmarshal(text, &meta) != nil || !etcdVersion.MatchString(meta.EtcdVersion) {
+		return "", &CorruptError{Reason: metaObject + " is not JSON with the etcdVersion of an etcd 3"}
+	}
+	return meta.EtcdVersion, nil
+}
+
+// An errorReader remembers the error of its source, which tells a broken download from a truncated object.
+type errorReader struct {
+	io.Reader
+	err error
+}
+
+func (r *errorReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if err != nil && err != io.EOF { //nolint:errorlint // a wrapped EOF is a broken connection
+		r.err = err
+	}
+	return n, err
+}
+
+// download decompresses a backup into a file, checks its checksums, and returns the size of the database.
+func (s Store) download(ctx context.Context, name, to string) (int64, error) {
+	body, err := kopsstore.OpenBackup(ctx, s.objects, name+"/"+dataObject)
+	if err != nil {
+		return 0, err
+	}
+	defer body.Close()
+	file, err := os.OpenFile(to, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	source, unpacked := &errorReader{Reader: body}, &errorReader{}
+	var size int64
+	if unpacked.Reader, unpacked.err = gzip.NewReader(source); unpacked.err == nil {
+		size, err = io.Copy(file, io.LimitReader(unpacked, MaxSize+1))
+	}
+	switch {
+	case source.err != nil:
+		return 0, fmt.Errorf("download: %w", source.err)
+	case errors.Is(unpacked.err, io.ErrUnexpectedEOF) || errors.Is(unpacked.err, io.EOF):
+		return 0, &CorruptError{Reason: dataObject + " ends too early: it is truncated or damaged"}
+	case unpacked.err != nil:
+		return 0, &CorruptError{Reason: dataObject + " is damaged (" + unpacked.err.Error() + ")"}
+	case err != nil:
+		return 0, err
+	case size > MaxSize:
+		return 0, fmt.Errorf("the database is larger than %d GiB", MaxSize>>30)
+	}
+	return size - sha256.Size, checkDigest(file, size-sha256.Size)
+}
+
+// checkDigest compares a database with the SHA-256 that etcd appends to it. etcd's restore does the same, but its
+// error cannot be told from a full disk.
+func checkDigest(file *os.File, size int64) error {
+	if size <= 0 || size%512 != 0 {
+		return &CorruptError{Reason: "the snapshot has no SHA-256 at its end: it is truncated, or not a snapshot of etcd"}
+	}
+	hash, want := sha256.New(), make([]byte, sha256.Size)
+	if _, err := io.Copy(hash, io.NewSectionReader(file, 0, size)); err != nil {
+		return err
+	}
+	if _, err := file.ReadAt(want, size); err != nil {
+		return err
+	}
+	if !bytes.Equal(hash.Sum(nil), want) {
+		return &CorruptError{Reason: "the snapshot does not match its SHA-256"}
+	}
+	return nil
+}
+
+// restoreInSandbox runs [restoreSnapshot] in a child process. Its standard error is dropped: a panic may quote keys.
+func restoreInSandbox(ctx context.Context, dir string, size int64) (Result, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return Result{}, err
+	}
+	const memory = 1 << 30
+	out, err := sandbox.Run(ctx, sandbox.Command{
+		Path: self, Args: []string{childArgument}, Dir: dir, Env: []string{"GOMAXPROCS=2", fmt.Sprint("GOMEMLIMIT=", memory/2)},
+		// A file may take a quarter of Writes. etcd preallocates 64 MB for its log, and grows a database by 16 MiB.
+		Limits: sandbox.Limits{Memory: memory, CPUTime: 15 * time.Minute, WallTime: time.Hour, Writes: 4 * (size + 128<<20), MappedFiles: 2*size + 2<<30},
+	})
+	if err != nil {
+		return Result{}, fmt.Errorf("restore into a scratch directory: %v", err) //nolint:errorlint // ErrNotExist is about the backup
+	}
+	var last report
+	for reports := json.NewDecoder(bytes.NewReader(out.Stdout)); reports.More(); {
+		last = report{}
+		if err := reports.Decode(&last); err != nil {
+			return Result{}, errors.New("the restore process wrote an unreadable report")
+		}
+	}
+	switch {
+	case last.Corrupt != "":
+		return Result{}, &CorruptError{Reason: last.Corrupt}
+	case last.Failure != "":
+		return Result{}, errors.New("restore into a scratch directory: " + last.Failure)
+	case last.Result == nil || out.ExitCode != 0:
+		return Result{}, fmt.Errorf("the restore process exited with code %d; check the free space in %s", out.ExitCode, os.TempDir())
+	}
+	return *last.Result, nil
+}
