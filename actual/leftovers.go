@@ -108,7 +108,7 @@ func (o *observation) leftoverClaims() {
 		switch claim := tags[tagClaimName]; {
 		case claim != "":
 			reason = fmt.Sprintf("Kubernetes created it for the claim %s/%s", tags[tagClaimNamespace], claim)
-		case !ofEtcd && v.State == ec2types.VolumeStateAvailable:
+		case !ofEtcd && !topology.IsRetiredVolume(tags) && v.State == ec2types.VolumeStateAvailable:
 			reason = "it outlived its instance, as deleteOnTermination: false asks"
 		default:
 			continue

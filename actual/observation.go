@@ -67,6 +67,7 @@ type observation struct {
 	bindings  topology.Bindings
 	instances []topology.Instance
 	leftovers []Leftover
+	retired   []topology.RetiredVolume
 	lacking   []Lack
 	problems  []error
 }

@@ -27,10 +27,17 @@ func convertVolumes(o *observation) {
 	for _, v := range o.volumes {
 		id, tags := aws.ToString(v.VolumeId), ec2Tags(v.Tags)
 		etcd, member, members, isEtcd := etcdSeat(tags)
-		if !isEtcd || v.State == ec2types.VolumeStateDeleting || v.State == ec2types.VolumeStateDeleted {
+		if v.State == ec2types.VolumeStateDeleting || v.State == ec2types.VolumeStateDeleted {
 			continue
 		}
 		found := candidate{topology.KindVolume, id, tags, aws.ToTime(v.CreateTime)}
+		if topology.IsRetiredVolume(tags) {
+			o.retired = append(o.retired, topology.RetiredVolume{ID: id, Name: tags[topology.TagRetiredFrom], Instance: tags[topology.TagRetiredInstance]})
+			o.addLeftover(found, "a retired etcd volume ("+tags[topology.TagRetiredReason]+"); it is never removed: delete it when its data is not needed")
+		}
+		if !isEtcd {
+			continue
+		}
 		if v.State == ec2types.VolumeStateError {
 			o.addLeftover(found, "AWS says that the volume failed, and what was on it is lost")
 			continue

@@ -60,6 +60,9 @@ func (v volumes) lifeOf(ctx context.Context, id string) (life, error) {
 	if err != nil || len(out.Volumes) == 0 {
 		return unseen, err
 	}
+	if topology.IsRetiredVolume(snapshotTags(out.Volumes[0].Tags)) {
+		return dead, nil // the token was that of the volume which is being replaced
+	}
 	switch out.Volumes[0].State {
 	case ec2types.VolumeStateError:
 		return dead, fmt.Errorf("AWS could not create volume %s; with encryption this usually means that its key cannot be used", id)

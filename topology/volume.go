@@ -1,7 +1,9 @@
 package topology
 
-// Volume is the EBS volume of one etcd member. It outlives every instance. No
-// plan ever replaces one, and only the end of the cluster takes it away.
+import "strings"
+
+// Volume is the EBS volume of one etcd member. It outlives every instance, and only the end of the
+// cluster deletes it. One that is replaced is kept as a [RetiredVolume].
 type Volume struct {
 	// Name is "MEMBER.etcd-ETCD.CLUSTER".
 	Name string `json:"name"`
@@ -32,3 +34,32 @@ func (v Volume) Ref() Ref { return Ref{KindVolume, v.Name} }
 // control plane was replaced; the value is when it was begun (RFC 3339). Beside it the snapshot has the tags
 // of its volume, which say which member it is of.
 const TagBackup = "quorate.dev/backup"
+
+// Tags on a [RetiredVolume].
+const (
+	// TagRetiredFrom has the name that the volume had.
+	TagRetiredFrom = "quorate.dev/retired-from"
+	// TagRetiredReason has a time (RFC 3339) and a sentence.
+	TagRetiredReason = "quorate.dev/retired-reason"
+	// TagRetiredInstance has the id of the instance that ran the member, if that is to be terminated.
+	TagRetiredInstance = "quorate.dev/retired-instance"
+)
+
+// A RetiredVolume was an etcd member's until Quorate removed the tag by which etcd-manager finds it. It is in no topology, and
+// is never deleted.
+type RetiredVolume struct {
+	// ID is EC2's, and Name is the [Volume.Name] that it had.
+	ID, Name string
+	// Instance is the value of [TagRetiredInstance]; it may be empty.
+	Instance string
+}
+
+// IsRetiredVolume reports whether the tags are those of a [RetiredVolume]. With etcd-manager's tag, a volume is still in use.
+func IsRetiredVolume(tags Tags) bool {
+	for key := range tags {
+		if strings.HasPrefix(key, TagEtcdPrefix) {
+			return false
+		}
+	}
+	return tags[TagRetiredFrom] != ""
+}

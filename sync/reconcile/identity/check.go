@@ -72,9 +72,9 @@ func (k *Checker) Check(ctx context.Context, c desired.Cluster, state actual.Sta
 	case c.Policy.Deletion && remains(state):
 		r.Identity.Deleting = true
 	case c.Policy.Deletion:
-		r.Identity, err = Identity{}, k.proveGone(ctx, known.unlisted(observed)...)
+		r.Identity, err = Identity{}, k.proveGone(ctx, withoutRetired(known.unlisted(observed), state)...)
 	case known.Deleting: // and the author took that back
-		r.Identity, err = Identity{Recreated: true}.merge(observed), k.proveGone(ctx, known.unlisted(observed)...)
+		r.Identity, err = Identity{Recreated: true}.merge(observed), k.proveGone(ctx, withoutRetired(known.unlisted(observed), state)...)
 	default:
 		if err = k.checkVPC(ctx, c, known.VPC, observed.VPC, r.Refused); err == nil {
 			err = k.checkVolumes(ctx, c, state, known, r.Refused)
@@ -150,6 +150,9 @@ func (k *Checker) checkVolumes(ctx context.Context, c desired.Cluster, state act
 		}
 		var err error
 		id, existed := known.Volumes[v.Name]
+		if isRetired(id, state) {
+			continue // Quorate took it out of use, and its data is still there
+		}
 		if existed {
 			err = k.proveGone(ctx, id)
 		} else if len(known.Volumes) == 0 && !known.Recreated {
@@ -189,4 +192,12 @@ func (k *Checker) wasMember(ctx context.Context, c desired.Cluster, state actual
 		}
 	}
 	return actual.EtcdCreated(ctx, k.Stores, c.BackupStore(v.EtcdCluster))
+}
+
+func isRetired(id string, state actual.State) bool {
+	return slices.ContainsFunc(state.Facts.RetiredVolumes, func(v topology.RetiredVolume) bool { return v.ID == id })
+}
+
+func withoutRetired(ids []string, state actual.State) []string {
+	return slices.DeleteFunc(ids, func(id string) bool { return isRetired(id, state) })
 }
