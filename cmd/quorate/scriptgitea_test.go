@@ -17,7 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/rogpeppe/go-internal/testscript"
-	"k8s.io/apimachinery/pkg/util/wait"
+	kubewait "k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/quorate/quorate/sim/giteatest"
 )
@@ -73,7 +73,7 @@ func runWithGitea(t *testing.T, file string) {
 // callGitea sends a request to the API as the person, below the repository. Gitea checks in the background whether a pull
 // request can be merged, and until then tells the client to try again, which callGitea does.
 func callGitea(person, method, path, body string) (data []byte) {
-	leave(wait.PollUntilContextTimeout(context.Background(), 200*time.Millisecond, 2*time.Minute, true, func(context.Context) (bool, error) {
+	leave(kubewait.PollUntilContextTimeout(context.Background(), 200*time.Millisecond, 2*time.Minute, true, func(context.Context) (bool, error) {
 		request, err := http.NewRequest(method, os.Getenv("GITEA")+"/api/v1/repos/robot/clusters/"+path, strings.NewReader(body))
 		leave(err)
 		request.Header.Set("Authorization", "token "+os.Getenv(strings.ToUpper(person)))
