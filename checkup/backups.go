@@ -2,25 +2,27 @@ package checkup
 
 import (
 	"fmt"
-	"path"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/reconcile/backups"
 )
 
 // etcd-manager takes a backup every 15 minutes unless the manifest says otherwise.
 const (
-	backupLate = 2 * time.Hour
+	backupLate = backups.MaxAge
 	backupLost = 24 * time.Hour
 )
 
-// backups asks how much would be lost: the age of the newest copy of each etcd cluster, be it a backup of
+// checkBackups asks how much would be lost: the age of the newest copy of each etcd cluster, be it a backup of
 // etcd-manager or a snapshot of a volume.
-func backups(f Facts) []Finding {
+func checkBackups(f Facts) []Finding {
 	var found []Finding
 	for _, c := range f.Copies {
 		found = append(found, backup(c, f.At))
+		if c.Status != nil {
+			found = append(found, checkVerification(*c.Status, f.At))
+		}
 	}
 	return found
 }
@@ -52,25 +54,16 @@ func backup(c Copies, now time.Time) Finding {
 	return warning(c.Etcd, text, action)
 }
 
-// NewestBackup reads the time of the newest complete backup of etcd-manager out of the keys of its store:
-// TIME-SEQUENCE/etcd.backup.gz, with _etcd_backup.meta written last. It is zero if there is none.
-func NewestBackup(keys []string) time.Time {
-	parts := map[string]int{}
-	for _, key := range keys {
-		folder, file := path.Split(key)
-		if file == "etcd.backup.gz" || file == "_etcd_backup.meta" {
-			parts[path.Base(folder)]++
-		}
+func checkVerification(s backups.Status, now time.Time) Finding {
+	switch v, problem := s.Latest(), s.VerificationProblem(); {
+	case v.Outcome == backups.Corrupt:
+		return failure(s.Etcd, problem.Cause(), "").of(problem)
+	case v.Outcome == backups.Failed:
+		return warning(s.Etcd, problem.Cause(), "").of(problem)
+	case v.Data == nil:
+		return warning(s.Etcd, "no backup has been verified yet", "wait for the service, or run quorate backups --verify")
+	default:
+		return Finding{Severity: OK, Subject: s.Etcd, Message: fmt.Sprintf("backup %s was verified %s ago: %s at revision %d",
+			v.Backup, printable.Age(now.Sub(v.Time)), printable.Count(int(v.Data.Keys), "key"), v.Data.Revision)}
 	}
-	var newest time.Time
-	for folder, n := range parts {
-		at := strings.LastIndexByte(folder, '-')
-		if n < 2 || at < 0 {
-			continue
-		}
-		if taken, err := time.Parse(time.RFC3339, folder[:at]); err == nil && taken.After(newest) {
-			newest = taken
-		}
-	}
-	return newest
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/zoneloss"
+	"github.com/quorate/quorate/sync/reconcile/backups"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -49,6 +51,8 @@ type Facts struct {
 	Kubernetes Fact[Kubernetes]
 	// Copies are of the etcd clusters, sorted by name.
 	Copies []Copies
+	// ZoneLoss is [reconcile.Planned.ZoneLoss].
+	ZoneLoss []zoneloss.Impact
 	// Serving are what the API servers show, sorted by group.
 	Serving []Serving
 	// Authority are the certificates that may sign for API servers.
@@ -75,6 +79,8 @@ type Copies struct {
 	Store string
 	// Backup and Snapshot are when the newest complete one was taken; zero if there is none.
 	Backup, Snapshot Fact[time.Time]
+	// Status is nil unless the backups are verified.
+	Status *backups.Status
 }
 
 // Serving is the certificate of one API server.

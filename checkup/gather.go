@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/backups"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -38,8 +39,8 @@ type Sources struct {
 	Snapshots func(ctx context.Context, volumes []string) ([]vitals.Snapshot, error)
 	// Kubernetes is nil without access to it.
 	Kubernetes KubernetesAPI
-	// List gives the keys of the objects below a URL.
-	List func(ctx context.Context, url string) ([]string, error)
+	// Backups is [backups.Client.Load].
+	Backups func(context.Context, desired.Settings) ([]backups.Status, error)
 	// Authority reads the certificates in the state store; no private key.
 	Authority func(context.Context, desired.Cluster) ([]*x509.Certificate, error)
 	// Forward reaches a port of an instance through the Kubernetes API, as in [health.Prober]. It is tried first; nil
@@ -71,6 +72,7 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 	state := planned.State
 	f := Facts{Cluster: planned.Cluster, State: state, Plan: planned.Plan, Steps: planned.Steps, PlanFailure: planned.PlanFailure, Unconfirmed: planned.AwaitsConfirmation()}
 	f.Stopped, f.Deregistered, f.Notices = planned.Stopped(), planned.DeregisteredImages(), planned.Notices()
+	f.ZoneLoss = planned.ZoneLoss()
 	if f.Stopped {
 		without = slices.DeleteFunc(Checks(), func(name string) bool { return appliesWhenStopped(name) && !slices.Contains(without, name) })
 	}
@@ -145,10 +147,7 @@ func (s Sources) copies(ctx context.Context, planned reconcile.Planned) []Copies
 	var all gosync.WaitGroup
 	for i := range stores {
 		all.Go(func() {
-			stores[i].Backup = learn(ctx, func(ctx context.Context) (time.Time, error) {
-				keys, err := s.List(ctx, stores[i].Store)
-				return NewestBackup(keys), err
-			})
+			stores[i].Backup = learn(ctx, func(ctx context.Context) (time.Time, error) { return s.newestBackup(ctx, planned.Cluster, &stores[i]) })
 		})
 		stores[i].Snapshot.Unknown = snapshots.Unknown
 		for _, snapshot := range snapshots.Value { // the newest first
@@ -160,6 +159,25 @@ func (s Sources) copies(ctx context.Context, planned reconcile.Planned) []Copies
 	}
 	all.Wait()
 	return stores
+}
+
+// newestBackup lists one store, so that a store that cannot be read leaves the others known. It also sets c.Status.
+func (s Sources) newestBackup(ctx context.Context, cluster desired.Cluster, c *Copies) (newest time.Time, err error) {
+	settings := cluster.Settings()
+	settings.BackupStores = map[string]string{c.Etcd: c.Store}
+	all, err := s.Backups(ctx, settings)
+	if err != nil {
+		return newest, err
+	}
+	if settings.VerifyBackups > 0 {
+		c.Status = &all[0]
+	}
+	for _, b := range all[0].Backups {
+		if b.Size > 0 { // without its data it is no copy
+			newest = b.Time
+		}
+	}
+	return newest, nil
 }
 
 // backupStores lists the etcd clusters with their backup stores, sorted by name.

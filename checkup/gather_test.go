@@ -22,7 +22,9 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/backups"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -39,7 +41,7 @@ func silent(f Facts) Sources {
 		Groups:    func(context.Context, string) ([]vitals.Group, error) { return nil, no },
 		Holder:    func(context.Context, desired.Cluster) (string, error) { return "", no },
 		Snapshots: func(context.Context, []string) ([]vitals.Snapshot, error) { return nil, no },
-		List:      func(context.Context, string) ([]string, error) { return nil, no },
+		Backups:   func(context.Context, desired.Settings) ([]backups.Status, error) { return nil, no },
 		Authority: func(context.Context, desired.Cluster) ([]*x509.Certificate, error) { return nil, no },
 		Dial:      func(context.Context, string, string) (net.Conn, error) { return nil, no },
 		Now:       func() time.Time { return moment },
@@ -95,11 +97,12 @@ func TestWithoutAWSThereAreNoFacts(t *testing.T) {
 func TestCopiesAreFoundInStoresAndSnapshots(t *testing.T) {
 	f := withEtcd(t, healthy(t))
 	s := silent(f)
-	s.List = func(_ context.Context, url string) ([]string, error) {
-		if url != "s3://state/main" {
+	s.Backups = func(_ context.Context, settings desired.Settings) ([]backups.Status, error) {
+		if url := settings.BackupStores["main"]; url != "s3://state/main" {
 			t.Errorf("listed %s", url)
 		}
-		return []string{"2026-08-06T09:00:00Z-000001/etcd.backup.gz", "2026-08-06T09:00:00Z-000001/_etcd_backup.meta"}, nil
+		withoutData := etcdbackup.Backup{Time: moment}
+		return []backups.Status{{Backups: []etcdbackup.Backup{{Time: moment.Add(-3 * time.Hour), Size: 1}, withoutData}}}, nil
 	}
 	s.Snapshots = func(_ context.Context, volumes []string) ([]vitals.Snapshot, error) {
 		if diff := cmp.Diff([]string{"vol-1"}, volumes); diff != "" {

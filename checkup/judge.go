@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/zoneloss"
 )
 
 // Severity is how bad a finding is.
@@ -46,6 +47,8 @@ type Report struct {
 	// Stopped is true if the cluster is at zero, as its manifests ask. That is a healthy state.
 	Stopped  bool      `json:"stopped,omitempty"`
 	Findings []Finding `json:"findings"`
+	// ZoneLoss is what the loss of each zone would cost. It has no effect on Healthy.
+	ZoneLoss []zoneloss.Impact `json:"zoneLoss,omitempty"`
 	// Without are the checks that were left out on request.
 	Without []string `json:"without,omitempty"`
 }
@@ -78,7 +81,7 @@ var checks = []check{
 	{"launches", launches},
 	{"dns", dns},
 	{"kubernetes", kubernetes},
-	{"backups", backups},
+	{"backups", checkBackups},
 	{"certificates", certificates},
 }
 
@@ -96,7 +99,7 @@ func Checks() []string {
 // Judge turns facts into a report, leaving out the checks named. Every check that is not left out has at least
 // one finding.
 func Judge(f Facts, without ...string) Report {
-	r := Report{Cluster: f.Cluster.Name, Region: f.Cluster.Region, At: f.At, Stopped: f.Stopped, Without: without}
+	r := Report{Cluster: f.Cluster.Name, Region: f.Cluster.Region, At: f.At, Stopped: f.Stopped, Without: without, ZoneLoss: f.ZoneLoss}
 	for _, c := range checks {
 		if slices.Contains(without, c.name) {
 			continue

@@ -293,21 +293,6 @@ func TestChecksThatAreLeftOutFindNothingAndAreNamed(t *testing.T) {
 	}
 }
 
-func TestOnlyABackupThatIsCompleteCounts(t *testing.T) {
-	keys := []string{
-		"2026-08-06T11:00:00Z-000001/etcd.backup.gz", "2026-08-06T11:00:00Z-000001/_etcd_backup.meta",
-		"2026-08-06T11:45:00Z-000004/etcd.backup.gz", // its mark is written last
-		"2026-08-06T10:00:00Z-000001/etcd.backup.gz", "2026-08-06T10:00:00Z-000001/_etcd_backup.meta",
-		"control/etcd-cluster-spec", "somebody's/etcd.backup.gz", "somebody's/_etcd_backup.meta",
-	}
-	if got := NewestBackup(keys); !got.Equal(moment.Add(-time.Hour)) {
-		t.Errorf("got %v", got)
-	}
-	if got := NewestBackup(nil); !got.IsZero() {
-		t.Errorf("of nothing: %v", got)
-	}
-}
-
 func TestASnapshotIsACopyToo(t *testing.T) {
 	f := healthy(t)
 	f.Copies[0].Backup.Value, f.Copies[0].Snapshot.Value = moment.AddDate(0, 0, -3), moment.Add(-time.Hour)

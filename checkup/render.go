@@ -6,9 +6,11 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"text/tabwriter"
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/zoneloss"
 )
 
 // A Painter colours a word of the severity; see [Plain].
@@ -32,9 +34,22 @@ func Text(w io.Writer, r Report, paint Painter) error {
 			fmt.Fprintf(b, "%*s→ %s\n", 7+2+check+2+subject+2, "", printable.Line(f.Action))
 		}
 	}
+	writeZoneLoss(b, r.ZoneLoss)
 	fmt.Fprintf(b, "\n%s\n", r.Sum(paint))
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func writeZoneLoss(b *strings.Builder, impacts []zoneloss.Impact) {
+	if len(impacts) == 0 {
+		return
+	}
+	table := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(table, "\nIF A ZONE IS LOST\t%s\n", strings.ToUpper(strings.Join(zoneloss.Columns(), "\t")))
+	for _, i := range impacts {
+		fmt.Fprintf(table, "%s\t%s\n", i.Zone, strings.Join(i.Cells(), "\t"))
+	}
+	_ = table.Flush() // it writes to memory
 }
 
 // Sum is the report in one line.

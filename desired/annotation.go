@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/quorate/quorate/desired/kopsspec"
@@ -49,6 +50,9 @@ var (
 			"Marks resources that another team manages. Quorate only compares them, or ignores them ([ownership](ownership.md#leave-resources-to-another-team))"},
 		removeUnmanaged: {isUnmanagedPatterns, "`exposed`, or names from the plan: `\"exposed, iam-role/nodes.* inlinePolicies[old]\"`",
 			"Lists AWS resources that were added outside Git and that Quorate should remove. `exposed` stands for all such security group rules that open SSH, the API or etcd. Default: none ([ownership](ownership.md#remove-something-that-is-unmanaged))"},
+
+		verifyBackups: {isVerifyInterval, "`true` (every six hours), `false` (default), or an interval of at least 15 minutes: `\"1h\"`",
+			"Has the service download the newest etcd backups, which hold all Secrets, and test that they can be restored ([backups](backups.md))"},
 
 		share: {isShares, "a list of `KIND=CLUSTER`: `\"instance-profile=green.example.com\"`",
 			"lets another cluster use something that belongs to this one ([sharing](ownership.md#share-something-between-clusters))"},
@@ -106,6 +110,8 @@ type Policy struct {
 	// Paused is why nothing more is to be begun: quorate.dev/paused. What is in progress comes to its
 	// next safe point.
 	Paused string
+	// VerifyBackups is how often backups are verified; zero for never: quorate.dev/verify-backups.
+	VerifyBackups time.Duration
 	// Drift is what is done about differences that appear after the commit was applied:
 	// quorate.dev/drift.
 	Drift DriftPolicy
@@ -139,6 +145,8 @@ func (m manifest) policy() Policy {
 		Stopped:  m.isStopped(),
 		Prune:    m.Metadata.Annotations[annotationPrefix+"prune"] != "false",
 		Paused:   strings.TrimSpace(m.Metadata.Annotations[annotationPrefix+"paused"]),
+
+		VerifyBackups: parseVerifyInterval(m.Metadata.Annotations[annotationPrefix+verifyBackups]),
 
 		Drift:         DriftPolicy(m.Metadata.Annotations[annotationPrefix+driftModes]),
 		DriftSchedule: m.Metadata.Annotations[annotationPrefix+driftSchedule],

@@ -3,6 +3,7 @@ package desired
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/topology"
@@ -26,6 +27,8 @@ type Settings struct {
 	SSLCertificate    string `json:"sslCertificate,omitempty"`
 	// BackupStores has a URL for each etcd cluster, by name.
 	BackupStores map[string]string `json:"backupStores,omitempty"`
+	// VerifyBackups is [Policy.VerifyBackups], in nanoseconds.
+	VerifyBackups time.Duration `json:"verifyBackups,omitempty"`
 	// Paused is the value of quorate.dev/paused.
 	Paused string `json:"paused,omitempty"`
 	// Stopped is [Policy.Stopped].
@@ -51,6 +54,7 @@ func (c Cluster) Settings() Settings {
 		Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase, KeyStore: spec.KeyStore, SecretStore: spec.SecretStore,
 		KubernetesVersion: c.KubernetesVersion, API: c.API, BackupStores: map[string]string{}, Paused: c.Policy.Paused, Stopped: c.Policy.Stopped, Digest: c.Digest, Rolling: c.Rolling,
 	}
+	s.VerifyBackups = c.Policy.VerifyBackups
 	if lb := c.manifest.apiBalancer(); lb != nil {
 		s.LoadBalancerClass, s.SSLCertificate = lb.Class, lb.SSLCertificate
 	}
@@ -66,6 +70,7 @@ func (s Settings) Cluster() Cluster {
 		Name: s.Name, Region: s.Region, ConfigBase: s.ConfigBase, KubernetesVersion: s.KubernetesVersion, API: s.API,
 		Policy: Policy{Paused: s.Paused, Stopped: s.Stopped}, Digest: s.Digest, Rolling: s.Rolling,
 	}
+	c.Policy.VerifyBackups = s.VerifyBackups
 	spec := &c.manifest.Spec
 	spec.KeyStore, spec.SecretStore = s.KeyStore, s.SecretStore
 	if s.LoadBalancerClass != "" {

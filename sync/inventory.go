@@ -32,6 +32,8 @@ type inventoryEntry struct {
 	InFlight bool `json:"inFlight,omitempty"`
 	// Files is the hash of the unit at Commit.
 	Files string `json:"filesHash,omitempty"`
+	// VerifyBackups saves the requests for clusters that have not opted in. The accepted settings decide for the others.
+	VerifyBackups bool `json:"verifyBackups,omitempty"`
 }
 
 // clusterAt has only what is needed to find the cluster's lease and its last accepted settings.
@@ -72,7 +74,7 @@ func (s *controller) recordAccepted(m *member, t task, r reconcile.Result) {
 	_, listed := s.inventory[t.cluster.Name]
 	accepted := r.Mode != "" && r.Hold.Code == ""
 	if t.skip == nil && s.clusters[t.cluster.Name] == m && (accepted || !listed && (r.Err == nil || r.HealthKnown())) {
-		s.inventory[t.cluster.Name] = inventoryEntry{locationOf(t.cluster), t.commit, m.unit, t.cluster.Policy.DriftSchedule, r.InProgress(), t.files}
+		s.inventory[t.cluster.Name] = inventoryEntry{locationOf(t.cluster), t.commit, m.unit, t.cluster.Policy.DriftSchedule, r.InProgress(), t.files, t.cluster.Policy.VerifyBackups > 0 && !t.cluster.Policy.Deletion}
 		s.saveInventory()
 	} else if entry := s.inventory[t.cluster.Name]; listed && r.HealthKnown() && entry.InFlight != r.InProgress() {
 		entry.InFlight = r.InProgress()

@@ -288,6 +288,7 @@ func (r *repository) runController(ctx context.Context) {
 	})
 	r.controller.Store(c)
 	c.tasks.Go(func() { r.watchPauses(ctx, c) })
+	c.tasks.Go(func() { r.watchBackups(ctx, c) })
 	c.Run(ctx)
 }
 

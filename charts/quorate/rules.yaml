@@ -59,6 +59,20 @@ groups:
         annotations:
           summary: "The latest backup of etcd {{ $labels.etcd }} of {{ $labels.cluster }} is {{ humanizeDuration $value }} old"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratebackupold
+      - alert: QuorateBackupCorrupt
+        expr: quorate_backup_verification{result="corrupt"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The latest etcd backup of {{ $labels.cluster }} that was verified cannot be restored"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratebackupcorrupt
+      - alert: QuorateBackupUnverified
+        expr: quorate_backup_verification{result="failed"} == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The etcd backups of {{ $labels.cluster }} cannot be verified"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratebackupunverified
       - alert: QuorateCertificateEnds
         # An API server gets another when its instance is replaced; to rotate an authority takes days.
         expr: >-

@@ -19,7 +19,8 @@ import (
 func TestMain(m *testing.M) {
 	flag.DurationVar(&patience, "patience", patience, "how long a script waits for a condition before it fails")
 	testscript.Main(m, map[string]func(){"get": getMain, "receive": receiveMain,
-		"awscall": awscallMain, "alarm": alarmMain, "cloudtrail": cloudTrailMain, "request": requestMain, "show": showMain,
+		"copybackup": copyBackupMain,
+		"awscall":    awscallMain, "alarm": alarmMain, "cloudtrail": cloudTrailMain, "request": requestMain, "show": showMain,
 		"api": apiMain, "statuses": statusesMain, "comments": commentsMain, "largest": largestMain, "region": regionMain, "write": writeMain, "alone": aloneMain,
 		"cijob": ciJobMain, "etcd": etcdMain, "terraform-front": terraformFrontMain})
 }

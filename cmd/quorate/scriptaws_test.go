@@ -45,6 +45,10 @@ func requestMain() {
 }
 
 func sendToRegion(service, method, path, contentType, body string) {
+	fmt.Printf("%s\n", bytes.TrimSpace(callRegion(service, method, path, contentType, body)))
+}
+
+func callRegion(service, method, path, contentType, body string) []byte {
 	request, err := http.NewRequest(method, os.Getenv("AWS_ENDPOINT_URL")+path, strings.NewReader(body))
 	leave(err)
 	request.Header.Set("Content-Type", contentType)
@@ -57,7 +61,7 @@ func sendToRegion(service, method, path, contentType, body string) {
 	if response.StatusCode >= 300 {
 		leave(fmt.Errorf("%s: %s", response.Status, text))
 	}
-	fmt.Printf("%s\n", bytes.TrimSpace(text))
+	return text
 }
 
 // alarmMain is the program: alarm NAME OK|ALARM

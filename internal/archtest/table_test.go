@@ -59,7 +59,7 @@ var table = map[string]row{
 	"apply/controlplane/quorum":  {[]string{"condition"}, "the one door that matters is small enough to be checked exhaustively, and stays so"},
 
 	"sync": {
-		[]string{"apply", "checkup", "condition", "desired", "desired/kopsbin", "desired/templates", "explain", "internal/awsapi", "internal/durable", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
+		[]string{"apply", "checkup", "condition", "desired", "desired/kopsbin", "desired/templates", "explain", "internal/awsapi", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
 		"it builds the service from its parts; AWS, etcd and Kubernetes are reached through sync/access",
 	},
 	"sync/access": {
@@ -81,7 +81,7 @@ var table = map[string]row{
 	"sync/reconcile": {
 		[]string{
 			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/prices", "internal/printable",
-			"internal/awsapi", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
+			"internal/awsapi", "internal/zoneloss", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
 	},
@@ -91,6 +91,7 @@ var table = map[string]row{
 	},
 	"sync/reconcile/drift":    {[]string{"condition", "desired", "diff", "internal/durable", "sync/hosts/commitstatus", "sync/state", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
 	"sync/reconcile/identity": {[]string{"actual", "apply/creation", "condition", "desired", "internal/awsapi", "internal/kopsstore", "sync/state", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
+	"sync/reconcile/backups":  {[]string{"condition", "desired", "internal/awsapi", "internal/etcdbackup", "internal/kopsstore", "internal/printable", "sync/state"}, "it lists and verifies backups, and decides nothing of a plan"},
 	"sync/reconcile/lease":    {nil, "who may work on a cluster is decided without knowing what the work is, or where the lease is kept"},
 
 	"sync/git/gitrepo":      {[]string{"desired/kopsspec", "desired/templates", "internal/printable"}, "it knows Git and which files belong together, not what they ask for"},
@@ -138,7 +139,7 @@ var table = map[string]row{
 	},
 	"sync/view/web": {
 		[]string{
-			"apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/rollout", "condition", "diff", "internal/durable", "internal/printable", "render",
+			"apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/rollout", "condition", "diff", "internal/durable", "internal/printable", "internal/zoneloss", "render",
 			"sync/git/manifests", "sync/hosts/commitstatus", "sync/reconcile", "sync/state", "sync/view/audit", "sync/view/review", "sync/view/rollouts", "topology",
 		},
 		"it shows what reconciles come to and the plans of pull requests, asks AWS nothing however many browsers watch, and can change nothing",
@@ -147,7 +148,7 @@ var table = map[string]row{
 	"checkup": {
 		[]string{
 			"actual", "actual/vitals", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/kube", "apply/order", "apply/validation",
-			"condition", "desired", "diff", "internal/printable", "sync/reconcile", "topology",
+			"condition", "desired", "diff", "internal/printable", "internal/zoneloss", "sync/reconcile", "sync/reconcile/backups", "topology",
 		},
 		"it judges facts of all stages in one place; who asks for them is handed in",
 	},
@@ -212,6 +213,7 @@ var table = map[string]row{
 	"internal/permissions":    {[]string{"topology"}, "it writes down what the code calls, and calls nothing"},
 	"internal/pricelist":      {[]string{"internal/prices"}, "it asks AWS and writes down the answer"},
 	"internal/pathpattern":    {nil, "it compares a pattern with a path and knows what neither is for"},
+	"internal/zoneloss":       {[]string{"internal/printable", "topology"}, "it is a function of a topology"},
 	"internal/etcdbackup":     {[]string{"internal/durable", "internal/kopsstore", "internal/sandbox"}, "it opens backups, which hold every Secret, so it is small, and knows no AWS"},
 	"internal/sandbox":        {nil, "it confines whatever program it is given"},
 	"internal/printable":      {nil, "everybody who shows what others wrote imports it, so it may import nobody"},
@@ -238,7 +240,7 @@ var table = map[string]row{
 
 	"cmd/quorate": {
 		[]string{
-			"apply/...", "checkup", "condition", "desired/...", "diff", "explain", "render", "sync/...", "topology",
+			"actual/vitals", "apply/...", "checkup", "condition", "desired/...", "diff", "explain", "render", "sync/...", "topology",
 			"internal/awsapi", "internal/cli", "internal/durable", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/pricelist", "internal/prices", "internal/printable",
 		},
 		"it has flags, output and exit codes, and nobody imports it",

@@ -127,6 +127,7 @@ var observing = []grant{
 		"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*", "config", "igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
 		"pki/issued/*", "pki/ssh/public/*",
 	}, []string{"applied.json", "drift.json", "identity.json", "lease.json", "pause.json", "pki/*", "rendering.json", "rollout.json", "settings.json"})},
+	{id: "ReadBackupVerifications", actions: "s3:GetObject", on: within("s3", Cluster.verifications)},
 	{id: "ReadElsewhere", actions: "s3:GetObject", on: within("s3", func(c Cluster) []string { return c.elsewhere("cluster-*") })},
 }
 
@@ -264,6 +265,7 @@ var changing = []grant{
 	{id: "WriteState", actions: "s3:PutObject", on: join(inStore([]string{"*"}, []string{"*"}), within("s3", Cluster.secretStores), within("s3", func(c Cluster) []string { return c.elsewhere("cluster-spec") }))},
 	{id: "KeepIssuerPublic", actions: "s3:GetObjectAcl s3:PutObjectAcl", on: within("s3", Cluster.published)},
 	{id: "ReadKeys", actions: "s3:GetObject", on: inStore([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"})},
+	{id: "ReadBackups", actions: "s3:GetObject", on: within("s3", Cluster.backupObjects)},
 	{id: "RemoveState", actions: "s3:DeleteObject", on: inStore([]string{"instancegroup/*"}, nil)},
 	// Services that watch the same repositories agree there which of them leads, and what it must know.
 	{id: "LeadServices", actions: "s3:GetObject s3:PutObject", on: within("s3", func(c Cluster) []string {

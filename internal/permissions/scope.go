@@ -26,6 +26,8 @@ type Cluster struct {
 	Elsewhere map[string]string
 	// BackupStores are those of its etcd clusters, as URLs.
 	BackupStores []string
+	// VerifyBackups lets the role that applies read the backups, which hold all Secrets.
+	VerifyBackups bool
 	// DiscoveryStore is the URL of its service account issuer's documents, if it has one.
 	DiscoveryStore string
 	// Images are the names of those that its instances boot from.
@@ -222,6 +224,24 @@ func (c Cluster) elsewhere(control string) []string {
 		}
 	}
 	return names
+}
+
+// backupObjects are etcd-manager's backups, if they are to be read.
+func (c Cluster) backupObjects() (names []string) {
+	for _, store := range c.BackupStores {
+		if folder := strings.TrimPrefix(store, "s3://"); c.VerifyBackups {
+			names = append(names, path.Join(folder, "*/etcd.backup.gz"), path.Join(folder, "*/_etcd_backup.meta"))
+		}
+	}
+	return names
+}
+
+// verifications is the document with the results of verified backups, if there is one.
+func (c Cluster) verifications() []string {
+	if _, kept := c.store(); c.VerifyBackups {
+		return []string{kept + "/backups.json"}
+	}
+	return nil
 }
 
 // published are the documents of an issuer of tokens, if they are in a bucket.

@@ -35,7 +35,7 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		return reconcile.Planner{}, err
 	}
 	planner := reconcile.Planner{
-		Now: p.cfg.Environment.Now, Store: p.ClusterStore, Channel: p.Channels(),
+		Now: p.cfg.Environment.Now, Store: p.ClusterStore, Channel: p.Channels(), Backups: p.loadBackups,
 		OpenUpgradeAPI: func(ctx context.Context) (reconcile.UpgradeAPI, error) { return p.OpenUpgradeAPI(ctx, cluster) },
 		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 			return actual.Observe(ctx, c.reader, scope)
@@ -202,24 +202,18 @@ func (p *Provider) Sources(ctx context.Context, cluster desired.Cluster) (checku
 	}
 	// Whether a plan could succeed says nothing about health.
 	planner.Preflight = func(context.Context, preflight.Input) (preflight.Findings, error) { return preflight.Findings{}, nil }
+	planner.Backups = nil
 	c, err := p.connect(ctx, cluster)
 	if err != nil {
 		return checkup.Sources{}, err
 	}
 	s := checkup.Sources{
-		Plan: planner.Inspect, Advise: p.watcher(c, cluster).Advise, Holder: p.leaseHolder, Now: p.cfg.Environment.Now,
+		Plan: planner.Inspect, Advise: p.watcher(c, cluster).Advise, Holder: p.leaseHolder, Backups: p.loadBackups, Now: p.cfg.Environment.Now,
 		Groups: func(ctx context.Context, name string) ([]vitals.Group, error) {
 			return vitals.Groups(ctx, c.reader.AutoScaling, name)
 		},
 		Snapshots: func(ctx context.Context, volumes []string) ([]vitals.Snapshot, error) {
 			return vitals.Snapshots(ctx, c.reader.EC2, volumes)
-		},
-		List: func(ctx context.Context, url string) ([]string, error) {
-			store, err := c.stores.Open(ctx, url)
-			if err != nil {
-				return nil, err
-			}
-			return store.List(ctx, "")
 		},
 		Authority: func(ctx context.Context, cluster desired.Cluster) ([]*x509.Certificate, error) {
 			store, err := c.stores.Open(ctx, cluster.ConfigBase)

@@ -153,6 +153,16 @@ func TestADayOfTheServiceRaisesTheAlertsThatItIsFor(t *testing.T) {
 			s.reconciled(reconcile.Result{})
 			s.services[0].Certificate(its, "api-server", s.at.AddDate(0, 0, 20))
 		}, []string{"QuorateCertificateEnds"}},
+		"a backup is corrupt": {func(s *scraper) {
+			s.copied()
+			s.reconciled(reconcile.Result{})
+			s.services[0].SetBackupVerification(its, "corrupt")
+		}, []string{"QuorateBackupCorrupt"}},
+		"backups cannot be verified": {func(s *scraper) {
+			s.copied()
+			s.reconciled(reconcile.Result{})
+			s.services[0].SetBackupVerification(its, "failed")
+		}, []string{"QuorateBackupUnverified"}},
 		"two lead": {func(s *scraper) {
 			s.copied()
 			s.reconciled(reconcile.Result{})

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/sync/reconcile/backups"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
@@ -42,6 +43,8 @@ type Planner struct {
 	Prices prices.Table
 	// Preflight is asked before a plan with changes counts as applicable.
 	Preflight Preflight
+	// Backups is [backups.Client.Load]. It is nil for a planner that only reports health.
+	Backups func(context.Context, desired.Settings) ([]backups.Status, error)
 	// Kubernetes is nil without access to it.
 	Kubernetes Kubernetes
 	// OpenUpgradeAPI is called only before a minor upgrade. Without access to Kubernetes it returns [ErrNoKubernetes].
@@ -183,6 +186,7 @@ func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned
 	}
 	p.order(ctx, planned, known)
 	planned.Rollout = rollout(*planned)
+	planned.warnOfZoneLoss()
 	if len(p.Prices.Regions) > 0 {
 		planned.Cost = p.Prices.Compare(c.Region, planned.leadsTo(), planned.State.Topology, kept(planned.Plan), planned.State.Instances)
 	}

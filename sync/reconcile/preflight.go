@@ -14,8 +14,8 @@ import (
 // Preflight asks AWS whether a plan can happen; it can change nothing.
 type Preflight func(ctx context.Context, in preflight.Input) (preflight.Findings, error)
 
-// preflight refuses what AWS is certain to reject, so that nothing of the plan is begun, unless the manifests override
-// that. It does not ask about an empty plan, nor about resources that Quorate has already created.
+// preflight refuses what AWS is certain to reject, and what cannot be undone without a backup, so that nothing of the plan is begun,
+// unless the manifests override that. It does not ask about an empty plan, nor about resources that Quorate has already created.
 func (p Planner) preflight(ctx context.Context, c desired.Cluster, planned *Planned) error {
 	changes := slices.DeleteFunc(coming(planned.Plan), func(change preflight.Change) bool {
 		return change.Have == nil && planned.Identity.Identity.Created[change.Ref].ID != ""
@@ -27,6 +27,7 @@ func (p Planner) preflight(ctx context.Context, c desired.Cluster, planned *Plan
 	if err != nil {
 		return err
 	}
+	found.Problems = append(found.Problems, p.checkBackups(ctx, c, *planned)...)
 	planned.Warnings = found.Warnings
 	if c.OverridesPreflight() {
 		for _, f := range found.Problems {

@@ -32,6 +32,7 @@ type Metrics struct {
 	margin           *prometheus.GaugeVec
 	unhealthy        *prometheus.GaugeVec
 	backup           *prometheus.GaugeVec
+	verification     *prometheus.GaugeVec
 	certificate      *prometheus.GaugeVec
 	calls            *prometheus.CounterVec
 	throttles        *prometheus.CounterVec
@@ -70,6 +71,7 @@ func New(version string) *Metrics {
 		margin:           gauge("quorum_margin", "Number of etcd members that can fail before quorum is lost: 1 in a healthy cluster of three, 0 if none can, negative if quorum is lost.", "cluster", "etcd"),
 		unhealthy:        gauge("etcd_unhealthy_members", "Number of voting etcd members that are unhealthy or whose health is unknown.", "cluster", "etcd"),
 		backup:           gauge("backup_timestamp_seconds", "Time of the latest etcd backup or snapshot, or 0 if there is none.", "cluster", "etcd"),
+		verification:     gauge("backup_verification", "1 for the result of the latest verification of the cluster's backups: off, pending, verified, failed or corrupt.", "cluster", "result"),
 		certificate:      gauge("certificate_end_timestamp_seconds", "Earliest certificate expiry time, by type: api-server or authority.", "cluster", "certificate"),
 		calls:            counter("aws_calls_total", "Number of completed AWS requests, including retries.", "service", "operation"),
 		throttles:        counter("aws_throttles_total", "Number of requests that AWS throttled.", "service", "operation"),
@@ -83,7 +85,7 @@ func New(version string) *Metrics {
 	build := gauge("build_info", "Always 1. The label has Quorate's version.", "version")
 	build.WithLabelValues(version).Set(1)
 	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_statuses_spooled", Help: "Number of commit statuses queued for the Git host."}, m.spooled)
-	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.trouble, m.steps, m.waits, m.healthKnown, m.healthy, m.margin, m.unhealthy, m.backup, m.certificate,
+	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.trouble, m.steps, m.waits, m.healthKnown, m.healthy, m.margin, m.unhealthy, m.backup, m.verification, m.certificate,
 		m.calls, m.throttles, m.drift, m.images, m.stopped, m.notices, m.unpushed, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for command := range kopsbin.Runs() {
@@ -94,7 +96,7 @@ func New(version string) *Metrics {
 	}
 	m.of = []*prometheus.MetricVec{
 		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.trouble.MetricVec, m.healthKnown.MetricVec, m.healthy.MetricVec, m.margin.MetricVec,
-		m.unhealthy.MetricVec, m.backup.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
+		m.unhealthy.MetricVec, m.backup.MetricVec, m.verification.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
 	}
 	return m
 }
@@ -154,6 +156,17 @@ func (m *Metrics) Leads(now bool) {
 // Backup keeps when an etcd cluster was last copied; never, if taken is zero.
 func (m *Metrics) Backup(cluster, etcd string, taken time.Time) {
 	m.backup.WithLabelValues(cluster, etcd).Set(float64(max(taken.Unix(), 0)))
+}
+
+// SetBackupVerification replaces the result of a cluster. An empty one removes it.
+func (m *Metrics) SetBackupVerification(cluster, result string) {
+	for _, known := range []string{"off", "pending", "verified", "failed", "corrupt"} {
+		if known == result {
+			m.verification.WithLabelValues(cluster, known).Set(1)
+		} else {
+			m.verification.DeleteLabelValues(cluster, known)
+		}
+	}
 }
 
 // Certificate keeps when the first certificate of a sort ends.

@@ -50,6 +50,7 @@ func used(t *testing.T) *Metrics {
 	m.Reconciler(ha, busy(), 3*time.Second, noon, noon.Add(time.Minute))
 	m.Reconciler(ha, reconcile.Result{Report: apply.Report{Etcd: busy().Report.Etcd, Health: validation.Summary{Observed: true}}}, time.Second, noon, noon.Add(time.Minute))
 	m.Backup(ha, "main", noon)
+	m.SetBackupVerification(ha, "verified")
 	m.Certificate(ha, "authority", noon)
 	return m
 }

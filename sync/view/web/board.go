@@ -36,6 +36,7 @@ type Board struct {
 	changed chan struct{}   // closed at the next change
 
 	rollouts      map[string][]rollouts.Record // by cluster
+	backups       map[string][]Backup          // by cluster
 	auditFailures map[string]Warning           // by repository
 }
 
@@ -54,7 +55,7 @@ type Head struct {
 // NewBoard is an empty one with a folder, of which nothing is read before Open.
 func NewBoard(dir string, log *slog.Logger) *Board {
 	return &Board{
-		rollouts: map[string][]rollouts.Record{}, auditFailures: map[string]Warning{},
+		rollouts: map[string][]rollouts.Record{}, auditFailures: map[string]Warning{}, backups: map[string][]Backup{},
 		shelf: shelf{dir}, log: log, now: time.Now, planned: map[string]Run{}, running: map[string]Run{}, found: map[string]Cluster{}, pauses: map[string]*state.Pause{}, heads: map[string]Head{}, changed: make(chan struct{}),
 	}
 }
@@ -234,6 +235,7 @@ func (b *Board) cluster(name string) Cluster {
 		c = Cluster{Name: name, State: condition.InProgress, Text: "Waiting for the first reconcile since the service started."}
 	}
 	c.Running, c.Pause, c.Rollouts = nil, b.pauses[name], b.rollouts[name]
+	c.Backups = b.backups[name]
 	if run, on := b.running[name]; on {
 		c.Running = &run
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
@@ -38,6 +39,9 @@ type Cluster struct {
 	Etcd         []Etcd    `json:"etcd,omitempty"`
 	ControlPlane []Node    `json:"controlPlane,omitempty"`
 	Workers      []Group   `json:"workers,omitempty"`
+	// Backups is set if they are verified. ZoneLoss is what the loss of each zone would cost.
+	Backups  []Backup          `json:"backups,omitempty"`
+	ZoneLoss []zoneloss.Impact `json:"zoneLoss,omitempty"`
 	// Stages are the groups whose instances are to be replaced, in that order.
 	Stages []render.Stage `json:"stages,omitempty"`
 	// Ends is when all of them have been, if nothing holds that up.
@@ -144,7 +148,7 @@ func found(was Cluster, commit Commit, r reconcile.Result, at time.Time) Cluster
 	}
 	want := r.Planned.Cluster
 	c.Region, c.Kubernetes, c.Observed = want.Region, strings.TrimPrefix(want.KubernetesVersion, "v"), at
-	c.Stages = r.Planned.Rollout.Stages
+	c.Stages, c.ZoneLoss = r.Planned.Rollout.Stages, r.Planned.ZoneLoss()
 	if len(c.Stages) > 0 && c.State == condition.InProgress {
 		c.Ends = at.Add(time.Duration(r.Planned.Rollout.Seconds) * time.Second)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/review"
@@ -23,16 +24,17 @@ var files embed.FS
 const policy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"stamp":   func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
-	"moment":  func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
-	"about":   render.About,
-	"took":    func(s audit.Step) string { return lasting(time.Duration(s.Milliseconds) * time.Millisecond) },
-	"outcome": outcome,
-	"margins": margins,
-	"short":   short,
-	"join":    strings.Join,
-	"trim":    func(name, cluster string) string { return strings.TrimSuffix(name, "."+cluster) },
-	"class":   func(state any) string { return strings.ReplaceAll(fmt.Sprint(state), " ", "-") },
+	"stamp":           func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
+	"moment":          func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
+	"about":           render.About,
+	"took":            func(s audit.Step) string { return lasting(time.Duration(s.Milliseconds) * time.Millisecond) },
+	"outcome":         outcome,
+	"margins":         margins,
+	"short":           short,
+	"zoneLossColumns": zoneloss.Columns,
+	"join":            strings.Join,
+	"trim":            func(name, cluster string) string { return strings.TrimSuffix(name, "."+cluster) },
+	"class":           func(state any) string { return strings.ReplaceAll(fmt.Sprint(state), " ", "-") },
 }).ParseFS(files, "pages/*.html"))
 
 func lasting(d time.Duration) string {

@@ -168,6 +168,24 @@ components:
               old: {type: integer, description: Instances that are to be replaced}
               turn: {$ref: "#/components/schemas/Turn"}
               nodes: {type: array, items: {$ref: "#/components/schemas/Worker"}}
+        backups:
+          type: array
+          description: One entry for each etcd cluster, if the cluster has quorate.dev/verify-backups
+          items:
+            type: object
+            additionalProperties: false
+            required: [etcd]
+            properties:
+              etcd: {type: string}
+              newest: {type: string, format: date-time, description: When the newest backup was taken}
+              checked: {type: string, format: date-time, description: When a backup was last verified}
+              revision: {type: integer}
+              keys: {type: integer}
+              problem: {type: string, description: "Set if the backup is missing, stale or corrupt, or could not be verified"}
+        zoneLoss:
+          type: array
+          description: What the loss of each zone would cost, as `quorate check --output json` has it
+          items: {type: object, required: [zone, apiServers, apiServersLeft, workers, workerPercent, shortfall]}
         rollouts: {type: array, description: "The latest five, newest first", items: {$ref: "#/components/schemas/Rollout"}}
         warning: {$ref: "#/components/schemas/Warning"}
         stages:

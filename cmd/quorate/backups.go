@@ -1,0 +1,173 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/actual/vitals"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/reconcile/backups"
+)
+
+// backupsShown is how many backups of each etcd cluster the table has without --all. etcd-manager keeps about 500.
+const backupsShown = 5
+
+// backupsOptions is one run of the backups command.
+type backupsOptions struct {
+	chosen
+	output, backup string
+	verify, all    bool
+}
+
+func backupsCommand() *cobra.Command {
+	var x backupsOptions
+	c := &cobra.Command{
+		Use:     "backups [PATH…]",
+		Short:   "List etcd backups and volume snapshots, and verify backups",
+		Example: "  quorate backups clusters --cluster ha.example.com --verify",
+		Long: `List etcd-manager's backups and the EBS snapshots of the etcd volumes, newest
+first, with their age, size and verification result. It needs neither a running
+cluster nor valid manifests, and changes nothing.
+
+With --verify, it restores the newest backup of each etcd cluster into a
+scratch directory on this computer, checks it, and deletes it again. A backup
+holds all Secrets of the cluster. The result is printed and not stored.
+
+Exits 1 if --verify finds a corrupt backup or cannot verify one, and 2 if
+the command line or the manifest is invalid.`,
+	}
+	f := c.Flags()
+	f.BoolVar(&x.verify, "verify", false, "download and verify the newest backup of each etcd cluster")
+	f.StringVar(&x.backup, "backup", "", "show or verify only the backup with this name")
+	f.BoolVar(&x.all, "all", false, "show all backups, not only the newest and those with a verification result")
+	x.healthFlags(c)
+	cli.AddOutputFlag(c, &x.output, "text", "json")
+	x.judge(c, x.run)
+	return c
+}
+
+// backupList is the command's output. Backups are sorted by etcd cluster, and then newest first.
+type backupList struct {
+	Cluster   string                `json:"cluster"`
+	At        time.Time             `json:"at"`
+	Backups   []backupRow           `json:"backups"`
+	Snapshots []vitals.EtcdSnapshot `json:"snapshots"`
+	Problems  []string              `json:"problems,omitempty"`
+}
+
+type backupRow struct {
+	Etcd         string                `json:"etcd"`
+	Store        string                `json:"store"`
+	Name         string                `json:"name"`
+	Time         time.Time             `json:"time"`
+	Size         int64                 `json:"size"`
+	Verification *backups.Verification `json:"verification,omitempty"`
+}
+
+func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
+	client, err := x.access().Backups(ctx, cluster)
+	if err != nil {
+		return explained(err)
+	}
+	stores, err := client.Load(ctx, cluster.Settings())
+	if err != nil {
+		return explained(err)
+	}
+	list, verified := backupList{Cluster: cluster.Name, At: client.Now(), Backups: []backupRow{}, Snapshots: []vitals.EtcdSnapshot{}}, true
+	for _, s := range stores {
+		if problem := s.Problem(list.At, cluster.Policy.Stopped); problem.Code != "" {
+			list.Problems = append(list.Problems, problem.String())
+		}
+		rows := x.listRows(ctx, client, s)
+		if x.verify && (len(rows) == 0 && x.backup == "" || len(rows) > 0 && rows[0].Verification.Outcome != backups.Verified) {
+			verified = false
+		}
+		list.Backups = append(list.Backups, rows...)
+	}
+	if x.backup != "" && len(list.Backups) == 0 {
+		return fmt.Errorf("%s has no backup %q; list them with --all", cluster.Name, x.backup)
+	}
+	if x.backup == "" {
+		snapshots, err := x.access().EtcdSnapshots(ctx, cluster)
+		if err != nil { // the backups matter most when EC2 is down
+			list.Problems = append(list.Problems, "cannot list the snapshots: "+explained(err).Error())
+		}
+		list.Snapshots = append(list.Snapshots, snapshots...)
+	}
+	if x.output == "json" {
+		err = writeJSON(c.OutOrStdout(), list)
+	} else {
+		err = list.writeText(c.OutOrStdout(), x.all)
+	}
+	if err == nil && !verified {
+		return exitError(codeError)
+	}
+	return err
+}
+
+// listRows returns the selected backups, newest first. With --verify it verifies the first.
+func (x *backupsOptions) listRows(ctx context.Context, client backups.Client, s backups.Status) (rows []backupRow) {
+	for _, b := range slices.Backward(s.Backups) {
+		if x.backup != "" && b.Name != x.backup {
+			continue
+		}
+		row := backupRow{Etcd: s.Etcd, Store: s.Store, Name: b.Name, Time: b.Time, Size: b.Size}
+		if x.verify && len(rows) == 0 {
+			v, _ := client.Verify(ctx, s.Store, b)
+			row.Verification = &v
+		} else if v, found := s.Find(b); found {
+			row.Verification = &v
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func (l backupList) writeText(w io.Writer, all bool) error {
+	var text strings.Builder
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(table, "%s\n\nETCD\tBACKUP\tAGE\tSIZE\tVERIFICATION\n", l.Cluster)
+	count, hidden := map[string]int{}, 0
+	for _, b := range l.Backups {
+		if count[b.Etcd]++; count[b.Etcd] > backupsShown && !all && b.Verification == nil {
+			hidden++
+			continue
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", b.Etcd, printable.Line(b.Name), printable.Age(max(l.At.Sub(b.Time), 0)), humanize.IBytes(uint64(b.Size)), describeVerification(b.Verification))
+	}
+	if hidden > 0 {
+		fmt.Fprintf(table, "%s; see them with --all\n", printable.Count(hidden, "older backup"))
+	}
+	if len(l.Snapshots) > 0 {
+		fmt.Fprint(table, "\nETCD\tSNAPSHOT\tAGE\tVOLUME SIZE\tMEMBER\tSTATE\n")
+	}
+	for _, s := range l.Snapshots {
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d GiB\t%s\t%s\n", printable.Line(s.Etcd), s.ID, printable.Age(max(l.At.Sub(s.Time), 0)), s.SizeGiB, printable.Line(s.Member), s.State)
+	}
+	_ = table.Flush() // it writes to memory
+	for _, problem := range l.Problems {
+		fmt.Fprintf(&text, "\nwarning: %s\n", printable.Line(problem))
+	}
+	_, err := io.WriteString(w, text.String())
+	return err
+}
+
+func describeVerification(v *backups.Verification) string {
+	switch {
+	case v == nil:
+		return "-"
+	case v.Data != nil:
+		return fmt.Sprintf("%s: %s at revision %d", v.Outcome, printable.Count(int(v.Data.Keys), "key"), v.Data.Revision)
+	}
+	return printable.Line(string(v.Outcome) + ": " + v.Reason)
+}

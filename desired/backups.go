@@ -1,0 +1,33 @@
+package desired
+
+import (
+	"strconv"
+	"time"
+)
+
+const verifyBackups = "verify-backups"
+
+const (
+	// defaultVerifyInterval is what "true" stands for.
+	defaultVerifyInterval = 6 * time.Hour
+	// minVerifyInterval is how often etcd-manager takes a backup by default.
+	minVerifyInterval = 15 * time.Minute
+)
+
+// parseVerifyInterval returns zero for "false", and for a value that is not valid.
+func parseVerifyInterval(value string) time.Duration {
+	if value == "true" {
+		return defaultVerifyInterval
+	}
+	if interval, err := time.ParseDuration(value); err == nil && interval >= minVerifyInterval {
+		return interval
+	}
+	return 0
+}
+
+func isVerifyInterval(_ manifest, value string) string {
+	if value == "false" || parseVerifyInterval(value) > 0 {
+		return ""
+	}
+	return strconv.Quote(value) + ` is not valid; write "true", "false", or an interval of at least 15 minutes, such as "1h"`
+}

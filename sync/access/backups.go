@@ -1,0 +1,36 @@
+package access
+
+import (
+	"context"
+
+	"github.com/quorate/quorate/actual/vitals"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/reconcile/backups"
+)
+
+// Backups lists and verifies a cluster's etcd backups. It needs only the cluster's Name, Region and ConfigBase.
+func (p *Provider) Backups(ctx context.Context, cluster desired.Cluster) (backups.Client, error) {
+	c, err := p.clients(ctx, cluster)
+	if err != nil {
+		return backups.Client{}, err
+	}
+	store, err := p.ClusterStore(ctx, cluster)
+	return backups.Client{Buckets: c.stores, State: store, Now: p.Now}, err
+}
+
+func (p *Provider) loadBackups(ctx context.Context, settings desired.Settings) ([]backups.Status, error) {
+	client, err := p.Backups(ctx, settings.Cluster())
+	if err != nil {
+		return nil, err
+	}
+	return client.Load(ctx, settings)
+}
+
+// EtcdSnapshots is [vitals.EtcdSnapshots].
+func (p *Provider) EtcdSnapshots(ctx context.Context, cluster desired.Cluster) ([]vitals.EtcdSnapshot, error) {
+	c, err := p.clients(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	return vitals.EtcdSnapshots(ctx, c.reader.EC2, cluster.Name)
+}

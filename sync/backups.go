@@ -1,0 +1,153 @@
+package sync
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/etcdbackup"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/backups"
+	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/view/web"
+)
+
+const (
+	// Backup stores are listed at every tenth poll of Git, within these bounds.
+	minBackupPoll, maxBackupPoll = time.Second, 5 * time.Minute
+	// verifyTimeout bounds the downloads and restores of one cluster.
+	verifyTimeout = 2 * time.Hour
+)
+
+// The results of a cluster's verifications, beside those that are a [backups.Outcome]. They are values of a metric's label.
+const verificationOff, verificationPending = "off", "pending"
+
+// A backupReport is the state of a cluster's backups, over all its etcd clusters.
+type backupReport struct {
+	result  string
+	problem condition.Condition
+	// commit is the head at which it was reported.
+	commit string
+}
+
+// watchBackups verifies the backups of the clusters that have opted in. It takes no slot and no lease, so it delays no reconcile.
+func (r *repository) watchBackups(ctx context.Context, c *controller) {
+	etcdbackup.RemoveLeftovers()
+	s, reports := r.service, map[string]backupReport{}
+	interval := min(max(10*cmp.Or(s.cfg.Schedule.Poll, maxBackupPoll), minBackupPoll), maxBackupPoll)
+	for {
+		inventory, _ := c.acceptedClusters()
+		for name := range reports {
+			if _, managed := inventory[name]; !managed {
+				delete(reports, name)
+				s.metrics.SetBackupVerification(name, "")
+			}
+		}
+		for _, name := range slices.Sorted(maps.Keys(inventory)) {
+			report, rows := backupReport{result: verificationOff}, []web.Backup(nil)
+			if _, err := s.elector.Lease(); err == nil && inventory[name].VerifyBackups { // a plan-only service has no lease
+				report, rows = r.verifyBackups(ctx, inventory[name].cluster())
+			}
+			if ctx.Err() != nil {
+				return
+			}
+			s.board.SetBackups(name, rows)
+			s.metrics.SetBackupVerification(name, report.result)
+			_, report.commit = c.acceptedClusters()
+			c.reportBackups(ctx, name, reports[name], report)
+			reports[name] = report
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(interval):
+		}
+	}
+}
+
+// acceptedClusters returns a copy of the inventory, and the head.
+func (s *controller) acceptedClusters() (map[string]inventoryEntry, string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.inventory), s.head.Hash
+}
+
+// verifyBackups goes by the accepted settings, so no pull request, and no commit that still needs approvals, opens a backup.
+func (r *repository) verifyBackups(ctx context.Context, cluster desired.Cluster) (backupReport, []web.Backup) {
+	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
+	defer cancel()
+	var settings desired.Settings
+	var all []backups.Status
+	client, err := r.service.access.Backups(ctx, cluster)
+	if err == nil {
+		settings, _, err = reconcile.AcceptedSettings(ctx, client.State)
+	}
+	if err == nil && settings.VerifyBackups == 0 {
+		return backupReport{result: verificationOff}, nil
+	}
+	if err == nil {
+		all, err = client.VerifyDue(ctx, settings, func(etcd string, v backups.Verification) {
+			level := slog.LevelWarn
+			if v.Outcome == backups.Verified {
+				level = slog.LevelInfo
+			}
+			r.log.Log(ctx, level, "backup verification", "cluster", cluster.Name, "etcd", etcd, "backup", v.Backup, "outcome", v.Outcome, "reason", v.Reason)
+		})
+	}
+	if err != nil {
+		why := condition.Of(condition.BackupsUnknown, "why", awsapi.Explain(err))
+		return backupReport{result: string(backups.Failed), problem: why}, []web.Backup{{Etcd: "all", Problem: why.String()}}
+	}
+	return summarizeBackups(all, client.Now(), settings.Stopped)
+}
+
+// summarizeBackups reports the worst of the etcd clusters.
+func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report backupReport, rows []web.Backup) {
+	order, worst := []string{string(backups.Verified), verificationPending, string(backups.Failed), string(backups.Corrupt)}, 0
+	for _, s := range all {
+		latest, problem := s.Latest(), s.Problem(now, stopped)
+		worst = max(worst, slices.Index(order, cmp.Or(string(latest.Outcome), verificationPending)))
+		// A new cluster has no backup until its first node has booted.
+		isNew := problem.Code == condition.BackupMissing && latest.Outcome == ""
+		if !isNew && (report.problem.Code == "" || problem.Code == condition.BackupCorrupt) {
+			report.problem = problem
+		}
+		row := web.Backup{Etcd: s.Etcd, Checked: latest.Time, Problem: problem.String()}
+		if n := len(s.Backups); n > 0 {
+			row.Newest = s.Backups[n-1].Time
+		}
+		if latest.Data != nil {
+			row.Revision, row.Keys = latest.Data.Revision, latest.Data.Keys
+		}
+		rows = append(rows, row)
+	}
+	report.result = order[worst]
+	return report, rows
+}
+
+// reportBackups posts the status quorate/backups/CLUSTER on the head when the result changes. A problem is posted on each new head.
+func (s *controller) reportBackups(ctx context.Context, cluster string, before, now backupReport) {
+	changed := before.problem.Code != now.problem.Code
+	if changed {
+		s.start(ctx, cluster, schedule.Retry) // a change that the backups block need not wait for the next drift check
+	}
+	status := commitstatus.Status{Commit: now.commit, Context: "quorate/backups/" + cluster, State: commitstatus.Success, Description: "the latest backups that were verified can be restored"}
+	switch code := now.problem.Code; {
+	case now.commit == "", !changed && before.result == now.result && (code == "" || before.commit == now.commit):
+		return
+	case code == condition.BackupUnverified || code == condition.BackupsUnknown:
+		status.State, status.Description = commitstatus.Error, commitstatus.Describe(now.problem)
+	case code != "":
+		status.State, status.Description = commitstatus.Failure, commitstatus.Describe(now.problem)
+	case now.result != string(backups.Verified):
+		return
+	}
+	s.postStatus(ctx, status)
+}

@@ -1,0 +1,209 @@
+// Package backups answers: does this cluster have a recent etcd backup that can be restored?
+//
+// [Client.Load] lists the backups with the stored results of their verifications, and opens none. [Client.VerifyDue] verifies
+// the newest ones, and stores the results.
+package backups
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/etcdbackup"
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/state"
+)
+
+const (
+	// MaxAge is the age at which a backup is stale: etcd-manager has then missed eight at its default interval.
+	MaxAge = 2 * time.Hour
+	// retryInterval is the time until a verification that could not run is tried again. Each try may download gigabytes.
+	retryInterval = 15 * time.Minute
+	// document has the verifications by etcd cluster, in the cluster's folder of Quorate's state.
+	document = "backups.json"
+	// maxHistory bounds the stored verifications of one etcd cluster.
+	maxHistory = 50
+)
+
+// An Outcome is how a verification ended.
+type Outcome string
+
+// The outcomes. Failed means that the verification could not run, which says nothing about the backup.
+const (
+	Verified Outcome = "verified"
+	Corrupt  Outcome = "corrupt"
+	Failed   Outcome = "failed"
+)
+
+// A Verification is one attempt to restore one backup.
+type Verification struct {
+	// Backup and Version are those of [etcdbackup.Backup].
+	Backup  string    `json:"backup"`
+	Version string    `json:"version,omitempty"`
+	Time    time.Time `json:"time"`
+	Outcome Outcome   `json:"outcome"`
+	// Reason is set unless the backup is verified, and Data only then.
+	Reason string             `json:"reason,omitempty"`
+	Data   *etcdbackup.Result `json:"data,omitempty"`
+}
+
+// Status is the backup store of one etcd cluster. Both lists have the oldest first.
+type Status struct {
+	Etcd, Store   string
+	Backups       []etcdbackup.Backup
+	Verifications []Verification
+}
+
+// Find returns the latest verification of a backup as it is now. A failed one does not hide an earlier result.
+func (s Status) Find(b etcdbackup.Backup) (found Verification, ok bool) {
+	for _, v := range s.Verifications {
+		if v.Backup == b.Name && v.Version == b.Version && (!ok || v.Outcome != Failed) {
+			found, ok = v, true
+		}
+	}
+	return found, ok
+}
+
+// Latest is the last verification; zero if there is none. A failed one does not hide a corrupt backup.
+func (s Status) Latest() (latest Verification) {
+	for _, v := range s.Verifications {
+		if v.Outcome != Failed || latest.Outcome != Corrupt {
+			latest = v
+		}
+	}
+	return latest
+}
+
+// VerificationProblem is zero unless the latest verification failed or found a corrupt backup.
+func (s Status) VerificationProblem() condition.Condition {
+	switch v := s.Latest(); v.Outcome {
+	case Corrupt:
+		return condition.Of(condition.BackupCorrupt, "backup", v.Backup, "etcd", s.Etcd, "why", v.Reason)
+	case Failed:
+		return condition.Of(condition.BackupUnverified, "etcd", s.Etcd, "why", v.Reason)
+	default:
+		return condition.Condition{}
+	}
+}
+
+// Problem is zero unless the backup is missing, corrupt or stale, or its verification failed. Nothing is stale in a
+// stopped cluster, whose data does not change.
+func (s Status) Problem(now time.Time, stopped bool) condition.Condition {
+	if len(s.Backups) == 0 {
+		return condition.Of(condition.BackupMissing, "etcd", s.Etcd, "store", s.Store)
+	}
+	problem, newest := s.VerificationProblem(), s.Backups[len(s.Backups)-1]
+	if problem.Code != condition.BackupCorrupt && !stopped && now.Sub(newest.Time) > MaxAge {
+		return condition.Of(condition.BackupStale, "etcd", s.Etcd, "time", newest.Time.UTC().Format(time.RFC3339))
+	}
+	return problem
+}
+
+// isDue reports whether the newest backup is to be verified now. The interval applies only while all is well.
+func (s Status) isDue(now time.Time, interval time.Duration) bool {
+	if len(s.Backups) == 0 || len(s.Verifications) == 0 {
+		return len(s.Backups) > 0
+	}
+	last, newest := s.Verifications[len(s.Verifications)-1], s.Backups[len(s.Backups)-1]
+	switch {
+	case last.Outcome == Failed:
+		return now.Sub(last.Time).Abs() >= retryInterval
+	case last.Backup == newest.Name:
+		return last.Version != newest.Version
+	}
+	return last.Outcome == Corrupt || now.Sub(last.Time).Abs() >= interval
+}
+
+// A Client reads the backups of one cluster. All fields are required.
+type Client struct {
+	Buckets kopsstore.Opener
+	State   *state.Store
+	Now     func() time.Time
+}
+
+// Load returns a status for each etcd cluster, sorted by name. Verifications are read only if the cluster has them turned on.
+func (c Client) Load(ctx context.Context, cluster desired.Settings) (all []Status, err error) {
+	var stored map[string][]Verification
+	if cluster.VerifyBackups > 0 {
+		if stored, _, err = state.Get[map[string][]Verification](ctx, c.State, document); err != nil {
+			return nil, err
+		}
+	}
+	for _, etcd := range slices.Sorted(maps.Keys(cluster.BackupStores)) {
+		s := Status{Etcd: etcd, Store: cluster.BackupStores[etcd], Verifications: stored[etcd]}
+		store, err := etcdbackup.Open(ctx, c.Buckets, s.Store)
+		if err != nil {
+			return nil, err
+		}
+		if s.Backups, err = store.List(ctx); err != nil {
+			return nil, err
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}
+
+// Verify restores a backup into a scratch directory, and stores nothing. It is false if the backup was pruned meanwhile.
+func (c Client) Verify(ctx context.Context, url string, b etcdbackup.Backup) (Verification, bool) {
+	var data etcdbackup.Result
+	store, err := etcdbackup.Open(ctx, c.Buckets, url)
+	if err == nil {
+		data, err = store.Verify(ctx, b.Name)
+	}
+	v := Verification{Backup: b.Name, Version: b.Version, Time: c.Now().UTC().Truncate(time.Second)}
+	if corrupt, is := errors.AsType[*etcdbackup.CorruptError](err); is {
+		v.Outcome, v.Reason = Corrupt, corrupt.Reason
+	} else if err != nil {
+		v.Outcome, v.Reason = Failed, printable.Shorten(printable.Line(awsapi.Explain(err)), 500)
+	} else {
+		v.Outcome, v.Data = Verified, &data
+	}
+	return v, !errors.Is(err, fs.ErrNotExist)
+}
+
+// VerifyDue verifies the newest backup of each etcd cluster whose turn it is, and stores the result. onResult is called for
+// each. It opens no backup unless the settings turn verification on.
+func (c Client) VerifyDue(ctx context.Context, cluster desired.Settings, onResult func(etcd string, v Verification)) ([]Status, error) {
+	all, err := c.Load(ctx, cluster)
+	for i, s := range all {
+		if cluster.VerifyBackups == 0 || !s.isDue(c.Now(), cluster.VerifyBackups) {
+			continue
+		}
+		v, exists := c.Verify(ctx, s.Store, s.Backups[len(s.Backups)-1])
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		if !exists {
+			continue
+		}
+		all[i].Verifications = appendVerification(s.Verifications, v)
+		if err := c.save(ctx, s.Etcd, all[i].Verifications); err != nil {
+			return nil, err
+		}
+		onResult(s.Etcd, v)
+	}
+	return all, err
+}
+
+func (c Client) save(ctx context.Context, etcd string, history []Verification) error {
+	return state.Update(ctx, c.State, document, func(stored *map[string][]Verification) error {
+		if *stored == nil {
+			*stored = map[string][]Verification{}
+		}
+		(*stored)[etcd] = history // only the leader writes it
+		return nil
+	})
+}
+
+// appendVerification keeps only the last of the failures, so that they never push a result out of the history.
+func appendVerification(history []Verification, v Verification) []Verification {
+	history = append(slices.DeleteFunc(slices.Clone(history), func(old Verification) bool { return old.Outcome == Failed }), v)
+	return history[max(0, len(history)-maxHistory):]
+}

@@ -1,0 +1,44 @@
+package reconcile
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/zoneloss"
+	"github.com/quorate/quorate/topology"
+)
+
+// ZoneLoss is what the loss of each zone would cost the cluster as it is in AWS. It is empty if only its health was
+// observed, or if it has no etcd volumes yet.
+func (p Planned) ZoneLoss() []zoneloss.Impact {
+	if len(topology.EtcdVolumes(p.State.Topology)) == 0 {
+		return nil
+	}
+	return zoneloss.Assess(p.State.Topology, p.State.Facts.Desired)
+}
+
+// warnOfZoneLoss compares AWS with what the plan would make of it, so that what the plan keeps counts on both sides.
+func (p *Planned) warnOfZoneLoss() {
+	if p.Plan.Empty() || p.Plan.EndsCluster() {
+		return
+	}
+	resources := maps.Collect(p.State.Topology.All())
+	for _, c := range p.Plan.Changes {
+		switch {
+		case c.Effect == diff.Forbid:
+			return // nothing of the plan is applied
+		case c.Want != nil:
+			resources[c.Ref] = c.Want
+		default:
+			delete(resources, c.Ref)
+		}
+	}
+	after, err := topology.New(slices.Collect(maps.Values(resources))...)
+	if err != nil { // something that stays refers to what the plan deletes
+		after = p.Cluster.Topology
+	}
+	if warning := zoneloss.Regressions(p.ZoneLoss(), zoneloss.Assess(after, p.State.Facts.Desired)); warning != "" {
+		p.Warnings = append(p.Warnings, warning)
+	}
+}
