@@ -142,7 +142,7 @@ type errorReader struct {
 
 func (r *errorReader) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
-	if err != nil && err != io.EOF { //nolint:errorlint // a wrapped EOF is a broken connection
+	if err != nil && err != io.EOF { // a wrapped EOF is a broken connection
 		r.err = err
 	}
 	return n, err

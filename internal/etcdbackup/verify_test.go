@@ -139,9 +139,10 @@ func TestAFailureToVerifyIsNotCorruption(t *testing.T) {
 
 func TestLeftoversAreRemovedUnlessInUse(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	crashed, running := must(os.MkdirTemp(os.TempDir(), scratchPrefix)), must(os.MkdirTemp(os.TempDir(), scratchPrefix))
+	crashed, running := filepath.Join(os.TempDir(), scratchPrefix+"1"), filepath.Join(os.TempDir(), scratchPrefix+"2")
 	defer must(durable.Lock(running))()
 	for _, dir := range []string{crashed, running} {
+		os.Mkdir(dir, 0o700)
 		os.WriteFile(filepath.Join(dir, snapshotFile), nil, 0o600)
 	}
 	RemoveLeftovers()

@@ -36,7 +36,7 @@ func (l layout) assess(t *testing.T) []Impact {
 		}
 		return g
 	}
-	for _, zone := range strings.Split(l.members, "") {
+	for zone := range strings.SplitSeq(l.members, "") {
 		g := group(topology.ControlPlane, zone)
 		all = append(all, g, topology.Volume{Name: g.Name, EtcdCluster: "main", Zone: zone})
 	}
