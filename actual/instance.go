@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -81,6 +82,7 @@ func convertInstances(o *observation) {
 			Lifecycle:    string(member.LifecycleState),
 			Healthy:      strings.EqualFold(aws.ToString(member.HealthStatus), "Healthy"),
 			Launched:     aws.ToTime(i.LaunchTime),
+			MountedGiB:   mountedSizes(tags),
 		}
 		if group := (topology.Ref{Kind: topology.KindAutoScalingGroup, Name: member.group}); o.resources[group] != nil {
 			instance.Group = group
@@ -98,4 +100,18 @@ func convertInstances(o *observation) {
 		o.instances = append(o.instances, instance)
 	}
 	slices.SortFunc(o.instances, func(a, b topology.Instance) int { return strings.Compare(a.ID, b.ID) })
+}
+
+// mountedSizes reads [topology.TagMountedSize].
+func mountedSizes(tags topology.Tags) (sizes map[string]int) {
+	for key, value := range tags {
+		member, found := strings.CutPrefix(key, topology.TagMountedSize)
+		if size, err := strconv.Atoi(value); found && err == nil {
+			if sizes == nil {
+				sizes = map[string]int{}
+			}
+			sizes[member] = size
+		}
+	}
+	return sizes
 }

@@ -60,6 +60,8 @@ type Request = awsapi.Request
 type Report struct {
 	// Repairs are what was wrong with groups before the first step, and what was done about it.
 	Repairs []controlplane.Repair
+	// Maintenance is what was done to free space in etcd. It does not affect [Report.State]; a NOSPACE alarm is among the Repairs.
+	Maintenance controlplane.Maintenance
 	// Halted means that a roll halted: nothing rolls until an author changes the manifests. Superseded means that the
 	// author has, and that the new ones may not proceed yet.
 	Halted, Superseded bool

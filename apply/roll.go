@@ -30,6 +30,9 @@ func (r *run) roll(ctx context.Context, s order.Step, out *Outcome) error {
 		return err
 	}
 	if group.Role == topology.ControlPlane {
+		if err := r.awaitVolumeGrowth(ctx, s.Change); err != nil {
+			return err
+		}
 		result, err := r.control.Replace(ctx, status, group)
 		out.Verdict, out.Acted = result.Verdict, result.Acted
 		if _, waits := errors.AsType[*condition.WaitError](err); waits && !result.Acted {

@@ -37,7 +37,8 @@ type Applier struct {
 	checkPause disruption.PauseCheck
 }
 
-// Etcd asks etcd members how they are, and hands leadership over; [health.Prober] does it over the network.
+// Etcd asks etcd members how they are, and hands leadership over; [health.Prober] does it over the network. One that is also
+// a [controlplane.Maintainer] is used for maintenance.
 type Etcd interface {
 	controlplane.Etcd
 	controlplane.Leadership
@@ -104,6 +105,8 @@ type Input struct {
 	Instances []topology.Instance
 	// Desired is the desired capacity of each group, likewise.
 	Desired map[topology.Ref]int
+	// Maintenance says how etcd is maintained.
+	Maintenance controlplane.MaintenancePolicy
 	// Checks are those of the cluster's environment.
 	Checks validation.Checks
 	// Marks are the tags by which the service remembers what it did about a group; see topology.MarkTags.
@@ -148,6 +151,8 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 		r = a.begin(in.onlyBegun())
 	}
 	r.control.Leadership = a.etcd
+	r.control.Maintainer, _ = a.etcd.(controlplane.Maintainer)
+	r.control.SuspendValidation = func(ctx context.Context) { r.suspendValidation(ctx, true) }
 	r.control.Writer = writer{r, a.groups, a.balancersBy(r.known), backups{a.clients.EC2, a.cluster, a.now}, repairer{a.clients.EC2, r.known}}
 	if in.Plan.EndsCluster() && in.Paused.Code == "" {
 		return r.end(ctx)
@@ -160,7 +165,9 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	report := Report{Repairs: slices.Concat(r.liftHalts(ctx), r.reboot(ctx), r.repair(ctx))}
 	report.Halted, report.Superseded = r.control.Halted(), r.in.Digest != in.Digest
 	if seen := r.control.Seen(); seen != nil {
-		report.Status, report.Etcd = seen, seen.Quorum()
+		var alarms []controlplane.Repair
+		report.Maintenance, alarms = r.control.Maintain(ctx)
+		report.Repairs, report.Status, report.Etcd = append(report.Repairs, alarms...), r.control.Seen(), seen.Quorum()
 	}
 	if !in.Plan.Empty() {
 		report.Paused = in.Paused
@@ -288,7 +295,7 @@ func (a *Applier) begin(in Input) *run {
 		Observer:   a.observer(a.etcd, a.nodes, in.Rolling, r.known),
 		Input: controlplane.Input{
 			Plan: in.Plan, Want: in.Want, Have: in.Have, Marks: in.Marks, Planned: in.Status, Digest: in.Digest, Paused: in.Paused,
-			ConfirmCommit: in.ConfirmCommit,
+			ConfirmCommit: in.ConfirmCommit, Policy: in.Maintenance,
 		},
 	}
 	return r

@@ -138,6 +138,17 @@ func (v *validator) save(ctx context.Context) {
 	}
 }
 
+// suspendValidation is [validation.Tracker.Suspend]. If saves is set, the restarted time limits are on record before it returns.
+func (r *run) suspendValidation(ctx context.Context, saves bool) {
+	v := r.validator
+	if v.tracker == nil {
+		return
+	}
+	if v.tracker.Suspend(errors.New(condition.Of(condition.EtcdReadOnly).String())); saves {
+		v.save(ctx)
+	}
+}
+
 func (v *validator) storeError() condition.Condition {
 	if v.err == nil {
 		return condition.Condition{}

@@ -73,6 +73,9 @@ func (v volumes) lifeOf(ctx context.Context, id string) (life, error) {
 }
 
 func (v volumes) modify(ctx context.Context, t task[topology.Volume]) error {
+	if err := v.recordMountedSize(ctx, t); err != nil {
+		return err
+	}
 	_, err := v.clients.EC2.ModifyVolume(ctx, &ec2.ModifyVolumeInput{
 		VolumeId: &t.id, VolumeType: ec2types.VolumeType(t.want.Type), Size: aws.Int32(int32(t.want.SizeGiB)),
 		Iops: awsapi.Positive(t.want.IOPS), Throughput: awsapi.Positive(t.want.Throughput),

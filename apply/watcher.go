@@ -71,12 +71,20 @@ func (w Watcher) Advise(ctx context.Context, in Input) (controlplane.Status, []r
 	if validating.Wait(); err != nil {
 		return controlplane.Status{}, nil, err
 	}
+	if seen.ReadOnly() {
+		r.suspendValidation(ctx, false)
+	}
 	advice := append(advised(r.control.Judge(ctx, seen)), advised(r.judgeWorkers(ctx, seen.Ready()))...)
 	if t := r.validator.tracker; t != nil && len(advice) == 0 && seen.Ready() {
 		for _, wait := range t.Waits() {
 			if wait.Code != condition.GroupShort && wait.Code != condition.Validating { // the first is told anyway, and the second is no fault
 				advice = append(advice, repair.Advice{Verb: repair.Wait, Reason: wait})
 			}
+		}
+	}
+	for _, report := range seen.Etcd {
+		if len(report.NoSpace) > 0 {
+			advice = append(advice, repair.Advice{Verb: repair.Wait, Reason: in.Maintenance.DiagnoseNoSpace(report)})
 		}
 	}
 	return seen, advice, nil

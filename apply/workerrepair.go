@@ -30,6 +30,9 @@ func (r *run) repair(ctx context.Context) []controlplane.Repair {
 	if err != nil {
 		return nil // whatever comes next asks the same, and tells
 	}
+	if r.control.Seen().ReadOnly() {
+		return repairs // no worker can join, be drained or be uncordoned
+	}
 	repairs = append(repairs, r.control.Follow(ctx, r.judgeWorkers(ctx, r.control.Seen().Ready()), r.repairWorkers)...)
 	return append(repairs, r.uncordon(ctx, repairs)...)
 }

@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // etcd asks every cluster of members: do all of them vote, agree on a leader, and keep up; and is there room.
@@ -21,10 +24,10 @@ func etcd(f Facts) []Finding {
 	for _, r := range f.Control.Value.Status.Etcd {
 		ill := members(r)
 		found = append(found, ill...)
-		found = append(found, room(r)...)
 		if len(ill) == 0 {
 			found = append(found, steady(r)...)
 		}
+		found = append(found, room(r)...)
 	}
 	return found
 }
@@ -74,34 +77,43 @@ func steady(r health.Report) []Finding {
 	return []Finding{{Severity: OK, Subject: r.Name, Message: text}}
 }
 
-// defaultQuota is etcd's, which members older than 3.6 do not tell.
-const defaultQuota = 2 << 30
-
-// room compares the databases with the size at which etcd takes no more writes.
+// room compares the databases with the size at which etcd takes no more writes. What to do about an alarm is among the repairs.
 func room(r health.Report) []Finding {
 	var found []Finding
+	if len(r.NoSpace) > 0 {
+		found = append(found, failure(r.Name, "it has raised the alarm NOSPACE, and rejects writes",
+			"quorate run compacts and defragments it, and disarms the alarm if that frees enough; otherwise follow the finding under repairs"))
+	}
 	for _, member := range slices.Sorted(maps.Keys(r.Sizes)) {
 		s := r.Sizes[member]
-		quota := cmp.Or(s.Quota, defaultQuota)
-		used := float64(s.File) / float64(quota)
-		subject, text := r.Name+"/"+member, fmt.Sprintf("its database takes %s of %s (%.0f%%)", size(s.File), size(quota), used*100)
-		action := "delete what fills it; at the quota etcd raises NOSPACE and takes no more writes"
-		if s.InUse*2 < s.File {
-			action = fmt.Sprintf("defragment it: %s are in use", size(s.InUse))
+		used := s.Percent(s.File)
+		if used < health.WarnPercent {
+			continue
 		}
+		subject, text := r.Name+"/"+member, "its database "+describeSize(s)
+		action := fmt.Sprintf("at the quota etcd rejects writes; delete objects, or commit ETCD_QUOTA_BACKEND_BYTES=%d in etcdClusters[%s].manager.env", controlplane.AdvisedQuota(s), r.Name)
 		switch {
-		case used >= 0.95:
+		case len(r.NoSpace) > 0:
+			action = ""
+		case s.Free() >= s.File/4:
+			action = "quorate run defragments it in the next maintenance window; see docs/etcd-maintenance.md if it does not"
+		}
+		if used >= health.FullPercent {
 			found = append(found, failure(subject, text, action))
-		case used >= 0.8:
+		} else {
 			found = append(found, warning(subject, text, action))
 		}
+	}
+	if len(found) == 0 && len(r.Sizes) > 0 {
+		return []Finding{{Severity: OK, Subject: r.Name, Message: "the largest database " + describeSize(r.Largest())}}
 	}
 	return found
 }
 
-func size(bytes int64) string {
-	if bytes >= 1<<30 {
-		return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
+func describeSize(s health.Size) string {
+	quota := fmt.Sprintf(" of %s (%.0f%%)", printable.Bytes(s.Limit()), s.Percent(s.File))
+	if s.Quota == math.MaxInt64 {
+		quota = ", and has no quota"
 	}
-	return fmt.Sprintf("%d MiB", bytes>>20)
+	return fmt.Sprintf("takes %s%s; defragmenting would free %s", printable.Bytes(s.File), quota, printable.Bytes(s.Free()))
 }

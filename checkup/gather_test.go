@@ -137,7 +137,9 @@ ok       instances      -         2 instances of 1 group in service
 failure  control-plane  master-b  volume/b.etcd-main is not attached to instance i-b yet (launched 1 h ago)
                                   → quorate explain says what it waits for, and until when
 ok       etcd           events    a, b, c vote and are healthy, a leads; 1 more may fail
+ok       etcd           events    the largest database takes 100 MiB of 2.0 GiB (5%); defragmenting would free 10 MiB
 ok       etcd           main      a, b, c vote and are healthy, a leads; 1 more may fail
+ok       etcd           main      the largest database takes 100 MiB of 2.0 GiB (5%); defragmenting would free 10 MiB
 ok       repairs        -         no roll has halted, and nothing waits to be repaired
 ok       templates      -         4 groups pinned by number, and no instance older than its template
 ok       launches       -         the latest activity of every group succeeded

@@ -190,15 +190,16 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		"nobody has checked control-plane nodes": {func(f *Facts) { f.Control = Fact[Control]{} }, "unknown control-plane : nothing was found to check"},
 		"a member is unhealthy": {func(f *Facts) {
 			main(f).Members[1].Health = quorum.Unhealthy
-			main(f).Reasons["b"] = "it has raised the alarm NOSPACE"
-		}, "failure etcd main/b: the member is unhealthy: it has raised the alarm NOSPACE"},
+			main(f).Reasons["b"] = "it has raised the alarm CORRUPT"
+		}, "failure etcd main/b: the member is unhealthy: it has raised the alarm CORRUPT"},
+		"etcd is out of space":              {func(f *Facts) { main(f).NoSpace = []uint64{1} }, "failure etcd main: it has raised the alarm NOSPACE, and rejects writes"},
 		"a member is unknown":               {func(f *Facts) { main(f).Members[1].Health = quorum.Unknown }, "unknown etcd main/b: nothing more is known"},
 		"a node cannot be asked":            {advised(repair.Advice{Group: ref("master-b"), Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", "no route to host")}), "unknown repairs master-b: the control plane cannot be observed: no route to host"},
 		"a member learns":                   {func(f *Facts) { main(f).Members[1].Learner = true }, "warning etcd main/b: it is a learner and has no vote yet"},
 		"nobody leads":                      {func(f *Facts) { main(f).Leader = "" }, "failure etcd main: no leader that a majority agrees on"},
 		"a member too few":                  {func(f *Facts) { main(f).Members = main(f).Members[:2] }, "warning etcd main: a, b vote and are healthy, a leads; 0 more may fail, as with one member fewer"},
-		"a database is nearly full":         {func(f *Facts) { main(f).Sizes["b"] = health.Size{File: 1800 << 20, InUse: 1700 << 20, Quota: 2 << 30} }, "warning etcd main/b: its database takes 1.8 GiB of 2.0 GiB (88%)"},
-		"a database of an old member":       {func(f *Facts) { main(f).Sizes["b"] = health.Size{File: 2 << 30, InUse: 1 << 20} }, "failure etcd main/b: its database takes 2.0 GiB of 2.0 GiB (100%)"},
+		"a database is nearly full":         {func(f *Facts) { main(f).Sizes["b"] = health.Size{File: 1800 << 20, InUse: 1700 << 20, Quota: 2 << 30} }, "warning etcd main/b: its database takes 1.8 GiB of 2.0 GiB (88%); defragmenting would free 100 MiB"},
+		"a database of an old member":       {func(f *Facts) { main(f).Sizes["b"] = health.Size{File: 2 << 30, InUse: 1 << 20} }, "failure etcd main/b: its database takes 2.0 GiB of 2.0 GiB (100%); defragmenting would free 2.0 GiB"},
 		"a roll has halted":                 {advised(repair.Advice{Group: ref("master-b"), Reason: because("halted: us-east-1b did not recover").Begun(moment.Add(-time.Hour))}), "failure repairs master-b: halted: us-east-1b did not recover (since 1 h)"},
 		"a volume hangs":                    {advised(repair.Advice{Group: ref("master-b"), Reason: because("AWS is detaching it").By(condition.AWS)}), "warning repairs master-b: AWS is detaching it"},
 		"a group follows a word":            {func(f *Facts) { f.Groups.Value[3].Version = "$Latest" }, "warning templates nodes: it is not pinned to a version number: it follows $Latest"},

@@ -78,6 +78,10 @@ var (
 			"Moves the cluster to this kops version, which must be [installed](kops-versions.md). Default: the cluster keeps its current version"},
 		snapshotMaxAge: {isSnapshotAge, "a duration from five minutes to 24 hours: `\"1h\"`",
 			"Sets how recent the etcd snapshot must be before a control-plane node is replaced. Default: 30 minutes ([restoring](restoring.md))"},
+		defragThreshold: {isDefragThreshold, "a percentage from 1 to 90, `\"50\"` by default, or `\"off\"`",
+			"Defragments an etcd member when its database reaches this share of the quota, and a quarter of it is unused ([etcd maintenance](etcd-maintenance.md))"},
+		defragSchedule: {isDefragSchedule, "a cron expression: `\"0 3 * * SUN\"`",
+			"Also defragments etcd at these times, if a maintenance window is open. Times are in UTC unless you give a time zone. Default: never"},
 		switchNetwork: {isOwnNetwork, "the name of the network plugin in `networking`: `calico`",
 			"Confirms a switch to this network plugin. During the switch, pods on old nodes cannot reach pods on new nodes"},
 	}
@@ -134,6 +138,8 @@ type Policy struct {
 	Lifecycles topology.LifecycleOverrides
 	// RemoveUnmanaged has "exposed", or patterns for the names of unmanaged items: quorate.dev/remove-unmanaged.
 	RemoveUnmanaged []string
+	// Etcd is how etcd is kept within its quota.
+	Etcd EtcdPolicy
 }
 
 // policy reads annotations that the rules have found to be well-formed.
@@ -156,6 +162,7 @@ func (m manifest) policy() Policy {
 		Answer:        answer(m.Cluster),
 		ConfirmedPlan: m.Metadata.Annotations[annotationPrefix+confirmPlan],
 
+		Etcd:            m.etcdPolicy(),
 		Lifecycles:      overrides,
 		RemoveUnmanaged: splitPatterns(m.Metadata.Annotations[annotationPrefix+removeUnmanaged]),
 	}

@@ -33,6 +33,8 @@ type Settings struct {
 	Paused string `json:"paused,omitempty"`
 	// Stopped is [Policy.Stopped].
 	Stopped bool `json:"stopped,omitempty"`
+	// Etcd is [Policy.Etcd].
+	Etcd EtcdPolicy `json:"etcd,omitzero"`
 	// Images are the pins by Auto Scaling group. They come from a plan, so [Cluster.Settings] has none.
 	Images map[topology.Ref]ImagePin `json:"images,omitempty"`
 	// UpgradeSteps are the versions of the upgrade steps that lie ahead, by minor version. They come from a plan, too.
@@ -53,6 +55,7 @@ func (c Cluster) Settings() Settings {
 	s := Settings{
 		Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase, KeyStore: spec.KeyStore, SecretStore: spec.SecretStore,
 		KubernetesVersion: c.KubernetesVersion, API: c.API, BackupStores: map[string]string{}, Paused: c.Policy.Paused, Stopped: c.Policy.Stopped, Digest: c.Digest, Rolling: c.Rolling,
+		Etcd: c.Policy.Etcd,
 	}
 	s.VerifyBackups = c.Policy.VerifyBackups
 	if lb := c.manifest.apiBalancer(); lb != nil {
@@ -68,7 +71,7 @@ func (c Cluster) Settings() Settings {
 func (s Settings) Cluster() Cluster {
 	c := Cluster{
 		Name: s.Name, Region: s.Region, ConfigBase: s.ConfigBase, KubernetesVersion: s.KubernetesVersion, API: s.API,
-		Policy: Policy{Paused: s.Paused, Stopped: s.Stopped}, Digest: s.Digest, Rolling: s.Rolling,
+		Policy: Policy{Paused: s.Paused, Stopped: s.Stopped, Etcd: s.Etcd}, Digest: s.Digest, Rolling: s.Rolling,
 	}
 	c.Policy.VerifyBackups = s.VerifyBackups
 	spec := &c.manifest.Spec

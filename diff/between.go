@@ -11,7 +11,7 @@ import (
 // Between plans the way from what AWS has to what is wanted.
 // The instances are checked for one question: which of them are to be replaced, and why.
 func (p Policy) Between(want, have topology.Topology, instances []topology.Instance) Plan {
-	p.want = want
+	p.want, p.have = want, have
 	plan := p.compare(have, instances)
 	plan.addonRolls = p.predictAddonRolls(plan, have, instances)
 	return plan

@@ -20,6 +20,8 @@ type OldInstance struct {
 	Surplus bool
 	// Outdated instances are not what their group launches, as opposed to those that are too old or are leaving.
 	Outdated bool
+	// Grown are its etcd volumes, as wanted, whose new size only its successor can use.
+	Grown []topology.Volume
 }
 
 // Among reports whether an instance is one of the old ones.
@@ -36,7 +38,7 @@ func (p Policy) outOfDate(group topology.AutoScalingGroup, instances []topology.
 	var old []OldInstance
 	for _, m := range instances {
 		if why := p.whyOld(group, m); why != "" && !m.Gone() {
-			old = append(old, OldInstance{Instance: m, Why: why, Outdated: m.Detached != group.Ref() && m.Template != group.Template})
+			old = append(old, OldInstance{Instance: m, Why: why, Outdated: m.Detached != group.Ref() && m.Template != group.Template, Grown: p.grownVolumes(m)})
 		}
 	}
 	slices.SortFunc(old, func(a, b OldInstance) int { return byAge(a.Instance, b.Instance) })
@@ -62,6 +64,9 @@ func (p Policy) whyOld(group topology.AutoScalingGroup, m topology.Instance) str
 	}
 	if why := p.tooOld(p.Rolling[group.Ref()], m.Launched); why != "" {
 		return why
+	}
+	if len(p.grownVolumes(m)) > 0 {
+		return whyGrown
 	}
 	if p.Marked[m.ID] {
 		return "marked on its node (kops.k8s.io/needs-update)"

@@ -34,7 +34,7 @@ type Policy struct {
 	// Stopped says that the manifests have the whole cluster at zero.
 	Stopped bool
 
-	want topology.Topology // of the plan that is being made
+	want, have topology.Topology // of the plan that is being made
 	// markedByAddon says by instance id why an addon will mark its node; see predictAddonRolls.
 	markedByAddon map[string]string
 }

@@ -59,6 +59,7 @@ var securityRules = []securityRule{
 	{kopsKinds, "metadata.annotations[quorate.dev/{lifecycle-overrides,share}]", enforcement, addsEntries},
 	{kopsKinds, `metadata.annotations[quorate.dev/{alarms-topic,allow-downtime,confirm-plan,correct-drift,deletion,drain-force-after,drain-unmanaged}]
 		metadata.annotations[quorate.dev/{drift-schedule,ignore-health,kops-version,lost,max-instance-age,override-preflight,parallel-groups,paused,prune}]
+		metadata.annotations[quorate.dev/{etcd-defrag-schedule,etcd-defrag-threshold}]
 		metadata.annotations[quorate.dev/{ready-within,refresh-image,remove-unmanaged,resume,roll-at,scaling-cpu-target,scaling-schedule}]
 		metadata.annotations[quorate.dev/{snapshot-max-age,switch-network,upgrade-steps}]`, harmless, nil},
 	{kopsKinds, "metadata.annotations[{quorate.dev/*,*kops.*}]", unclassified, nil},

@@ -30,7 +30,7 @@ func (s *controller) audit(ctx context.Context, commit gitrepo.Commit, reason sc
 	s.writeAuditLog(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
 		record, tells := recordOf(r)
 		switch {
-		case r.Err != nil && !r.Report.Acted():
+		case r.Err != nil && !r.Report.Acted() && len(r.Report.Maintenance.Actions) == 0:
 			return s.cfg.Auditor.Interrupt(ctx, want.Name, r.Reason())
 		case !tells:
 			return s.cfg.Auditor.Forget(want.Name)
@@ -108,6 +108,9 @@ func recordOf(r reconcile.Result) (audit.Record, bool) {
 			step.Effect = "repair"
 			changed, record.Steps = true, append(record.Steps, step)
 		}
+	}
+	if steps := maintenanceSteps(r); len(steps) > 0 {
+		changed, record.Steps = true, append(record.Steps, steps...)
 	}
 	switch {
 	case refused && !changed, r.Blocked():

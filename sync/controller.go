@@ -123,6 +123,8 @@ type task struct {
 	// files and touches are the member's when the reconcile began.
 	files   string
 	touches int
+	// etcdCompacted is [reconcile.Request.EtcdCompacted].
+	etcdCompacted map[string]int64
 }
 
 // member is a cluster that the head of the branch asks for.
@@ -155,6 +157,10 @@ type member struct {
 	unobserved int
 	// observed says that a reconcile was made since the service started. Only the reconcile at work touches it.
 	observed bool
+	// forecast, etcdCompacted and postponed are for followMaintenance. Only the running reconcile touches them.
+	forecast      etcdForecast
+	etcdCompacted map[string]int64
+	postponed     condition.Condition
 	// final is set if the last reconcile ended in a status that is not pending.
 	final bool
 }
@@ -269,6 +275,7 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 		return // its manifest was removed while it waited for its turn, and that is reported
 	}
 	want := t.cluster
+	t.etcdCompacted = m.etcdCompacted
 	if t.skip == nil && reason != schedule.Drift && reason != schedule.Retry && s.claimStatus(m, want.Name, t.commit, false) {
 		m.succeeded = ""
 		s.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.observed})
@@ -284,6 +291,7 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	head.Hash = cmp.Or(head.Hash, entry.Commit) // a repair is audited also without Git
 	s.audit(ctx, head, reason, want, result, began)
 	s.scheduleNext(want.Name, result)
+	s.followMaintenance(m, want, result)
 	if t.skip == nil {
 		s.recordProgress(ctx, head, want, result)
 	}

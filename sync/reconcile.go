@@ -56,7 +56,7 @@ func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
 // reconcileClaimed applies nothing of manifests that claim what belongs to another cluster. The cluster is then only checked and
 // repaired where it was last accepted.
 func (r *repository) reconcileClaimed(ctx context.Context, t task) reconcile.Result {
-	req := reconcile.Request{Cluster: r.approvals.WithRollouts(t.cluster), Commit: t.commit, Skip: t.skip, Memo: t.memo, Waited: t.waited}
+	req := reconcile.Request{Cluster: r.approvals.WithRollouts(t.cluster), Commit: t.commit, Skip: t.skip, Memo: t.memo, Waited: t.waited, EtcdCompacted: t.etcdCompacted}
 	if t.skip != nil {
 		return r.reconcileUnderLease(ctx, req)
 	}

@@ -41,6 +41,8 @@ type Instance struct {
 	// ReadyAfter is how long after its launch the instance was first seen to do its part of the work
 	// ([TagReadyAfter]); zero where that has not been observed yet.
 	ReadyAfter time.Duration `json:"readyAfter,omitzero"`
+	// MountedGiB has the values of [TagMountedSize] by ETCD/MEMBER; nil unless Quorate grew a volume of the instance.
+	MountedGiB map[string]int `json:"mountedGiB,omitempty"`
 }
 
 // InService reports whether AWS counts the instance as a working part of its group.
@@ -77,6 +79,10 @@ const TagLeadershipTransfer = "quorate.dev/leadership-transfer"
 // TagEtcdVersions is the key of the tag on a control-plane instance that was running when the version of etcd was changed in
 // the state store. Its value is the versions from before.
 const TagEtcdVersions = "quorate.dev/etcd-versions"
+
+// TagMountedSize, followed by ETCD/MEMBER, is the key of the tag on a control-plane instance whose etcd volume Quorate grew. Its
+// value is the size in GiB that the volume had before, which its file system keeps until another instance mounts it.
+const TagMountedSize = "quorate.dev/mounted-size/"
 
 // Members are the instances that count for a group: neither gone, nor waiting in its warm pool.
 func Members(group Ref, instances []Instance) []Instance {

@@ -12,6 +12,7 @@
 //     gathers its facts, and witness.go asks who else knows how an instance is.
 //  6. halt.go: when nothing may roll, and how a roll goes back. release.go: nodes that stay after all, or are gone.
 //     irreversible.go: steps that cannot be rolled back.
+//  7. maintenance.go: compaction and defragmentation. nospace.go: what is done while etcd is out of space.
 //
 // A [Run] is all that one reconcile does here. It changes AWS only through a [Writer], which package apply implements;
 // this package uses no type of the AWS SDK. Worker groups are in package apply too: it asks here when they may roll,

@@ -131,6 +131,9 @@ func (s Status) otherBroken(group topology.Ref) string {
 
 // WorkersWait is what keeps other groups from rolling: they follow when the whole control plane has recovered.
 func (s Status) WorkersWait(now time.Time) error {
+	if s.ReadOnly() {
+		return condition.Wait(condition.Of(condition.EtcdReadOnly))
+	}
 	n, found := s.unready(topology.Ref{})
 	if !found {
 		return nil

@@ -98,7 +98,9 @@ func (o Observer) askEtcd(ctx context.Context, s *Status) {
 	} else {
 		s.Etcd = o.Etcd.Observe(ctx, s.asked)
 	}
-	s.known = time.Now()
+	if s.known = time.Now(); s.ReadOnly() {
+		s.ignoreKubernetes()
+	}
 }
 
 // ask asks AWS and Kubernetes side by side. That Kubernetes does not answer is a fact and no error: the instance that is to

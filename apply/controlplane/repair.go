@@ -67,7 +67,9 @@ func (r *Run) Repair(ctx context.Context) ([]Repair, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.seen = &seen
+	if r.seen = &seen; seen.ReadOnly() && r.SuspendValidation != nil {
+		r.SuspendValidation(ctx)
+	}
 	repairs := r.Follow(ctx, r.Judge(ctx, seen), r.Do)
 	return append(repairs, NotReleased(r.ReleaseAllBut(ctx, seen, topology.Ref{}))...), nil
 }

@@ -140,7 +140,11 @@ func (p *replacement) judge(s Status) {
 		return
 	}
 	p.facts.Leaving = p.facts.ID != "" && !p.mine.Leaving.IsZero()
-	if begins := p.facts.Open && p.facts.ID != "" && !p.facts.Leaving; begins && !p.facts.Unhealthy && !p.facts.Repair {
+	switch working := p.facts.Open && p.facts.ID != "" && !p.facts.Unhealthy && !p.facts.Repair; {
+	case working && s.ReadOnly():
+		p.facts.Closed = p.mayReplaceReadOnly(s)
+		p.facts.Open = p.facts.Closed.Code == ""
+	case working && !p.facts.Leaving:
 		p.facts.Closed = p.Validator.MayReplace(p.group.Ref(), p.facts.ID, true)
 		p.facts.Open = p.facts.Closed.Code == ""
 	}

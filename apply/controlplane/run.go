@@ -22,6 +22,10 @@ type Run struct {
 	Writer Writer
 	// Leadership is moved before a leader goes.
 	Leadership Leadership
+	// Maintainer is nil if etcd cannot be maintained.
+	Maintainer Maintainer
+	// SuspendValidation, if set, is called before any node is judged if the Kubernetes API is read-only.
+	SuspendValidation func(context.Context)
 	// CheckPause is called before each new disruption. If it is nil, none starts.
 	CheckPause disruption.PauseCheck
 	// Validator compares nodes, pods and checks with the cluster before the rollout.
@@ -38,6 +42,8 @@ type Run struct {
 	// ended because it is broken.
 	haltReason    condition.Condition
 	halted, ended bool
+	// noRoute is set if new nodes could not be observed while the API is read-only.
+	noRoute condition.Condition
 	// broken are the groups whose node is to be ended for that, or was begun to be.
 	broken []topology.Ref
 }
@@ -55,6 +61,8 @@ type Input struct {
 	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun.
 	Digest string
 	Paused condition.Condition
+	// Policy says how etcd is maintained.
+	Policy MaintenancePolicy
 	// ConfirmCommit returns a [*condition.WaitError] unless the manifests are known to be the newest. It is called before an
 	// irreversible step begins. Nil needs no confirmation.
 	ConfirmCommit func(context.Context) error

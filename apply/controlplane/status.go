@@ -120,9 +120,9 @@ func (n Node) carries(etcd, member string) bool {
 	return slices.ContainsFunc(n.Members, func(m Member) bool { return m.Etcd == etcd && m.Name == member })
 }
 
-// Ready reports that every control-plane node is.
+// Ready reports that every control-plane node is, and that the API accepts writes.
 func (s Status) Ready() bool {
-	return !slices.ContainsFunc(s.Nodes, func(n Node) bool { return !n.Ready() })
+	return !s.ReadOnly() && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return !n.Ready() })
 }
 
 // Reached reports that some member of etcd could be asked how it is.

@@ -89,6 +89,15 @@ func (t *Tracker) begin() {
 	t.noteAddons()
 }
 
+// Suspend is for an API that answers but rejects writes. What it says is stale then and no node can register, so health
+// is unknown, and the time counts against no instance.
+func (t *Tracker) Suspend(why error) {
+	t.in.Err = why
+	clear(t.problems)
+	clear(t.overdue)
+	t.restartTimers(func(string) bool { return true })
+}
+
 func (t *Tracker) restartTimers(of func(id string) bool) {
 	for id, w := range t.Record.Watches {
 		if of(id) {

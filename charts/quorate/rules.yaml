@@ -17,6 +17,20 @@ groups:
         annotations:
           summary: "etcd {{ $labels.etcd }} of {{ $labels.cluster }} will lose quorum if one more member fails"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quoratequorumatrisk
+      - alert: QuorateEtcdNoSpace
+        expr: quorate_etcd_nospace == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "etcd {{ $labels.etcd }} of {{ $labels.cluster }} is out of space and rejects writes"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quorateetcdnospace
+      - alert: QuorateEtcdNearQuota
+        expr: quorate_etcd_database_bytes / quorate_etcd_quota_bytes >= 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "etcd {{ $labels.etcd }} of {{ $labels.cluster }} is at {{ humanizePercentage $value }} of its quota"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/alerts.md#quorateetcdnearquota
       - alert: QuorateRollHalted
         expr: quorate_trouble{kind="halted"} == 1
         for: 5m

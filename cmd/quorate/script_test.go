@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 		"copybackup": copyBackupMain,
 		"awscall":    awscallMain, "alarm": alarmMain, "cloudtrail": cloudTrailMain, "request": requestMain, "show": showMain,
 		"api": apiMain, "statuses": statusesMain, "comments": commentsMain, "largest": largestMain, "region": regionMain, "write": writeMain, "alone": aloneMain,
-		"cijob": ciJobMain, "etcd": etcdMain, "terraform-front": terraformFrontMain})
+		"cijob": ciJobMain, "etcdload": etcdLoadMain, "etcd": etcdMain, "terraform-front": terraformFrontMain})
 }
 
 // TestScript runs the conversations in testdata/script, each with a folder, a simulated

@@ -123,7 +123,7 @@ var table = map[string]row{
 		"it summarizes the results of reconciles, and knows none of the places where that is shown",
 	},
 	"sync/view/metrics": {
-		[]string{"apply", "desired/kopsbin", "diff", "sync/reconcile", "sync/reconcile/lease", "sync/view/notify"},
+		[]string{"apply", "apply/controlplane", "desired/kopsbin", "diff", "sync/reconcile", "sync/reconcile/lease", "sync/view/notify"},
 		"it counts what reconciles come to; requests to AWS are told to it by whoever made the clients",
 	},
 	"sync/view/notify": {

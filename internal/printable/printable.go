@@ -100,3 +100,14 @@ func Age(d time.Duration) string {
 	}
 	return Duration(cmp.Or(d.Truncate(time.Minute), d))
 }
+
+// Bytes is a size in GiB with one decimal, or in whole MiB or KiB.
+func Bytes(n int64) string {
+	switch {
+	case n >= 1<<30:
+		return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
+	case n >= 1<<20:
+		return fmt.Sprintf("%d MiB", n>>20)
+	}
+	return fmt.Sprintf("%d KiB", n>>10)
+}

@@ -75,7 +75,7 @@ func exampleClusters(t *testing.T) []example {
 				{"      class: Network\n", "      class: Network\n      useForInternalApi: true\n"},
 				{"  - 0.0.0.0/0\n", "  - 192.0.2.0/24\n"},
 				{"  - 10.0.0.0/8\n", "  - 10.1.0.0/16\n"},
-				{"encryptedVolume: true\n", "encryptedVolume: true\n      volumeSize: 30\n"},
+				{"encryptedVolume: true\n", "encryptedVolume: true\n      volumeIops: 4000\n"},
 				{"maxSize: 6\n", "maxSize: 8\n"},
 			},
 		},

@@ -89,7 +89,7 @@ func (s settings) embedded() (*embed.Config, error) {
 		c.ClusterState = embed.ClusterStateFlagNew
 	}
 	c.LogLevel, c.LogOutputs = "fatal", []string{"stderr"}
-	c.UnsafeNoFsync = !s.Fsync
+	c.UnsafeNoFsync, c.QuotaBackendBytes = !s.Fsync, s.Quota
 	c.GRPCAdditionalServerOptions = []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.blockTransfers)}
 	if s.Heartbeat > 0 {
 		c.TickMs = uint(s.Heartbeat.Milliseconds())

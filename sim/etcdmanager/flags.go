@@ -22,6 +22,7 @@ type Flags struct {
 	backupStore string // s3://…
 	nameTag     string // of volumes; its value begins with the member's name
 	volumeTags  map[string]string
+	quota       int64 // ETCD_QUOTA_BACKEND_BYTES, which the manager passes on to its member
 }
 
 // ParseManifest reads the manifest of a manager's pod.
@@ -29,8 +30,9 @@ func ParseManifest(data []byte) (Flags, error) {
 	var pod struct {
 		Spec struct {
 			Containers []struct {
-				Command []string `yaml:"command"`
-				Args    []string `yaml:"args"`
+				Command []string                       `yaml:"command"`
+				Args    []string                       `yaml:"args"`
+				Env     []struct{ Name, Value string } `yaml:"env"`
 			} `yaml:"containers"`
 		} `yaml:"spec"`
 	}
@@ -38,6 +40,14 @@ func ParseManifest(data []byte) (Flags, error) {
 		return Flags{}, errors.New("the manifest is no pod with one container")
 	}
 	f := Flags{volumeTags: map[string]string{}}
+	for _, variable := range pod.Spec.Containers[0].Env {
+		if variable.Name == "ETCD_QUOTA_BACKEND_BYTES" {
+			var err error
+			if f.quota, err = strconv.ParseInt(variable.Value, 0, 64); err != nil { // etcd would not start
+				return Flags{}, fmt.Errorf("%s of the manifest: %w", variable.Name, err)
+			}
+		}
+	}
 	values := map[string]string{}
 	// Until kops 1.35 the arguments are words of a shell's command, which also copies the log into a file.
 	arguments := strings.Fields(strings.Join(pod.Spec.Containers[0].Command, " "))

@@ -44,6 +44,7 @@ type settings struct {
 	Heartbeat, Election      time.Duration
 	Fsync                    bool
 	BlockTransfers           string
+	Quota                    int64
 }
 
 // listen is where a member serves: at all addresses of its node, as etcd-manager has it, if the node has a network.
@@ -70,7 +71,7 @@ func (m *Manager) newMember() (*member, error) {
 		Data: filepath.Join(m.volume, dataDir, m.state.Token), PKI: filepath.Join(m.volume, pkiDir, m.state.Token),
 		ClientURL:  "https://" + fmt.Sprintf("%s:%d", m.flags.host(m.name), port),
 		ListenPeer: m.listen(m.flags.peer), ListenClient: m.listen(port), Heartbeat: m.Heartbeat, Election: m.Election, Fsync: m.Fsync,
-		BlockTransfers: m.BlockTransfers,
+		BlockTransfers: m.BlockTransfers, Quota: m.flags.quota,
 	}
 	if err := m.certify(s.PKI); err != nil {
 		return nil, err

@@ -143,6 +143,10 @@ func (n *node) serveObjects(handle handler) http.HandlerFunc {
 			refuse(w, apierrors.NewBadRequest(err.Error()))
 			return
 		}
+		if r.Method != http.MethodGet && r.Method != http.MethodDelete && n.rejectsWrites(r.Context()) {
+			refuse(w, errNoSpace)
+			return
+		}
 		var object any
 		var failure *apierrors.StatusError
 		n.withCluster(func(c *cluster) { object, failure = handle(c, request{r, body}) })

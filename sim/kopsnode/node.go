@@ -37,8 +37,10 @@ func (n *node) run(ctx context.Context) {
 	if n.configured(ctx) != nil {
 		return
 	}
-	n.cluster.register(n)
 	var all sync.WaitGroup
+	if !n.cluster.start(ctx, n) {
+		all.Go(func() { n.registerWhenWritable(ctx) })
+	}
 	for _, m := range n.managers {
 		all.Go(func() { m.Run(ctx) })
 	}

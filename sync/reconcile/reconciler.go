@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
@@ -84,6 +85,8 @@ type Request struct {
 	Memo *Memo
 	// Waited says that the reconcile only follows up on a wait, so that it may use the memo's cached responses.
 	Waited bool
+	// EtcdCompacted is [controlplane.MaintenancePolicy.Compacted]. It is only a cache, and may be nil.
+	EtcdCompacted map[string]int64
 }
 
 // reconcile observes and plans, decides the mode, and does what that allows. If there is no plan, the cluster is still
@@ -219,7 +222,7 @@ func (w work) apply(ctx context.Context, r *Result) {
 	in.SaveCreated = func(ctx context.Context, changes creation.Log) error {
 		return w.planner.Identity.SaveCreated(ctx, w.Cluster, changes)
 	}
-	in.Checks = w.healthChecks()
+	in.Checks, in.Maintenance = w.healthChecks(), w.maintenancePolicy(*r)
 	in.Progress = func(o apply.Outcome) { w.cfg.OnStep(w.Cluster.Name, o) }
 	r.Report = w.applier.Run(ctx, in)
 	w.recordDrift(ctx, r)
@@ -267,7 +270,7 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 		Plan: p.Plan, Steps: p.Steps, Want: p.Cluster.Topology, Have: p.State.Topology,
 		Bindings: p.State.Bindings, Instances: p.State.Instances, Desired: p.State.Facts.Desired, Rolling: p.Cluster.Rolling, Approved: p.accepted.Rolling,
 		Marks: p.State.Facts.Marks, Status: p.Status, Created: p.Identity.Identity.Created, Digest: c.Digest, Paused: p.pause(),
-		Stopped: c.Policy.Stopped || p.accepted.Stopped,
+		Stopped: c.Policy.Stopped || p.accepted.Stopped, Maintenance: controlplane.MaintenancePolicy{Quotas: c.Policy.Etcd.Quotas},
 	}
 }
 

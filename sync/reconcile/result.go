@@ -81,9 +81,10 @@ func (r Result) rests() bool {
 func (r Result) Blocked() bool { return len(r.blocks()) > 0 && !r.Report.Acted() }
 
 // NeedsAction reports that nothing more happens by itself: what an operator must remove is in the way of a
-// cluster's end, or a roll halted and its group has recovered on the template that worked, or an image is deregistered.
+// cluster's end, or a roll halted and its group has recovered on the template that worked, or an image is deregistered,
+// or etcd is full.
 func (r Result) NeedsAction() bool {
-	return r.Blocked() || r.BlockedByImage() || r.Report.Stopped() && !r.Report.Acted()
+	return r.Blocked() || r.BlockedByImage() || r.etcdNeedsAction() || r.Report.Stopped() && !r.Report.Acted()
 }
 
 // Why is what the reconcile waits for, or failed at. When a cluster ends, that is first what must be removed by hand: AWS

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/approval/rules"
@@ -19,6 +20,8 @@ type Source interface {
 	ConfirmCommit(ctx context.Context, commit string) error
 	// HealthChecks are those of the cluster's environment. The error says that the rules are invalid.
 	HealthChecks(c desired.Cluster) (rules.HealthChecks, error)
+	// CheckWindow returns the zero condition if routine maintenance of the cluster may start now.
+	CheckWindow(c desired.Cluster) condition.Condition
 	// RecordStart durably records what a reconcile is about to do. After an error the plan is not carried out.
 	RecordStart(r Result, commit string) error
 	// AuditedIdentity is the cluster's identity in the audit log; zero if there is none.
@@ -42,6 +45,9 @@ func (Operator) ConfirmCommit(context.Context, string) error { return nil }
 
 // HealthChecks are none: quorate apply does not read quorate.yaml.
 func (Operator) HealthChecks(desired.Cluster) (none rules.HealthChecks, _ error) { return none, nil }
+
+// CheckWindow is always open: quorate apply does not read quorate.yaml.
+func (Operator) CheckWindow(desired.Cluster) (open condition.Condition) { return open }
 
 // RecordStart does nothing: there is no repository to hold an audit log.
 func (Operator) RecordStart(Result, string) error { return nil }

@@ -66,7 +66,8 @@ func (r Result) refusedStatus() (commitstatus.State, string) {
 }
 
 // describeCaveats lists what a success does not cover.
-func (r Result) describeCaveats() (text string) {
+func (r Result) describeCaveats() string {
+	text := r.describeEtcdUsage()
 	if c := r.Planned.Cluster; c.OverridesPreflight() {
 		text += "; preflight overridden"
 	}

@@ -198,7 +198,7 @@ func (r Result) needsAudit(changed awsapi.Changed) bool {
 	if !changed.AWS && !changed.Cluster {
 		return false
 	}
-	return slices.ContainsFunc(r.Report.Outcomes, func(o apply.Outcome) bool { return o.RequestCount > 0 }) ||
+	return slices.ContainsFunc(r.Report.Outcomes, func(o apply.Outcome) bool { return o.RequestCount > 0 }) || len(r.Report.Maintenance.Actions) > 0 ||
 		slices.ContainsFunc(r.Report.Repairs, func(m controlplane.Repair) bool { return m.Acted })
 }
 

@@ -210,6 +210,18 @@ func (s *Schedule) At(cluster string, moment time.Time) {
 	s.at(Trigger{Retry, cluster}, moment)
 }
 
+// NoLaterThan brings the cluster's next reconcile forward to a moment, but not to less than [Config.Soon] from now.
+func (s *Schedule) NoLaterThan(cluster string, moment time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if soonest := time.Now().Add(s.cfg.Soon); moment.Before(soonest) {
+		moment = soonest
+	}
+	if due, set := s.due[Trigger{Retry, cluster}]; !set || moment.Before(due) {
+		s.at(Trigger{Retry, cluster}, moment)
+	}
+}
+
 // Due is when the cluster is checked for drift next.
 func (s *Schedule) Due(cluster string) time.Time {
 	s.mu.Lock()

@@ -21,16 +21,17 @@ import (
 
 // answer is what one member said of itself and its cluster in one round.
 type answer struct {
-	err     error // it said nothing
-	id      uint64
-	cluster uint64
-	leader  uint64
-	learner bool
-	index   uint64 // last log entry known to be committed
-	applied uint64 // last log entry applied
-	size    Size
-	version string
-	members []listed
+	err      error // it said nothing
+	id       uint64
+	cluster  uint64
+	leader   uint64
+	learner  bool
+	index    uint64 // last log entry known to be committed
+	applied  uint64 // last log entry applied
+	size     Size
+	revision int64
+	version  string
+	members  []listed
 }
 
 // listed is one entry of the member list.
@@ -47,7 +48,8 @@ type round map[string]answer
 // alarms are the alarms raised, by member id, or why they are unknown.
 type alarms struct {
 	err      error
-	byMember map[uint64]string
+	byMember map[uint64]string // all but NOSPACE
+	noSpace  []uint64
 }
 
 // session holds a connection to every member of one cluster that can be reached.
@@ -172,7 +174,7 @@ func (s *session) ask(ctx context.Context, c *clientv3.Client) answer {
 	a := answer{
 		id: status.Header.GetMemberId(), cluster: status.Header.GetClusterId(), leader: status.Leader,
 		learner: status.IsLearner, index: status.RaftIndex, applied: status.RaftAppliedIndex, version: status.Version,
-		size: Size{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota},
+		size: Size{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota}, revision: status.Header.GetRevision(),
 	}
 	if a.learner || list == nil {
 		a.learner = true // it was one when it was asked for the list; the next round knows better
@@ -197,24 +199,28 @@ func (s *session) alarms(ctx context.Context, r round) alarms {
 		}
 		found, err := s.askAlarms(ctx, s.clients[name])
 		if err == nil {
-			return alarms{byMember: found}
+			return found
 		}
 		last = err
 	}
 	return alarms{err: last}
 }
 
-func (s *session) askAlarms(ctx context.Context, c *clientv3.Client) (map[uint64]string, error) {
+func (s *session) askAlarms(ctx context.Context, c *clientv3.Client) (alarms, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.prober.patience())
 	defer cancel()
 	resp, err := c.AlarmList(ctx)
 	if err != nil {
-		return nil, err
+		return alarms{}, err
 	}
-	raised := map[uint64]string{}
+	raised := alarms{byMember: map[uint64]string{}}
 	for _, a := range resp.Alarms {
-		if a.GetAlarm() != etcdserverpb.AlarmType_NONE {
-			raised[a.GetMemberID()] = a.GetAlarm().String()
+		switch a.GetAlarm() {
+		case etcdserverpb.AlarmType_NONE:
+		case etcdserverpb.AlarmType_NOSPACE:
+			raised.noSpace = append(raised.noSpace, a.GetMemberID())
+		default:
+			raised.byMember[a.GetMemberID()] = a.GetAlarm().String()
 		}
 	}
 	return raised, nil

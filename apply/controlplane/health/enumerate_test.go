@@ -98,7 +98,7 @@ func TestALearnerDoesNotCountTowardsTheMajority(t *testing.T) {
 }
 
 func TestOnlyTheAlarmCorruptMarksDataAsDamaged(t *testing.T) {
-	raised := alarms{byMember: map[uint64]string{0xb: "CORRUPT", 0xc: "NOSPACE"}}
+	raised := alarms{byMember: map[uint64]string{0xb: "CORRUPT"}, noSpace: []uint64{0xb, 0xc}}
 	if got := judge(wanted(), fine(500), fine(510), raised).Corrupt; !slices.Equal(got, []string{"b"}) {
 		t.Errorf("corrupt: %v", got)
 	}

@@ -5,18 +5,19 @@
 // instance is about to go. Who is a member is etcd-manager's to decide, and is never changed here.
 //
 // A member is healthy only if all of this holds in both rounds: it answers; it is a voter of the cluster that a
-// majority of the voters agrees on; the leader is the same; the member has no alarm; it keeps up with the log. A member
-// without an instance is unhealthy. Any other member is unhealthy if a majority stands without it, and can be repaired.
+// majority of the voters agrees on; the leader is the same; the member has no alarm but NOSPACE, which is about the whole cluster; it
+// keeps up with the log. A member without an instance is unhealthy. Any other member is unhealthy if a majority stands without it, and can be repaired.
 // Without such a majority it is unknown: the service itself may be cut off.
 //
 // A member is known by its cluster id and member id, not by its address. reach.go has the ways to a member, and
-// place.go the names and ports of kops.
+// place.go the names and ports of kops. maintenance.go compacts, defragments and disarms.
 package health
 
 import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"math"
 	"net"
 	"net/netip"
 	"sync"
@@ -44,6 +45,9 @@ type Prober struct {
 	Pause time.Duration
 	// Timeout bounds each question; 0 means two seconds. Nothing is asked again.
 	Timeout time.Duration
+
+	// protocol is negotiated in TLS; empty means gRPC's.
+	protocol string
 }
 
 // Cluster is an etcd cluster, and where its wanted members are now.
@@ -76,7 +80,12 @@ type Report struct {
 	Listed []string
 	// Corrupt names the members that have raised etcd's alarm CORRUPT: their data differs from the others'.
 	Corrupt []string
-	Sizes   map[string]Size // by member, of those that answered
+	// NoSpace are the ids of the members that have raised the alarm NOSPACE, which may have left since. While there is one, all
+	// members reject writes.
+	NoSpace []uint64
+	// Revision is the newest that a member has applied.
+	Revision int64
+	Sizes    map[string]Size // by member, of those that answered
 	// Behind is how many entries of the log a member has not applied yet, of those that answered.
 	Behind map[string]uint64
 	// Versions are those of etcd that the members run, sorted, each once.
@@ -88,8 +97,8 @@ type Size struct {
 	File int64
 	// InUse is what a defragmentation would leave of the file.
 	InUse int64
-	// Quota is where etcd raises the alarm NOSPACE and takes no more writes; 0 from a member
-	// older than etcd 3.6, which does not say.
+	// Quota is where etcd raises the alarm NOSPACE and takes no more writes; 0 if it is unknown, and
+	// [math.MaxInt64] if there is none.
 	Quota int64
 }
 
@@ -118,11 +127,19 @@ func (p Prober) observe(ctx context.Context, c Cluster) (_ Report, bug error) {
 	s := p.connect(ctx, c)
 	defer s.close()
 	first := s.round(ctx)
+	pause := time.After(cmp.Or(p.Pause, time.Second))
+	quotas := s.quotas(ctx, first)
 	select {
-	case <-time.After(cmp.Or(p.Pause, time.Second)):
+	case <-pause:
 	case <-ctx.Done():
 	}
 	second := s.round(ctx)
+	for name, a := range second {
+		if a.size.Quota = cmp.Or(a.size.Quota, quotas[name]); a.size.Quota < 0 {
+			a.size.Quota = math.MaxInt64
+		}
+		second[name] = a
+	}
 	alarms := s.alarms(ctx, second)
 	return judge(c, first, second, alarms), nil
 }

@@ -204,7 +204,7 @@ func TestALearnerIsSeenWhetherWantedOrNot(t *testing.T) {
 	}
 }
 
-func TestAMemberWithAnAlarmIsNotHealthy(t *testing.T) {
+func TestMembersStayHealthyWithTheAlarmNoSpace(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, "a", "b", "c")
 	full := r.running["b"].Server
@@ -213,11 +213,16 @@ func TestAMemberWithAnAlarmIsNotHealthy(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	want := every(quorum.Healthy)
-	want["b"] = quorum.Unhealthy
-	if report := expect(t, prober(), r.Cluster, want); !strings.Contains(report.Reasons["b"], "NOSPACE") {
-		t.Errorf("reasons: %v", report.Reasons)
+	if report := expect(t, prober(), r.Cluster, every(quorum.Healthy)); !slices.Equal(report.NoSpace, []uint64{uint64(full.MemberID())}) {
+		t.Errorf("alarms: %v", report.NoSpace)
 	}
+	// This is how the quota of a member before etcd 3.6 is read.
+	eventually(t, func(ctx context.Context) error {
+		if quota := prober().scrapeQuota(ctx, r.Cluster, r.Members[0]); quota != DefaultQuota {
+			return fmt.Errorf("the metrics have the quota %d", quota)
+		}
+		return nil
+	})
 }
 
 func TestAProberThatIsCutOff(t *testing.T) {

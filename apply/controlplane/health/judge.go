@@ -20,6 +20,7 @@ func judge(c Cluster, first, second round, raised alarms) Report {
 	t := trial{before: before, after: after, first: first, second: second, alarms: raised}
 	t.unsettled = unsettled(before, after, raised)
 	r := Report{Cluster: quorum.Cluster{Name: c.Name}, Reasons: map[string]string{}, Silent: map[string]bool{}, Sizes: map[string]Size{}, Behind: map[string]uint64{}}
+	r.NoSpace = raised.noSpace
 	if t.unsettled == "" {
 		r.Leader = after.name(after.leader)
 		r.Listed, r.Corrupt = after.listed(), after.corrupt(raised)
@@ -34,6 +35,7 @@ func judge(c Cluster, first, second round, raised alarms) Report {
 		}
 		if a, answered := second[m.Name]; answered && a.err == nil {
 			r.Sizes[m.Name], r.Behind[m.Name] = a.size, after.index-min(a.applied, after.index)
+			r.Revision = max(r.Revision, a.revision)
 			r.Versions = slices.Compact(slices.Sorted(slices.Values(append(r.Versions, a.version))))
 		}
 		r.Members = append(r.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: verdict, Learner: after.isLearner(m.Name)})

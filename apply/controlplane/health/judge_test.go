@@ -67,7 +67,7 @@ func TestWhatTwoRoundsOfAnswersSay(t *testing.T) {
 	noB.Members[1].Address = netip.AddrPort{}
 	onlyA := wanted()
 	onlyA.Members[1].Address, onlyA.Members[2].Address = netip.AddrPort{}, netip.AddrPort{}
-	alarm := func(id uint64) alarms { return alarms{byMember: map[uint64]string{id: "NOSPACE"}} }
+	alarm := func(id uint64) alarms { return alarms{byMember: map[uint64]string{id: "CORRUPT"}} }
 
 	for _, tc := range []struct {
 		name          string
@@ -94,7 +94,7 @@ func TestWhatTwoRoundsOfAnswersSay(t *testing.T) {
 		{"b is far behind", wanted(), fine(500), fine(1000).with("b", func(a *answer) { a.applied = 899 }), alarms{}, three(ok, bad, ok), "101 log entries behind"},
 		{"b is just near enough", wanted(), fine(500), fine(1000).with("b", func(a *answer) { a.applied = 900 }), alarms{}, three(ok, ok, ok), ""},
 		{"b has stopped applying", wanted(), fine(500).with("b", stuck), fine(510).with("b", stuck), alarms{}, three(ok, bad, ok), "has not applied"},
-		{"b has raised an alarm", wanted(), fine(500), fine(510), alarm(0xb), three(ok, bad, ok), "NOSPACE"},
+		{"b has raised an alarm", wanted(), fine(500), fine(510), alarm(0xb), three(ok, bad, ok), "CORRUPT"},
 		{"nobody knows about alarms", wanted(), fine(500), fine(510), alarms{err: errors.New("timed out")}, three(dunno, dunno, dunno), "alarms are not known: timed out"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

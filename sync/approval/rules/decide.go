@@ -140,6 +140,15 @@ func (r Rules) DecideOnPlan(q Question) Verdict {
 // DecideOrder asks only whether the earlier environments are ready.
 func (r Rules) DecideOrder(q Question) Verdict { return r.hear(q).order() }
 
+// DecideOnTime asks only the freezes and windows of the manifest at path.
+func (r Rules) DecideOnTime(path string, now time.Time) Verdict {
+	h := r.hear(Question{Now: now, Path: path})
+	if frozen := h.freeze(); frozen.Answer != Proceed {
+		return frozen
+	}
+	return h.window()
+}
+
 // DecideOnChange decides whether these rules may be changed for a cluster now: if whatever they rule might be done.
 func (r Rules) DecideOnChange(q Question) Verdict {
 	for _, q.Risk = range diff.Risks() {

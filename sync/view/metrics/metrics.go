@@ -42,6 +42,7 @@ type Metrics struct {
 	notices          *prometheus.CounterVec
 	unpushed         *prometheus.GaugeVec
 	leading          prometheus.Gauge
+	etcd             etcdMetrics
 	// of are those with a label for the cluster.
 	of []*prometheus.MetricVec
 
@@ -98,6 +99,7 @@ func New(version string) *Metrics {
 		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.trouble.MetricVec, m.healthKnown.MetricVec, m.healthy.MetricVec, m.margin.MetricVec,
 		m.unhealthy.MetricVec, m.backup.MetricVec, m.verification.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
 	}
+	m.addEtcdMetrics()
 	return m
 }
 

@@ -1,0 +1,289 @@
+package controlplane
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Maintainer frees space in etcd; [health.Prober] does, and documents the methods.
+type Maintainer interface {
+	Compact(ctx context.Context, c health.Cluster, revision int64) (compacted bool, err error)
+	Defragment(ctx context.Context, c health.Cluster, member string) error
+	Disarm(ctx context.Context, c health.Cluster, ids []uint64) error
+	HasDirectRoute(ctx context.Context, c health.Cluster) bool
+}
+
+// A MaintenancePolicy says which routine maintenance a run may do. The zero value allows none. NOSPACE is repaired regardless.
+type MaintenancePolicy struct {
+	// Threshold is the share of its quota, in percent, from which a fragmented database is defragmented. Zero is never, and
+	// also turns off compaction.
+	Threshold int
+	// Scheduled is set while a scheduled defragmentation is due.
+	Scheduled bool
+	// Hold is why no routine defragmentation may start, such as a closed maintenance window.
+	Hold condition.Condition
+	// Quotas are those of the manifests in bytes, by etcd cluster. One that is missing has [health.DefaultQuota].
+	Quotas map[string]int64
+	// Compacted is how many bytes were in use after the last compaction, by etcd cluster, where that is known.
+	Compacted map[string]int64
+}
+
+// Maintenance is what one run did to free space in etcd.
+type Maintenance struct {
+	Actions []MaintenanceAction
+	// Postponed is why a routine defragmentation that is due was not done.
+	Postponed condition.Condition
+}
+
+// A MaintenanceAction is one compaction, defragmentation or disarming of an alarm.
+type MaintenanceAction struct {
+	// Operation is one of [MaintenanceOperations]. Member is only set for a defragmentation.
+	Operation, Etcd, Member string
+	// Reason says what was done, or why it failed.
+	Reason condition.Condition
+	Failed bool
+	Began  time.Time
+	Took   time.Duration
+}
+
+const (
+	opCompact    = "compact"
+	opDefragment = "defragment"
+	opDisarm     = "disarm"
+)
+
+// MaintenanceOperations are the values of [MaintenanceAction.Operation].
+var MaintenanceOperations = []string{opCompact, opDefragment, opDisarm}
+
+// Compacted reports that the etcd cluster was compacted.
+func (m Maintenance) Compacted(etcd string) bool {
+	return slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool { return a.Operation == opCompact && a.Etcd == etcd && !a.Failed })
+}
+
+// Unfinished reports that a round of defragmentation has begun, and stopped before its last member.
+func (m Maintenance) Unfinished() bool {
+	return m.Postponed.Code != "" && slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool { return a.Operation == opDefragment && !a.Failed })
+}
+
+// minFree is more than a defragmentation leaves, so that a member is not due again right after one.
+const minFree = 256 << 10
+
+// compactAgainPercent of the quota must have been written since the last compaction. Otherwise every reconcile would compact a
+// database that is nearly full of live data, and break its clients' paginated lists.
+const compactAgainPercent = 3
+
+// isDue reports whether a member needs a routine defragmentation. etcd reuses free pages, so a few are not worth an outage.
+func (p MaintenancePolicy) isDue(s health.Size) bool {
+	overThreshold := p.Threshold > 0 && s.Percent(s.File) >= float64(p.Threshold) && s.Free() >= s.File/4
+	return s.Free() >= minFree && (overThreshold || p.Scheduled && s.Free() >= s.File/10)
+}
+
+// A maintenanceRun stores nothing: what is left to do follows from the sizes and alarms that etcd reports.
+type maintenanceRun struct {
+	*Run
+	Maintenance
+	// status is observed again after each action.
+	status Status
+}
+
+// Maintain repairs NOSPACE, and does the routine maintenance that is due. It must follow [Run.Repair], and makes no call
+// if nothing is due. The repairs are the alarms that were found. If anything was done, [Run.Seen] is the status after it.
+func (r *Run) Maintain(ctx context.Context) (done Maintenance, repairs []Repair) {
+	if r.seen == nil || r.Maintainer == nil {
+		return done, nil
+	}
+	m := &maintenanceRun{Run: r, status: *r.seen}
+	for _, report := range r.seen.Etcd {
+		if len(report.NoSpace) == 0 {
+			continue
+		}
+		if reason := m.repairNoSpace(ctx, report.Name); reason.Code != "" {
+			repairs = append(repairs, Repair{Advice: repair.Advice{Verb: repair.Wait, Reason: reason}})
+		}
+	}
+	for _, report := range r.seen.Etcd {
+		if len(report.NoSpace) == 0 {
+			m.Postponed = firstReason(m.Postponed, m.maintain(ctx, report.Name))
+		}
+	}
+	r.seen = &m.status
+	return m.Maintenance, repairs
+}
+
+func firstReason(reasons ...condition.Condition) condition.Condition {
+	if i := slices.IndexFunc(reasons, func(c condition.Condition) bool { return c.Code != "" }); i >= 0 {
+		return reasons[i]
+	}
+	return condition.Condition{}
+}
+
+// maintain does the routine maintenance of one etcd cluster, and returns what keeps it from finishing.
+func (m *maintenanceRun) maintain(ctx context.Context, etcd string) condition.Condition {
+	// kube-apiserver compacts every five minutes. This is for churn that would fill the quota before it does.
+	size := m.status.report(etcd).Largest()
+	grown := size.Percent(size.InUse-m.Policy.Compacted[etcd]) >= compactAgainPercent
+	if m.Policy.Threshold > 0 && size.Percent(size.InUse) >= health.WarnPercent && grown {
+		if reason := m.compact(ctx, etcd, disruption.Start); reason.Code != "" {
+			return reason
+		}
+	}
+	return m.defragmentAll(ctx, etcd, disruption.Start, m.Policy.isDue, m.mayDefragment)
+}
+
+// mayDefragment is the gate for a routine defragmentation: the member's node must be allowed to go, and the control plane at rest.
+func (m *maintenanceRun) mayDefragment(etcd, member string) condition.Condition {
+	s := m.status
+	if m.Policy.Hold.Code != "" {
+		return m.Policy.Hold
+	}
+	for _, marks := range m.Marks {
+		if repair.Read(marks, "").From.Set() {
+			return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", "a rollout is in progress")
+		}
+	}
+	if n, found := s.unready(topology.Ref{}); found {
+		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", n.Zone+": "+n.NotReady[0].String())
+	}
+	i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.carries(etcd, member) })
+	if verdict := s.MayGo(s.Nodes[i].Group); verdict.Answer != quorum.Proceed {
+		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", verdict.Reason)
+	}
+	return condition.Condition{}
+}
+
+// defragmentAll defragments each member that is due once, one at a time and the leader last. It asks the gate before each,
+// and returns what stopped it.
+func (m *maintenanceRun) defragmentAll(ctx context.Context, etcd string, phase disruption.Phase, due func(health.Size) bool, gate func(etcd, member string) condition.Condition) condition.Condition {
+	done, transferred := map[string]bool{}, false
+	for {
+		report := m.status.report(etcd)
+		member := nextToDefragment(report, func(name string) bool { return !done[name] && due(report.Sizes[name]) })
+		if member == "" {
+			return condition.Condition{}
+		}
+		reason := gate(etcd, member)
+		if reason.Code == "" {
+			reason = m.allow(ctx, phase)
+		}
+		switch {
+		case reason.Code != "":
+		case m.status.old():
+			if reason = m.refresh(ctx); m.status.old() {
+				reason = firstReason(reason, condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", "observing the control plane took too long"))
+			}
+		case member == report.Leader && len(report.Members) > 1 && !transferred:
+			// If this fails the leader is defragmented in place, which can cost an election.
+			_ = m.Leadership.TransferLeadership(ctx, m.status.cluster(etcd), member, 0)
+			transferred, reason = true, m.refresh(ctx)
+		default:
+			done[member], reason = true, m.defragment(ctx, etcd, member)
+		}
+		if reason.Code != "" {
+			return reason
+		}
+	}
+}
+
+// nextToDefragment is the first follower that is due, or else the leader if it is; empty if none is.
+func nextToDefragment(r health.Report, due func(member string) bool) (next string) {
+	for _, member := range r.Members {
+		switch {
+		case !due(member.Name):
+		case member.Name != r.Leader:
+			return member.Name
+		default:
+			next = member.Name
+		}
+	}
+	return next
+}
+
+func (m *maintenanceRun) defragment(ctx context.Context, etcd, member string) condition.Condition {
+	action := MaintenanceAction{Operation: opDefragment, Etcd: etcd, Member: member, Began: time.Now()}
+	size := m.status.report(etcd).Sizes[member]
+	action.Reason = condition.Of(condition.EtcdDefragmented, "member", member, "etcd", etcd, "size", printable.Bytes(size.File), "free", printable.Bytes(size.Free()))
+	return m.record(ctx, action, m.Maintainer.Defragment(ctx, m.status.cluster(etcd), member))
+}
+
+func (m *maintenanceRun) compact(ctx context.Context, etcd string, phase disruption.Phase) condition.Condition {
+	report := m.status.report(etcd)
+	if reason := m.allow(ctx, phase); reason.Code != "" {
+		return reason
+	}
+	if report.Leader == "" {
+		return condition.Of(condition.EtcdHealthUnknown, "etcd", etcd, "members", "its members")
+	}
+	answering := m.status.cluster(etcd)
+	answering.Members = slices.DeleteFunc(slices.Clone(answering.Members), func(member health.Member) bool { return report.Sizes[member.Name].File == 0 })
+	action := MaintenanceAction{Operation: opCompact, Etcd: etcd, Began: time.Now()}
+	action.Reason = condition.Of(condition.EtcdCompacted, "etcd", etcd, "revision", report.Revision)
+	compacted, err := m.Maintainer.Compact(ctx, answering, report.Revision)
+	if err == nil && !compacted {
+		return m.refresh(ctx) // an earlier compaction may only now show in the sizes
+	}
+	return m.record(ctx, action, err)
+}
+
+// record adds an action to the result and observes the control plane again. It returns the failure of either.
+func (m *maintenanceRun) record(ctx context.Context, action MaintenanceAction, err error) (failure condition.Condition) {
+	m.Changed()
+	if action.Took = time.Since(action.Began); err != nil {
+		what := "etcd " + action.Etcd
+		if action.Member != "" {
+			what = fmt.Sprintf("member %s of %s", action.Member, what)
+		}
+		failure = condition.Of(condition.EtcdMaintenanceFailed, "operation", action.Operation, "what", what, "why", err)
+		action.Failed, action.Reason = true, failure
+	}
+	m.Actions = append(m.Actions, action)
+	return firstReason(failure, m.refresh(ctx))
+}
+
+func (m *maintenanceRun) refresh(ctx context.Context) condition.Condition {
+	s, err := m.Check(ctx)
+	if err != nil {
+		return condition.Of(condition.ControlPlaneNoAnswer, "why", err)
+	}
+	m.status = s
+	return condition.Condition{}
+}
+
+// allow checks the pause, and that the service is not stopping.
+func (m *maintenanceRun) allow(ctx context.Context, phase disruption.Phase) condition.Condition {
+	if ctx.Err() != nil {
+		return condition.Of(condition.ServiceStopping)
+	}
+	return Repair{}.With(m.CheckPause.Allow(ctx, phase)).Reason
+}
+
+// report is that of an etcd cluster, or the zero one.
+func (s Status) report(etcd string) health.Report {
+	if i := slices.IndexFunc(s.Etcd, func(r health.Report) bool { return r.Name == etcd }); i >= 0 {
+		return s.Etcd[i]
+	}
+	return health.Report{}
+}
+
+// cluster has the addresses of the members of an etcd cluster.
+func (s Status) cluster(etcd string) health.Cluster {
+	if i := slices.IndexFunc(s.asked, func(c health.Cluster) bool { return c.Name == etcd }); i >= 0 {
+		return s.asked[i]
+	}
+	return health.Cluster{Name: etcd}
+}
+
+// wantedQuota is that of the manifests, in bytes.
+func (p MaintenancePolicy) wantedQuota(etcd string) int64 {
+	return cmp.Or(p.Quotas[etcd], health.DefaultQuota)
+}
