@@ -65,7 +65,8 @@ type Report struct {
 	// Halted means that a roll halted: nothing rolls until an author changes the manifests. Superseded means that the
 	// author has, and that the new ones may not proceed yet.
 	Halted, Superseded bool
-	// Recovering means that the plan is refused, and that a roll or repair from before has not come to a safe point yet.
+	// Recovering means that a restore is in progress, or that the plan is refused and a roll or repair from before has not come to a
+	// safe point yet.
 	Recovering bool
 	// Paused is why nothing of the plan was begun; empty if it was.
 	Paused   condition.Condition
@@ -165,6 +166,8 @@ func (r Report) first(s State) condition.Condition {
 		case o.State != s || !o.Behind.IsZero():
 		case o.Zone != "":
 			return o.Reason.On(o.Ref) // which names the zone
+		case o.Ref.Kind == topology.KindEtcdData && s == Waiting:
+			return o.Reason.On(o.Ref)
 		case o.Reason.Code == condition.CommitUnconfirmed, o.Reason.Code == condition.CommitSuperseded:
 			return o.Reason // it is about the commit, whichever step came first
 		default:

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -34,7 +35,8 @@ type Applier struct {
 	retirer   retirer
 	boot      bootFiles
 
-	checkPause disruption.PauseCheck
+	checkPause    disruption.PauseCheck
+	finishRestore RestoreFinisher
 }
 
 // Etcd asks etcd members how they are, and hands leadership over; [health.Prober] does it over the network. One that is also
@@ -53,6 +55,8 @@ type Config struct {
 	Commit string
 	// Etcd asks the members of the cluster how they are.
 	Etcd Etcd
+	// FinishRestore is required to restore etcd.
+	FinishRestore RestoreFinisher
 	// Nodes is the cluster's Kubernetes API. Without it instances are replaced without being drained
 	// first, and count as ready when AWS says so.
 	Nodes Nodes
@@ -88,7 +92,8 @@ func New(c Config) *Applier {
 		retirer:   retirer{c.Clients.EC2, c.Cluster, c.Now},
 		boot:      bootFiles{newStateStore(c.Clients.S3), c.Cluster},
 
-		checkPause: c.CheckPause,
+		checkPause:    c.CheckPause,
+		finishRestore: c.FinishRestore,
 	}
 }
 
@@ -127,6 +132,9 @@ type Input struct {
 	Paused condition.Condition
 	// ConfirmCommit is called before an irreversible step begins; see [controlplane.Input]. It may be called from several goroutines.
 	ConfirmCommit func(context.Context) error
+	// Restore is the newest one on record. While it is in progress, a run does little else; SaveRestore records its next phase.
+	Restore     restore.Restore
+	SaveRestore func(context.Context, restore.Restore) error
 	// Progress, if set, is told each outcome as it comes; it may be called from
 	// several goroutines.
 	Progress func(Outcome)
@@ -158,6 +166,9 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 		return r.end(ctx)
 	}
 	a.keys.expect(in.Plan)
+	if in.Restore.InProgress() {
+		return r.runRestore(ctx, in)
+	}
 	if r.isStopped() || r.in.Plan.Stops() {
 		return r.runStopped(ctx, in)
 	}
@@ -192,7 +203,7 @@ func (a *Applier) Recover(ctx context.Context, in Input) Report {
 	in.Plan, in.Steps, in.recovers = diff.Plan{}, nil, true
 	report := a.Run(ctx, in.onlyBegun())
 	byItself := func(c condition.Condition) bool { return !c.Who.Person() || !c.Until.IsZero() }
-	report.Recovering = report.Acted() || slices.ContainsFunc(report.Waits(), byItself)
+	report.Recovering = report.Recovering || report.Acted() || slices.ContainsFunc(report.Waits(), byItself)
 	return report
 }
 

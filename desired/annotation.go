@@ -70,6 +70,8 @@ var (
 		lost: {isLost, "ids: `\"vol-0a1b2c3d\"`",
 			"Confirms that an etcd volume or the cluster's VPC is permanently lost, so that Quorate may create a new one. Copy the ID from the commit status ([restoring](restoring.md))"},
 
+		restoreAnnotation: {isRestore, "a backup of etcd main, or a time: `\"2026-11-21T22:00:00Z\"`",
+			"Restores etcd from that backup, or from the last one before that time. Each value runs once ([restoring](restoring.md))"},
 		allowDowntime: {isBool, "`true`, `false` (default)",
 			"Lets Quorate take the API and etcd down, either to [stop the cluster](stopping.md) or to replace its only control-plane node. It has no effect on rollouts with several control-plane nodes"},
 		refreshImage: {isSentence, "any new text: `\"CVE-2026-1234\"`", "Resolves the image name of every group to an AMI again, once ([images](images.md))"},
@@ -130,6 +132,8 @@ type Policy struct {
 	// Lost are the ids of what is gone for good, so that it may be made anew: etcd volumes, or the VPC of a cluster
 	// that is to be founded again: quorate.dev/lost. A volume whose id is unknown goes by its name.
 	Lost []string
+	// Restore is quorate.dev/restore.
+	Restore RestoreRequest
 	// Answer is the number of the drift that is to be put back: quorate.dev/correct-drift, where it is one.
 	Answer string
 	// ConfirmedPlan is the id of the first plan that may be carried out: quorate.dev/confirm-plan.
@@ -146,7 +150,9 @@ type Policy struct {
 func (m manifest) policy() Policy {
 	_, deletion := m.Metadata.Annotations[annotationPrefix+"deletion"]
 	overrides, _ := ParseLifecycleOverrides(m.Metadata.Annotations[LifecycleAnnotation])
+	restore, _ := m.parseRestore(m.Metadata.Annotations[annotationPrefix+restoreAnnotation])
 	return Policy{
+		Restore:  restore,
 		Deletion: deletion,
 		Stopped:  m.isStopped(),
 		Prune:    m.Metadata.Annotations[annotationPrefix+"prune"] != "false",

@@ -68,6 +68,9 @@ func (p Policy) whyOld(group topology.AutoScalingGroup, m topology.Instance) str
 	if len(p.grownVolumes(m)) > 0 {
 		return whyGrown
 	}
+	if group.Role == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(p.RestoredAt) {
+		return "launched before etcd was restored at " + moment(p.RestoredAt)
+	}
 	if p.Marked[m.ID] {
 		return "marked on its node (kops.k8s.io/needs-update)"
 	}

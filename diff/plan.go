@@ -119,6 +119,9 @@ func (c Change) Partial(want topology.Resource) Change {
 	return Change{Ref: c.Ref, Effect: InPlace, Want: want, Have: c.Have, Fields: fields}
 }
 
+// Restores reports that the change replaces the data of etcd with a backup.
+func (c Change) Restores() bool { return c.Ref.Kind == topology.KindEtcdData && c.Effect == Replace }
+
 // MovesPin reports that a group is to make its instances from another template version.
 func (c Change) MovesPin() bool {
 	return c.Has("template") || c.Has("launchTemplate") || c.Has("follows")

@@ -17,6 +17,8 @@ type Policy struct {
 	Now time.Time
 	// Rolling says from when on, and up to which age, instances of a group may stay.
 	Rolling map[topology.Ref]topology.RollingUpdate
+	// RestoredAt is when the last restore of etcd began. Workers from before that have seen data that is gone.
+	RestoredAt time.Time
 	// Marked are the ids of instances whose nodes ask to be replaced.
 	Marked map[string]bool
 	// Network is the network plugin that the author agreed to switch to.

@@ -98,6 +98,10 @@ func (p Plan) Risks() map[Risk]int {
 	if p.Stops() { // every workload goes down, so a rule for any of the three highest risks applies
 		counts[RiskDestructive]++
 	}
+	if slices.ContainsFunc(p.Changes, Change.Restores) { // all etcd members and all workers are replaced, too
+		counts[RiskQuorum]++
+		counts[RiskRolling]++
+	}
 	if len(p.Security) > 0 {
 		counts[RiskSecurity] = len(p.Security)
 	}

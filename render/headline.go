@@ -33,6 +33,8 @@ func (p Plan) Headline() string {
 		return "no changes"
 	case p.DeletesCluster:
 		return "delete the cluster"
+	case p.anyChange(diff.Change.Restores):
+		return "restore etcd from " + p.Lines[0].Change.Fields[0].Want
 	case p.anyChange(diff.Change.Stops):
 		return "stop the cluster"
 	case p.createsCluster():

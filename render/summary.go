@@ -28,6 +28,9 @@ type Row struct {
 // maxRowLines bounds the sentences of a row. The rest is in the plan.
 const maxRowLines = 3
 
+// restoreDowntime is measured on small clusters; see docs/restoring.md.
+const restoreDowntime = "10 minutes, and longer for a large database"
+
 // Summarize leaves out the rows that have nothing to say.
 func Summarize(p Plan) Summary {
 	s := Summary{Headline: p.Headline()}
@@ -36,6 +39,13 @@ func Summarize(p Plan) Summary {
 	case p.counts()[diff.Forbid] > 0: // nothing of such a plan is applied
 		s.Add("Refused", append([]string{"No part of this plan is applied until you fix this:"}, p.listRefusals()...)...)
 		s.Add("Security", p.securityLines()...)
+	case p.anyChange(diff.Change.Restores):
+		s.Add("Risk", "⚠ destructive: "+p.Lines[0].reason())
+		s.Add("Replaces", "All control-plane nodes at once, on new etcd volumes; then all workers, drained as usual.")
+		s.Add("Availability", "The API is down for about "+restoreDowntime+". Pods keep running until their worker is replaced, unless the backup does not have them.")
+		s.Add("Rollback", "A revert does not undo it. The old etcd volumes are kept, each with a snapshot.")
+		s.Add("Blockers", blockers...)
+		s.Add("Security", append(p.securityLines(), "Secrets and RBAC also return to the state of the backup.")...)
 	case len(p.Lines)+len(p.Security) > 0:
 		s.Add("Risk", p.riskLines(len(blockers) > 0)...)
 		s.Add("Replaces", p.replacesLine())

@@ -63,3 +63,8 @@ func (s *Session) Continue(ctx context.Context, c desired.Cluster, commit string
 
 // Calls counts the AWS requests that the service has sent.
 func (s *Service) Calls() int { return s.access.Calls() }
+
+// Planner plans without a lease, and starts restores.
+func (s *Service) Planner(ctx context.Context, c desired.Cluster) (reconcile.Planner, error) {
+	return s.access.Planner(ctx, c)
+}

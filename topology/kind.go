@@ -63,6 +63,8 @@ const (
 	KindStateStore Kind = "state-store"
 	// KindManifest is a place in the files of a cluster: FILE:LINE:COLUMN.
 	KindManifest Kind = "manifest"
+	// KindEtcdData is the content of all etcd clusters of the named cluster. A restore replaces it.
+	KindEtcdData Kind = "etcd-data"
 )
 
 // every has an empty resource of each kind, parents before children: a resource only ever needs

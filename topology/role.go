@@ -12,6 +12,9 @@ const (
 	Bastion      Role = "bastion"
 )
 
+// ServesAPI reports whether instances of the role run kube-apiserver.
+func (r Role) ServesAPI() bool { return r == ControlPlane || r == APIServer }
+
 var roleTags = map[Role]Tags{
 	ControlPlane: {TagRoleMaster: "1", TagRoleControl: "1"},
 	APIServer:    {TagRoleAPI: "1"},

@@ -20,9 +20,10 @@ const (
 	WorkerBudget Issuer = "worker budget"
 	// Teardown deletes a cluster, or a resource that the manifests no longer have.
 	Teardown Issuer = "teardown"
-	// Stop takes all groups of a cluster to zero, as manifests with quorate.dev/allow-downtime ask. Besides Teardown, it
-	// is the only issuer that gives up the quorum of several members.
+	// Stop takes all groups of a cluster to zero, as manifests with quorate.dev/allow-downtime ask.
 	Stop Issuer = "stop"
+	// Restore stops the control plane for a restore that is on record. Only it, Stop and Teardown give up the quorum of several members.
+	Restore Issuer = "restore"
 	// Recovery takes nothing from a running instance, and must work while the gate is closed: it rolls a group back to
 	// its previous template, or acts on an instance that EC2 reports as dead.
 	Recovery Issuer = "recovery"

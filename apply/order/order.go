@@ -53,6 +53,11 @@ func Steps(plan diff.Plan, now Status) []Step {
 	changes := slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return c.Effect == diff.Forbid })
 	slices.SortFunc(changes, func(a, b diff.Change) int { return topology.CompareRefs(rank(a.Ref), rank(b.Ref)) })
 
+	if i := slices.IndexFunc(changes, diff.Change.Restores); i >= 0 { // the other steps run once the control plane is stopped
+		first := Step{Change: changes[i]}
+		plan.Changes = slices.Delete(changes, i, i+1)
+		return slices.Insert(Steps(plan, now), 0, first)
+	}
 	if plan.EndsCluster() {
 		return ending(changes)
 	}

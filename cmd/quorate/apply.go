@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
@@ -102,9 +103,17 @@ func (a *application) run(ctx context.Context) error {
 	if agreed, err := a.agreed(ctx, first); !agreed || err != nil {
 		return err
 	}
+	return a.converge(ctx, session)
+}
+
+// converge reconciles with a progress display, and prints the result.
+func (a *application) converge(ctx context.Context, session *sync.Session) error {
 	a.shown = newProgress(a.c.OutOrStdout(), terminal(a.c))
 	result, err := a.reconciles(ctx, session)
 	a.shown.end()
+	if last := result.Planned.LastRestore(); last.Phase == restore.Finished && last.Request == a.cluster.Policy.Restore.Text {
+		fmt.Fprintf(a.c.OutOrStdout(), "etcd: %s.\n", apply.DescribeRestored(last))
+	}
 	if err == nil && result.Planned.Gone() {
 		fmt.Fprintf(a.c.OutOrStdout(), "Gone: %s, with %d AWS calls.\n", result.Planned.Ended(), a.service.Calls())
 	} else if err == nil {

@@ -32,6 +32,7 @@ without losing etcd quorum.`,
 		{"Run the service, and read its audit log:", []*cobra.Command{runCommand(), historyCommand(), auditCommand()}},
 		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), explainCommand(), backupsCommand()}},
 		{"Stop and continue changes:", []*cobra.Command{pauseCommand(), resumeCommand()}},
+		{"Recover from lost data:", []*cobra.Command{restoreCommand()}},
 		{"Edit keys and secrets:", []*cobra.Command{secretCommand(), rotateCommand()}},
 		{"Get started:", []*cobra.Command{demoCommand(), simCommand(), iamPolicyCommand(), doctorCommand()}},
 	} {

@@ -34,6 +34,7 @@ var permitUsers = map[string][]string{
 	"disruption.WorkerBudget": {"apply/permit.go"},
 	"disruption.Teardown":     {"apply/permit.go"},
 	"disruption.Stop":         {"apply/stop.go"},
+	"disruption.Restore":      {"apply/restore.go"},
 	"disruption.Recovery":     {"apply/controlplane/repair.go", "apply/early.go"},
 	"External":                {"internal/awsapi/clients.go", "internal/awsapi/permit.go"},
 }

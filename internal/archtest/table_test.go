@@ -40,7 +40,7 @@ var table = map[string]row{
 	},
 
 	"apply": {
-		[]string{"apply/controlplane/...", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/pace", "apply/validation", "condition", "diff", "internal/awsapi", "internal/kopskeys", "internal/launchtemplate", "internal/printable", "topology"},
+		[]string{"apply/controlplane/...", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/pace", "apply/restore", "apply/validation", "condition", "diff", "internal/awsapi", "internal/kopskeys", "internal/launchtemplate", "internal/printable", "topology"},
 		"apply runs a plan, so it reads diff; every other stage stays unknown to it. Of the keysets that it writes it publishes the half that is no secret",
 	},
 	"apply/controlplane": {
@@ -53,6 +53,7 @@ var table = map[string]row{
 	"apply/order":                {[]string{"apply/disruption", "diff", "internal/printable", "topology"}, pureStage},
 	"apply/validation":           {[]string{"apply/kube", "condition", "internal/printable", "topology"}, pureStage},
 	"apply/creation":             {[]string{"topology"}, pureStage},
+	"apply/restore":              {[]string{"topology"}, pureStage},
 	"apply/pace":                 {[]string{"condition", "topology"}, pureStage},
 	"apply/controlplane/repair":  {[]string{"condition", "internal/printable", "topology"}, pureStage},
 	"apply/controlplane/rollout": {[]string{"condition"}, pureStage},
@@ -80,8 +81,8 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/prices", "internal/printable",
-			"internal/awsapi", "internal/zoneloss", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
+			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/restore", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/prices", "internal/printable",
+			"internal/awsapi", "internal/etcdbackup", "internal/zoneloss", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
 	},

@@ -67,3 +67,14 @@ func (s Store) List(ctx context.Context) ([]Backup, error) {
 	slices.SortFunc(backups, func(a, b Backup) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Name, b.Name)) })
 	return backups, nil
 }
+
+// ListCommands returns the paths, below the store, of the commands that etcd-manager has not executed yet.
+func (s Store) ListCommands(ctx context.Context) (paths []string, err error) {
+	objects, err := s.objects.Objects(ctx, "control/", "")
+	for _, o := range objects {
+		if strings.HasSuffix(o.Key, "/_command.json") {
+			paths = append(paths, o.Key)
+		}
+	}
+	return paths, err
+}

@@ -55,6 +55,9 @@ type Guest struct {
 	// fs.ErrNotExist, and every other error leaves open whether it is.
 	Read  func(url string) ([]byte, error)
 	Write func(url string, data []byte) error
+	// List returns the URLs of the objects whose URL starts with a prefix, sorted. Remove deletes an object.
+	List   func(prefix string) []string
+	Remove func(url string) error
 	// Now is the time in the region.
 	Now func() time.Time
 	// Instances lists all instances of the region, as controllers on a control plane may.

@@ -72,6 +72,8 @@ func (r *Region) instance(w *world, i *instance) Guest {
 		Complete:     r.completeAction,
 		Read:         r.readObject,
 		Write:        r.writeObject,
+		List:         r.listObjectURLs,
+		Remove:       r.removeObject,
 		Now:          r.Now,
 		Instances:    r.Instances,
 	}

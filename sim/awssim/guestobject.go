@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 )
 
@@ -46,5 +47,34 @@ func (r *Region) writeObject(url string, data []byte) error {
 	in.Body = data
 	_, err = r.world.putObject(in)
 	r.changed()
+	return err
+}
+
+// listObjectURLs lists objects for the software of an instance. A bucket that does not exist has none.
+func (r *Region) listObjectURLs(prefix string) (urls []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	in, err := r.world.objectRequest(prefix)
+	if err != nil {
+		return nil
+	}
+	for key := range r.world.Buckets[in.Bucket].Objects {
+		if strings.HasPrefix(key, in.Key) {
+			urls = append(urls, "s3://"+in.Bucket+"/"+key)
+		}
+	}
+	slices.Sort(urls)
+	return urls
+}
+
+// removeObject deletes an object for the software of an instance.
+func (r *Region) removeObject(url string) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	in, err := r.world.objectRequest(url)
+	if err == nil {
+		_, err = r.world.deleteObject(in)
+		r.changed()
+	}
 	return err
 }

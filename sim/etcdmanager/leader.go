@@ -26,6 +26,7 @@ const (
 // keeps it when another leads for a while.
 type leadership struct {
 	spec     clusterSpec
+	commands []command
 	followed map[string]bool // names of managers that have acknowledged it; nil before it leads
 	healthy  map[uint64]time.Time
 	backups  int
@@ -56,6 +57,7 @@ func (m *Manager) control(ctx context.Context) {
 // steps are tried in this order, and the first that does something ends the cycle.
 var steps = []func(*Manager, context.Context, view) (done bool, err error){
 	(*Manager).found,
+	(*Manager).restore,
 	(*Manager).backUpWhenDue,
 	(*Manager).liftQuarantine,
 	(*Manager).addMember,
@@ -99,6 +101,9 @@ func (l *leadership) follow(managers []*Manager) bool {
 func (m *Manager) takeLead(managers []*Manager) error {
 	spec, err := m.readSpec()
 	if err != nil {
+		return err
+	}
+	if err := m.readCommands(); err != nil {
 		return err
 	}
 	m.lead.spec, m.lead.followed, m.lead.healthy = spec, map[string]bool{}, map[uint64]time.Time{}
@@ -166,29 +171,36 @@ func (m *Manager) found(_ context.Context, v view) (bool, error) {
 	if m.lead.spec, err = m.readSpec(); err != nil {
 		return false, err
 	}
-	want := m.lead.spec.MemberCount
-	if majority(len(v.managers)) < majority(want) {
+	if majority(len(v.managers)) < majority(m.lead.spec.MemberCount) {
 		return true, nil
 	}
+	if err := m.createCluster(v, m.lead.spec); err != nil {
+		return false, err
+	}
+	return true, m.markCreated()
+}
+
+// createCluster starts an empty, quarantined etcd cluster on the managers that run.
+func (m *Manager) createCluster(v view, spec clusterSpec) error {
 	token := newToken()
-	first := v.managers[:min(want, len(v.managers))]
+	first := v.managers[:min(spec.MemberCount, len(v.managers))]
 	peers := map[string]string{}
 	for _, r := range first {
 		peers[r.name] = m.flags.peerURL(r.name)
 	}
 	for _, r := range v.managers {
 		if err := r.retire(); err != nil {
-			return false, err
+			return err
 		}
 	}
 	for _, r := range first {
-		begin := state{Token: token, New: true, Quarantined: true, Version: m.lead.spec.EtcdVersion, Peers: peers}
+		begin := state{Token: token, New: true, Quarantined: true, Version: spec.EtcdVersion, Peers: peers}
 		if err := r.restart(func(s *state) { *s = begin }); err != nil {
-			return false, err
+			return err
 		}
 	}
 	m.log.Info("founded an etcd cluster", "members", len(first))
-	return true, m.markCreated()
+	return nil
 }
 
 // newToken is the name of a new etcd cluster.
@@ -229,7 +241,7 @@ func (m *Manager) addMember(ctx context.Context, v view) (bool, error) {
 		return false, nil
 	}
 	if len(v.members) == 0 {
-		return true, errors.New("no member answers, and an etcd cluster was here before: its volumes have to come back, or a backup has to be restored")
+		return true, errors.Join(m.readCommands(), errors.New("no member answers, and an etcd cluster was here before: its volumes have to come back, or a backup has to be restored"))
 	}
 	for _, idle := range v.managers {
 		if !idle.state.idle() {

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/explain"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -57,6 +58,9 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		},
 		Status: func(ctx context.Context, cluster desired.Cluster, ids topology.Bindings) (controlplane.Status, error) {
 			return p.watcher(c, cluster).Observe(ctx, cluster.Topology, ids)
+		},
+		OpenBackups: func(ctx context.Context, url string) (etcdbackup.Store, error) {
+			return etcdbackup.Open(ctx, c.stores, url)
 		},
 		CanProbeEtcd: c.prober.TLS != nil || p.cfg.Environment.Etcd != nil,
 	}
@@ -106,7 +110,8 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 	c.lease.Store(held)
 	return apply.New(apply.Config{
 		Clients: writer, Cluster: cluster.Name, Commit: commit, Etcd: p.etcd(c), Nodes: c.nodes, Records: records{p, cluster}, Keys: keys, Now: p.cfg.Environment.Now,
-		CheckPause: func(ctx context.Context) error { return p.checkPause(ctx, cluster) },
+		FinishRestore: c.prober.RemoveStaleLeases,
+		CheckPause:    func(ctx context.Context) error { return p.checkPause(ctx, cluster) },
 	}), nil
 }
 

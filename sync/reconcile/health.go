@@ -41,7 +41,7 @@ func (p Planner) Inspect(ctx context.Context, c desired.Cluster) (Planned, error
 		}
 		// A state store that cannot be read is reported by the check of the lease.
 		s, _ := p.loadStored(ctx, c)
-		observed.Plan, observed.accepted = planned.Plan, s.accepted
+		observed.Plan, observed.accepted, observed.restore.log = planned.Plan, s.accepted, s.restores
 		observed.Cluster.Policy.Paused = s.paused(cmp.Or(c.Policy.Paused, s.accepted.Paused))
 		planned = observed
 	}
@@ -84,11 +84,11 @@ func (r *Reconciler) runWithoutPlan(ctx context.Context, req Request, mode Mode)
 	if planned, err = planner.ObserveHealth(ctx, c); err != nil {
 		return planned, report, err
 	}
-	planned.accepted = s.accepted
+	planned.accepted, planned.restore.log = s.accepted, s.restores
 	if mode == PlanOnly || storeErr != nil {
 		return planned, planner.observeControlPlane(ctx, planned), storeErr
 	}
-	if whole, err := planner.Identity.Verify(ctx, c, planned.State); err != nil || !whole {
+	if whole, err := planner.Identity.Verify(ctx, c, planned.State); err != nil || !whole && !s.restores.Last().InProgress() {
 		return planned, planner.observeControlPlane(ctx, planned), err
 	}
 	applier, err := r.cfg.Backend.Applier(ctx, c, req.Commit, req.Lease)
@@ -96,6 +96,7 @@ func (r *Reconciler) runWithoutPlan(ctx context.Context, req Request, mode Mode)
 		return planned, report, err
 	}
 	in := planned.Input(c)
+	in.SaveRestore = planner.restoreSaver(c)
 	if req.Cluster.Rolling != nil {
 		in.Rolling = req.Cluster.Rolling // manifests that may not proceed can still withdraw a permission
 	}

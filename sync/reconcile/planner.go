@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/reconcile/backups"
@@ -55,6 +56,8 @@ type Planner struct {
 	Identity *identity.Checker
 	// Store opens the cluster's folder of Quorate's state.
 	Store func(context.Context, desired.Cluster) (*state.Store, error)
+	// OpenBackups opens the backup store of an etcd cluster by its URL.
+	OpenBackups func(ctx context.Context, url string) (etcdbackup.Store, error)
 	// Status observes the control plane, or is nil if nothing is known of it.
 	// CanProbeEtcd reports whether there is a client certificate for that.
 	Status       Status
@@ -117,6 +120,7 @@ type Planned struct {
 	compared     bool                           // kops took the manifests, so that State has the state store, too
 	incomplete   bool                           // AWS did not show something at first, or Kubernetes did not answer, so no response is reused
 	imageWait    condition.Condition            // see [Planner]
+	restore      restoreState
 }
 
 // Plan observes AWS and plans. It makes describing calls and dry runs only. Manifests that kops refuses give a plan with
@@ -147,10 +151,17 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	if err != nil {
 		return Planned{}, err
 	}
-	seen.PruneCreated(state.Topology, at)
 	stored, err := p.loadStored(ctx, c)
 	if err != nil {
 		return Planned{}, err
+	}
+	restores := newRestoreState(c, stored)
+	if seen, err = p.acceptLosses(awsapi.WithConfiguration(ctx), c, state, seen, &restores); err != nil {
+		return Planned{}, err
+	}
+	seen.PruneCreated(state.Topology, at)
+	if restores.active() { // the API is down or about to be, and what a restore does to AWS is no drift
+		p.Kubernetes, p.Status, p.drift = nil, nil, nil
 	}
 	c, images, err := p.pinImages(awsapi.WithConfiguration(ctx), c, &state, stored.accepted)
 	if err != nil {
@@ -158,8 +169,8 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	}
 	known := p.nodes(ctx, c, state.Instances)
 	state.Instances = known.versions(state.Instances)
-	planned, err := p.compare(awsapi.WithConfiguration(ctx), Planned{Cluster: c, State: state, At: at, Images: images, imageWait: p.imageWait, accepted: stored.accepted}, known.marked(), stored.accepted.Inventory)
-	planned.incomplete = incomplete || known.err != nil
+	planned, err := p.compare(awsapi.WithConfiguration(ctx), Planned{Cluster: c, State: state, At: at, Images: images, imageWait: p.imageWait, accepted: stored.accepted, restore: restores}, known.marked(), stored.accepted.Inventory)
+	planned.incomplete = incomplete || known.err != nil || restores.active()
 	planned.Identity, planned.Cluster.Policy.Paused = seen, stored.paused(c.Policy.Paused)
 	if err != nil {
 		return planned, err
@@ -173,6 +184,9 @@ func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned
 	if planned.compared {
 		planned.Plan.Relax(planned.Cluster.Topology, c.Rolling, planned.accepted.Rolling)
 		planned.classifySecurity(c)
+	}
+	if err := p.planRestore(ctx, c, planned); err != nil {
+		return err
 	}
 	for ref, why := range planned.Identity.Refused {
 		planned.Plan.Refuse(ref, why)
@@ -277,6 +291,7 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 			return planned, err
 		}
 		policy.Lifecycles, policy.Unmanaged = overrides, diff.FindUnmanaged(next.cluster.Topology, next.state.Topology, planned.inventory, c.Policy.RemoveUnmanaged)
+		policy.RestoredAt = planned.LastRestore().Started
 		policy.Blocked, policy.Stopped = blockedGroups(planned.Images), c.Policy.Stopped
 		planned.Cluster, planned.State, planned.compared = next.cluster, next.state, true
 		planned.Plan = policy.Between(next.cluster.Topology, next.state.Topology, next.state.Instances)

@@ -67,6 +67,9 @@ func coming(plan diff.Plan) []preflight.Change {
 		for _, f := range c.Fields {
 			change.Fields = append(change.Fields, f.Path)
 		}
+		if c.Restores() {
+			continue
+		}
 		switch c.Effect {
 		case diff.None, diff.Forbid:
 		case diff.Replace:

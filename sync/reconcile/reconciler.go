@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/topology"
 )
 
 // A Backend connects to clusters; access.Provider is the one.
@@ -99,6 +100,10 @@ func (r *Reconciler) reconcile(ctx context.Context, req Request) Result {
 	}
 	writable := req.Lease != nil && !r.cfg.PlanOnly
 	result.Mode, result.Hold = decideMode(result, writable)
+	if result.Mode == Apply && result.Planned.restore.requested {
+		result.Err = w.planner.StartRestore(ctx, &result.Planned, func(ctx context.Context) error { return req.Source.ConfirmCommit(ctx, req.Commit) })
+		result.Mode, result.Hold = decideMode(result, writable)
+	}
 	if result.Err == nil && result.Mode != PlanOnly {
 		if result.Err = w.prepare(ctx, result); result.Err != nil {
 			result.Mode, result.Hold = decideMode(result, writable)
@@ -188,7 +193,9 @@ func (w work) prepare(ctx context.Context, r Result) error {
 	if !r.Planned.compared && !r.Planned.Plan.EndsCluster() {
 		return nil // kops refused the manifests
 	}
-	if err := w.planner.Identity.Save(ctx, w.Cluster, r.Planned.Identity, r.Mode.Proceeds()); err != nil {
+	c := w.Cluster
+	c.Policy.Lost = slices.Concat(c.Policy.Lost, r.Planned.restore.lost)
+	if err := w.planner.Identity.Save(ctx, c, r.Planned.Identity, r.Mode.Proceeds()); err != nil {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's identity: %w", err)
 	}
 	if err := w.planner.saveSettings(ctx, w.Cluster, r.Planned, r.Mode); err != nil {
@@ -222,9 +229,13 @@ func (w work) apply(ctx context.Context, r *Result) {
 	in.SaveCreated = func(ctx context.Context, changes creation.Log) error {
 		return w.planner.Identity.SaveCreated(ctx, w.Cluster, changes)
 	}
+	in.SaveRestore = w.planner.restoreSaver(w.Cluster)
 	in.Checks, in.Maintenance = w.healthChecks(), w.maintenancePolicy(*r)
 	in.Progress = func(o apply.Outcome) { w.cfg.OnStep(w.Cluster.Name, o) }
 	r.Report = w.applier.Run(ctx, in)
+	if in.Restore.InProgress() && !r.Planned.restore.requested && len(topology.ControlPlaneGroups(in.Have)) > 0 {
+		r.Decision = nil // the restore does not depend on the plan, so the status is about the restore
+	}
 	w.recordDrift(ctx, r)
 }
 
@@ -271,6 +282,7 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 		Bindings: p.State.Bindings, Instances: p.State.Instances, Desired: p.State.Facts.Desired, Rolling: p.Cluster.Rolling, Approved: p.accepted.Rolling,
 		Marks: p.State.Facts.Marks, Status: p.Status, Created: p.Identity.Identity.Created, Digest: c.Digest, Paused: p.pause(),
 		Stopped: c.Policy.Stopped || p.accepted.Stopped, Maintenance: controlplane.MaintenancePolicy{Quotas: c.Policy.Etcd.Quotas},
+		Restore: p.LastRestore(),
 	}
 }
 

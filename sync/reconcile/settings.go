@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/reconcile/identity"
@@ -26,6 +27,7 @@ type stored struct {
 	// accepted has no name if there are no accepted settings.
 	accepted desired.Settings
 	pause    *state.Pause
+	restores restore.Log
 }
 
 // loadStored fails for manifests that claim what belongs to another cluster, before anything else of their stores is read.
@@ -45,6 +47,9 @@ func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s stored, e
 		if err := p.Identity.CheckClaims(awsapi.WithConfiguration(ctx), c); err != nil {
 			return s, err
 		}
+	}
+	if s.restores, _, err = state.Get[restore.Log](ctx, store, restoreDocument); err != nil {
+		return s, err
 	}
 	s.pause, err = store.Pause(awsapi.WithAwaited(ctx))
 	return s, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval/rules"
@@ -68,6 +69,9 @@ func (r Result) refusedStatus() (commitstatus.State, string) {
 // describeCaveats lists what a success does not cover.
 func (r Result) describeCaveats() string {
 	text := r.describeEtcdUsage()
+	if last := r.Planned.LastRestore(); last.Phase == restore.Finished && last.Request == r.Planned.Cluster.Policy.Restore.Text {
+		text += fmt.Sprintf("; restored %s, revision %d", last.Backups[0].Name, last.Revision)
+	}
 	if c := r.Planned.Cluster; c.OverridesPreflight() {
 		text += "; preflight overridden"
 	}

@@ -1,0 +1,319 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+const (
+	// deadZoneWait is how long a restore waits for a minority of the control plane, which may be in a zone that is down. It is
+	// twice the time that a node normally takes to boot or to shut down.
+	deadZoneWait = 4 * time.Minute
+	// restoreOverdue is when a restore asks for an operator. The documented manual restore took 13 minutes.
+	restoreOverdue = 30 * time.Minute
+)
+
+// RestoreFinisher is [health.Prober.RemoveStaleLeases].
+type RestoreFinisher func(ctx context.Context, main health.Cluster) (revision int64, err error)
+
+// A restorer takes the restore of one run as far as it goes now.
+type restorer struct {
+	*run
+	restore.Restore
+}
+
+// runRestore is [Applier.Run] while a restore is in progress. Nothing is validated, repaired or drained, because there is no API.
+// A pause does not stop it: the only safe point is its end.
+func (r *run) runRestore(ctx context.Context, in Input) Report {
+	s, report := restorer{r, in.Restore}, Report{Recovering: true}
+	phase := s.stopControlPlane
+	if s.Phase == restore.Restoring {
+		phase = s.startControlPlane
+		if r.proceeds() { // new instances get the templates of the commit, and a lost VPC is created again
+			report.Outcomes = r.steps(ctx, in.Steps)
+		}
+	}
+	out := Outcome{Ref: restore.Ref(r.applier.cluster), Effect: diff.Replace}
+	var requests awsapi.Requests
+	err := r.execute(awsapi.Collect(ctx, &requests), &out, func(ctx context.Context) (err error) {
+		defer condition.Recover(&err)
+		return phase(ctx, &out)
+	})
+	out.Requests, out.RequestCount = requests.All()
+	out.Acted = out.RequestCount > 0
+	out.settle(diff.Change{Ref: out.Ref, Effect: out.Effect}, err)
+	if out.State == Done {
+		report.Settling = []condition.Condition{out.Reason} // only the next plan shows which workers are to be replaced
+	}
+	if in.Progress != nil {
+		in.Progress(out)
+	}
+	report.Outcomes = slices.Insert(report.Outcomes, 0, out)
+	return report
+}
+
+// stopControlPlane is the phase [restore.Stopping].
+func (s *restorer) stopControlPlane(ctx context.Context, _ *Outcome) error {
+	ctx = disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+		return s.applier.checkPause.Issue(ctx, disruption.Restore, disruption.Finish, time.Now())
+	})
+	if err := s.terminateInstances(ctx); err != nil {
+		return err
+	}
+	if err := s.retireVolumes(ctx); err != nil {
+		return err
+	}
+	for _, b := range s.Backups {
+		store, err := objectAt(b.Store)
+		if err == nil {
+			err = s.applier.boot.store.put(ctx, store.below(restore.CommandPath), s.Command(b), false)
+		}
+		if err != nil {
+			return fmt.Errorf("write the restore command for etcd %s: %w", b.Etcd, err)
+		}
+	}
+	s.Phase, s.Stopped = restore.Restoring, s.now()
+	if err := s.in.SaveRestore(ctx, s.Restore); err != nil {
+		return err
+	}
+	return condition.Wait(condition.Of(condition.RestoreStarting, "what", "the new etcd volumes"))
+}
+
+// terminateInstances returns nil once no etcd-manager can execute a command: it needs a majority of the members for that.
+func (s *restorer) terminateInstances(ctx context.Context) error {
+	var left []string
+	for _, group := range topology.Of[topology.AutoScalingGroup](s.in.Have) {
+		if !group.Role.ServesAPI() {
+			continue
+		}
+		if err := (&stop{run: s.run}).scaleToZero(ctx, group); err != nil {
+			return err
+		}
+		live, err := s.applier.groups.live(ctx, group)
+		if err != nil {
+			return err
+		}
+		if aws.ToInt32(live.DesiredCapacity) > 0 || len(counting(live)) > 0 { // EC2 may not list a new instance yet
+			left = append(left, group.Name)
+		}
+	}
+	instances, err := s.listInstances(ctx)
+	if err != nil {
+		return err
+	}
+	var shuttingDown []string
+	for _, i := range instances {
+		if id := aws.ToString(i.InstanceId); i.State.Name == ec2types.InstanceStateNameShuttingDown {
+			shuttingDown = append(shuttingDown, id)
+		} else { // Auto Scaling would first wait for lifecycle hooks and load balancers
+			left, err = append(left, id), errors.Join(err, s.applier.groups.end(ctx, id))
+		}
+	}
+	stuckMinority := 2*len(shuttingDown) < len(s.Members(s.Backups[0].Etcd)) && s.now().Sub(s.Started) > deadZoneWait
+	if err != nil || len(left) == 0 && (len(shuttingDown) == 0 || stuckMinority) {
+		return err
+	}
+	return s.wait(condition.Of(condition.RestoreStopping, "what", printable.Some(append(left, shuttingDown...), 3, ", ")), s.Started)
+}
+
+// listInstances finds control-plane and API server instances by their tags, so that detached ones count, too.
+func (s *restorer) listInstances(ctx context.Context) ([]ec2types.Instance, error) {
+	return awsapi.Instances(ctx, s.applier.clients.EC2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
+		awsapi.Filter("tag:"+topology.TagCluster, s.applier.cluster),
+		awsapi.Filter("tag-key", topology.TagRoleControl, topology.TagRoleMaster, topology.TagRoleAPI),
+		awsapi.Filter("instance-state-name", "pending", "running", "stopping", "stopped", "shutting-down"),
+	}})
+}
+
+// retireVolumes snapshots and retires every etcd volume, and returns nil once AWS lists none. No volume is reused: etcd-manager
+// restores as soon as a majority is up, and never adds a member that arrives later with the old data.
+func (s *restorer) retireVolumes(ctx context.Context) error {
+	volumes := topology.EtcdVolumes(s.in.Have)
+	if len(volumes) == 0 {
+		return s.confirmRetired(ctx)
+	}
+	var names []string
+	for _, v := range volumes {
+		id := s.in.Bindings[v.Ref()]
+		if err := s.snapshot(ctx, v, id); err != nil {
+			return err
+		}
+		if err := s.applier.retireEtcdVolume(ctx, id, v, "replaced by the restore of "+s.Backups[0].Name, nil); err != nil {
+			return err
+		}
+		names = append(names, id)
+	}
+	return s.wait(condition.Of(condition.RestoreStopping, "what", "the retirement of "+printable.Some(names, 3, ", ")), s.Started)
+}
+
+// confirmRetired asks for each old volume by its ID, because a list can be wrongly empty.
+func (s *restorer) confirmRetired(ctx context.Context) error {
+	for _, id := range s.OldVolumes {
+		out, err := s.applier.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{id}})
+		if awsapi.Code(err) == "InvalidVolume.NotFound" {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(out.Volumes, func(v ec2types.Volume) bool {
+			usable := v.State == ec2types.VolumeStateAvailable || v.State == ec2types.VolumeStateInUse
+			return usable && !topology.IsRetiredVolume(snapshotTags(v.Tags))
+		}) {
+			return s.wait(condition.Of(condition.RestoreStopping, "what", "the retirement of "+id), s.Started)
+		}
+	}
+	return nil
+}
+
+// snapshot starts a snapshot, and does not wait for it: the volume is kept, too. For the same reason it gives up after a while.
+func (s *restorer) snapshot(ctx context.Context, v topology.Volume, id string) error {
+	taken, err := s.control.Writer.Backups(ctx, map[string]string{id: v.EtcdCluster})
+	if err == nil && (len(taken) == 0 || taken[0].Begun.Before(s.Started)) {
+		err = s.control.Writer.BackUp(ctx, controlplane.Member{Etcd: v.EtcdCluster, Name: v.Member, Volume: v.Ref()}, controlplane.Volume{ID: id, Tags: v.Tags})
+	}
+	if s.now().Sub(s.Started) > 2*deadZoneWait {
+		return nil
+	}
+	return err
+}
+
+// startControlPlane is the phase [restore.Restoring]. A zone that is down fails some of its calls, and does not hold up the others.
+func (s *restorer) startControlPlane(ctx context.Context, out *Outcome) error {
+	missing, volumesErr := s.createVolumes(ctx)
+	startErr := errors.Join(volumesErr, s.startGroups(ctx))
+	var pending []string
+	for _, b := range s.Backups {
+		store, _ := objectAt(b.Store) // the command was written there
+		commands, err := s.applier.boot.store.names(ctx, store.below(path.Dir(restore.CommandPath)))
+		if err != nil {
+			return err
+		}
+		if len(commands) > 0 {
+			pending = append(pending, b.Etcd)
+		}
+	}
+	switch {
+	case len(pending) == 0:
+		return s.finish(ctx, out)
+	case startErr != nil:
+		return startErr
+	case missing != "":
+		return s.wait(condition.Of(condition.RestoreStarting, "what", missing), s.Stopped)
+	}
+	return s.wait(condition.Of(condition.RestoreRunning, "etcd", strings.Join(pending, " and ")), s.Stopped)
+}
+
+// createVolumes gives the first member of each etcd cluster its volume before the others. missing says what is waited for.
+//
+// An etcd-manager caches the commands when it becomes leader, and only the one that executes a command drops it. If the others
+// formed a majority first, and the first member took over before they were done, they would restore again when it next goes down.
+func (s *restorer) createVolumes(ctx context.Context) (missing string, err error) {
+	creator := s.applier.env
+	creator.commit = "restore " + s.Request // the client tokens must not depend on which commit resumes the restore
+	for _, b := range s.Backups {
+		members := s.Members(b.Etcd)
+		if len(s.missingVolumes(members[1:])) == len(members[1:]) {
+			ready, attachErr := s.isAttachedOrOverdue(ctx, members[0])
+			if err = errors.Join(err, attachErr); !ready {
+				members, missing = members[:1], "the control-plane node in "+members[0].Zone
+			}
+		}
+		for _, v := range s.missingVolumes(members) {
+			_, createErr := creator.volumes().create(ctx, v, s.known())
+			err, missing = errors.Join(err, createErr), cmp.Or(missing, "the new etcd volumes")
+		}
+	}
+	return missing, err
+}
+
+func (s *restorer) missingVolumes(volumes []topology.Volume) []topology.Volume {
+	return slices.DeleteFunc(slices.Clone(volumes), func(v topology.Volume) bool { _, exists := s.in.Have.Get(v.Ref()); return exists })
+}
+
+// isAttachedOrOverdue reports that an etcd-manager has attached the volume, or that other nodes have been up for long without it.
+func (s *restorer) isAttachedOrOverdue(ctx context.Context, v topology.Volume) (bool, error) {
+	if slices.ContainsFunc(s.in.Instances, func(m topology.Instance) bool {
+		return m.Role == topology.ControlPlane && !m.Gone() && s.now().Sub(m.Launched) > deadZoneWait
+	}) {
+		return true, nil
+	}
+	found, err := reader{ec2: s.applier.clients.EC2, repairer: repairer{ids: s.known}}.volumes(ctx, []topology.Ref{v.Ref()})
+	return len(found[v.Ref()].Attachments) > 0, err
+}
+
+// startGroups gives the groups their sizes back. The plan does that too, but it may be held, or there may be none.
+func (s *restorer) startGroups(ctx context.Context) (err error) {
+	for _, name := range slices.Sorted(maps.Keys(s.Groups)) {
+		size := int32(s.Groups[name])
+		group, exists := topology.Find[topology.AutoScalingGroup](s.in.Have, topology.AutoScalingGroup{Name: name}.Ref())
+		if !exists || group.Min >= int(size) {
+			continue
+		}
+		in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &name, MinSize: &size}
+		if group.Max < int(size) {
+			in.MaxSize = &size
+		}
+		_, startErr := s.applier.groups.api.UpdateAutoScalingGroup(ctx, in)
+		err = errors.Join(err, settling(startErr, groupBusy))
+	}
+	return err
+}
+
+// finish follows when etcd-manager has deleted all commands, which it does after it has copied the last key.
+func (s *restorer) finish(ctx context.Context, out *Outcome) error {
+	status, err := s.control.Observe(ctx, s.in.Have)
+	if err != nil {
+		return err
+	}
+	for _, b := range s.Backups {
+		if !status.HasQuorum(b.Etcd) {
+			return s.wait(condition.Of(condition.RestoreNoQuorum, "etcd", b.Etcd), s.Stopped)
+		}
+	}
+	if s.Revision, err = s.applier.finishRestore(ctx, status.EtcdCluster("main")); err != nil {
+		return s.wait(condition.Of(condition.RestoreNoQuorum, "etcd", "main").Suffix(": "+err.Error()), s.Stopped)
+	}
+	s.Phase, s.Finished = restore.Finished, s.now()
+	if err := s.in.SaveRestore(ctx, s.Restore); err != nil {
+		return err
+	}
+	out.Reason = DescribeRestored(s.Restore)
+	return nil
+}
+
+// DescribeRestored reports a finished restore.
+func DescribeRestored(r restore.Restore) condition.Condition {
+	main := r.Backups[0]
+	return condition.Of(condition.Restored, "backup", main.Name, "keys", main.Keys, "from", main.Revision, "revision", r.Revision, "took", r.Finished.Sub(r.Started).Round(time.Second))
+}
+
+// wait hands the wait to an operator once the phase is overdue.
+func (s *restorer) wait(why condition.Condition, since time.Time) error {
+	if s.now().Sub(since) > restoreOverdue {
+		why = condition.Of(condition.RestoreOverdue, "for", restoreOverdue, "why", why)
+	}
+	return condition.Wait(why.Begun(since))
+}

@@ -1,0 +1,126 @@
+// Package restore answers one question: which etcd restores has a cluster had, and how far is the current one?
+//
+// It holds plain values. apply/restore.go carries a restore out, and sync/reconcile/restore.go plans and starts it.
+// docs/adr/0044-a-restore-runs-once.md explains the design.
+package restore
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// A Phase is how far a restore is. A restore only ever moves to the next one.
+type Phase string
+
+const (
+	// Stopping terminates the control plane, retires the etcd volumes, and writes the commands for etcd-manager.
+	// Everything in it can be repeated, because nothing runs that could read a command.
+	Stopping Phase = "Stopping"
+	// Restoring starts the control plane on empty volumes, and waits for etcd-manager. No command is written in it.
+	Restoring Phase = "Restoring"
+	// Finished means that every etcd cluster has quorum with the data of its backup.
+	Finished Phase = "Finished"
+)
+
+// A Log lists the restores of a cluster, oldest first. All but the last are finished or were superseded.
+type Log struct {
+	Restores []Restore `json:"restores"`
+}
+
+// A Restore has all that is needed to finish it, so that it needs neither Git nor manifests once it has started.
+type Restore struct {
+	// Request is the value of quorate.dev/restore, with single spaces.
+	Request string `json:"request"`
+	Phase   Phase  `json:"phase"`
+	// Started is when the restore was recorded. Stopped and Finished are the ends of the first two phases.
+	Started  time.Time `json:"started"`
+	Stopped  time.Time `json:"stopped,omitzero"`
+	Finished time.Time `json:"finished,omitzero"`
+	// Backups has one for each etcd cluster, main first.
+	Backups []Backup `json:"backups"`
+	// Groups are the minimum sizes of the control-plane and API server groups, by name.
+	Groups map[string]int `json:"groups,omitempty"`
+	// Volumes are the ones to create, and OldVolumes the IDs of those that they replace, lost ones included.
+	Volumes    []topology.Volume `json:"volumes,omitempty"`
+	OldVolumes []string          `json:"oldVolumes,omitempty"`
+	// Revision is that of etcd main when the restore finished. etcd-manager copies the keys into a new etcd cluster, so it is
+	// unrelated to the revision of the backup.
+	Revision int64 `json:"revision,omitempty"`
+}
+
+// A Backup is what one etcd cluster is restored from.
+type Backup struct {
+	Etcd string `json:"etcd"`
+	// Store is the URL of the backup store, and Name the backup's folder in it.
+	Store string    `json:"store"`
+	Name  string    `json:"name"`
+	Taken time.Time `json:"taken"`
+	// Size is the compressed size in bytes.
+	Size int64 `json:"size"`
+	// Revision and Keys are the result of the verification.
+	Revision int64 `json:"revision"`
+	Keys     int64 `json:"keys"`
+	// EtcdVersion is the version that the new etcd cluster runs.
+	EtcdVersion string `json:"etcdVersion"`
+}
+
+// Ref stands for a restore in plans and outcomes.
+func Ref(cluster string) topology.Ref {
+	return topology.Ref{Kind: topology.KindEtcdData, Name: cluster}
+}
+
+// Last is the newest restore; zero if there is none.
+func (l Log) Last() Restore {
+	if len(l.Restores) == 0 {
+		return Restore{}
+	}
+	return l.Restores[len(l.Restores)-1]
+}
+
+// Has reports whether a request was started before. It never starts again.
+func (l Log) Has(request string) bool {
+	return slices.ContainsFunc(l.Restores, func(r Restore) bool { return r.Request == request })
+}
+
+// Put adds a restore, or updates the one with the same request. It never moves a restore to an earlier phase.
+func (l *Log) Put(r Restore) {
+	order := []Phase{Stopping, Restoring, Finished}
+	switch i := slices.IndexFunc(l.Restores, func(other Restore) bool { return other.Request == r.Request }); {
+	case i < 0:
+		l.Restores = append(l.Restores, r)
+	case slices.Index(order, r.Phase) > slices.Index(order, l.Restores[i].Phase):
+		l.Restores[i] = r
+	}
+}
+
+// InProgress is false for the zero value.
+func (r Restore) InProgress() bool { return r.Phase == Stopping || r.Phase == Restoring }
+
+// Members are the volumes of an etcd cluster, sorted by member name. etcd-manager's leader is the first one that runs.
+func (r Restore) Members(etcd string) []topology.Volume {
+	volumes := slices.DeleteFunc(slices.Clone(r.Volumes), func(v topology.Volume) bool { return v.EtcdCluster != etcd })
+	slices.SortFunc(volumes, func(a, b topology.Volume) int { return cmp.Compare(a.Member, b.Member) })
+	return volumes
+}
+
+// CommandPath is where Quorate puts its command, below a backup store. etcd-manager executes every file of that name below
+// control/, and deletes it afterwards. The folder is fixed, so that a second write cannot queue a second restore.
+const CommandPath = "control/quorate-restore/_command.json"
+
+// Command is the content of the command file for one backup, as etcd-manager-ctl restore-backup writes it.
+func (r Restore) Command(b Backup) string {
+	type object = map[string]any
+	data, _ := json.Marshal(object{ // cannot fail
+		"timestamp": strconv.FormatInt(r.Started.UnixNano(), 10),
+		"restoreBackup": object{
+			"backup":      b.Name,
+			"clusterSpec": object{"memberCount": len(r.Members(b.Etcd)), "etcdVersion": b.EtcdVersion},
+		},
+	})
+	return string(data)
+}

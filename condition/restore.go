@@ -1,0 +1,19 @@
+package condition
+
+// Restoring etcd from a backup.
+var (
+	RestoreNoBackup      = code("RestoreNoBackup", Author, "etcd {etcd} has no backup {which}; {do}", "quorate.dev/restore names a backup or a time that the backup store does not have. etcd-manager thins out backups that are older than an hour.", "choose one that quorate backups lists")
+	RestoreBackupCorrupt = code("RestoreBackupCorrupt", Author, "etcd {etcd}: {why}; {do}", "Quorate verifies every backup before it stops the control plane. Nothing was changed.", "choose another backup: quorate backups lists them")
+	RestoreRepeated      = code("RestoreRepeated", Author, "etcd was already restored at {at}, after this backup was taken; {do}", "A second restore would discard everything that was written since the first. This usually happens when a commit is still waiting while an operator runs quorate restore.", `remove quorate.dev/restore, or to restore again add "attempt={attempt}" to its value`)
+	RestoreImpossible    = code("RestoreImpossible", Author, "etcd {version} cannot be restored on these nodes: {why}; {do}", "Restoring a backup of etcd 3.6 takes etcdutl. kops provides it only with containerd 2.1 or later, and etcd-manager uses it from v3.0.20260512 on. Otherwise the restore would fail forever.", "in the same commit, set {fix}")
+	RestoreConflict      = code("RestoreConflict", Author, "a restore cannot be combined with {what}; {do}", "etcd-manager restores a backup to the members that the cluster already has, and all of them must be running.", "revert that change until the restore has finished")
+	RestoreCommandQueued = code("RestoreCommandQueued", Operator, "another restore is queued in {url}; {do}", "etcd-manager-ctl has left a command that etcd-manager has not executed yet. It would run before or after this restore.", "delete that object")
+	RestoreNeedsEtcd     = code("RestoreNeedsEtcd", Operator, "a restore needs a client certificate for etcd; {do}", "Quorate connects to etcd to confirm the restore, and to remove the entries of old API servers.", "run Quorate with --keys-from-state")
+	RestoreStopping      = code("RestoreStopping", AWS, "restore 1/3, stopping the control plane: waiting for {what}", "Quorate terminates the control-plane instances, and then snapshots and retires the etcd volumes. Workers and their pods keep running.", "")
+	RestoreStarting      = code("RestoreStarting", AWS, "restore 2/3, starting the control plane: waiting for {what}", "The control plane starts on new, empty volumes. The first member gets its volume before the others.", "")
+	RestoreRunning       = code("RestoreRunning", Service, "restore 3/3: waiting for etcd-manager to restore {etcd}", "etcd-manager starts when a majority of the control-plane nodes is up. It copies the keys one by one.", "")
+	RestoreNoQuorum      = code("RestoreNoQuorum", Service, "restore 3/3: the data is restored; waiting for etcd {etcd} to serve", "etcd-manager restarts the members after a restore, and the API servers start after that.", "")
+	RestoreOverdue       = code("RestoreOverdue", Operator, "the restore has not moved on for {for} ({why}); {do}", "Quorate keeps waiting. The volumes from before the restore are kept. A new value of quorate.dev/restore starts over, with the launch templates of its commit.", "run quorate check and read /var/log/etcd.log on the control-plane nodes; to start over, change quorate.dev/restore")
+	Restored             = code("Restored", Service, "restored backup {backup} ({keys} keys at revision {from}) in {took}; etcd is now at revision {revision}", "Quorate now replaces the workers, because they have seen newer data than the backup.", "")
+	RestoreLosesWrites   = code("RestoreLosesWrites", Service, "everything written to Kubernetes after {taken} is lost", "quorate.dev/restore replaces the data of all etcd clusters with their backups.", "")
+)

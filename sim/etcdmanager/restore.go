@@ -1,0 +1,126 @@
+package etcdmanager
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/lease"
+	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"go.uber.org/zap"
+)
+
+// restoreTimeout bounds the start of the new cluster and the copy, in wall time.
+const restoreTimeout = 2 * time.Minute
+
+// A command is a file control/*/_command.json in the backup store.
+type command struct {
+	url string
+
+	Timestamp     json.Number `json:"timestamp"`
+	RestoreBackup struct {
+		Backup      string      `json:"backup"`
+		ClusterSpec clusterSpec `json:"clusterSpec"`
+	} `json:"restoreBackup"`
+}
+
+// readCommands happens when a manager becomes leader, and in every cycle in which no member answers. So a healthy cluster does
+// not notice a new command, and a leader goes on believing in one that another leader has executed.
+func (m *Manager) readCommands() error {
+	m.lead.commands = nil
+	for _, url := range m.host.List(m.flags.backupStore + "/control/") {
+		if path.Base(url) != "_command.json" {
+			continue
+		}
+		data, err := m.host.Read(url)
+		if err != nil {
+			return err
+		}
+		c, decoder := command{url: url}, json.NewDecoder(bytes.NewReader(data))
+		decoder.DisallowUnknownFields()
+		if err := decoder.Decode(&c); err != nil {
+			return fmt.Errorf("parse %s: %w", url, err)
+		}
+		m.lead.commands = append(m.lead.commands, c)
+	}
+	return nil
+}
+
+// restore replaces whatever runs with a new cluster, and copies the keys of a backup into it: without their leases, revisions and
+// history. A majority of the managers is enough. One that arrives later is added only if its volume is empty.
+func (m *Manager) restore(ctx context.Context, v view) (bool, error) {
+	if len(m.lead.commands) == 0 {
+		return false, nil
+	}
+	c := m.lead.commands[0]
+	if len(v.managers) < majority(m.lead.spec.MemberCount) {
+		return true, nil
+	}
+	if err := m.createCluster(v, c.RestoreBackup.ClusterSpec); err != nil {
+		return true, err
+	}
+	pairs, err := m.readBackup(c.RestoreBackup.Backup)
+	if err != nil {
+		return true, fmt.Errorf("read backup %s: %w", c.RestoreBackup.Backup, err)
+	}
+	ctx, cancel := context.WithTimeout(m.ctx, restoreTimeout) //nolint:contextcheck // it outlasts the cycle, and ends with the node
+	defer cancel()
+	for !m.report().healthy {
+		if err := pause(ctx, probeInterval); err != nil {
+			return true, err
+		}
+	}
+	for _, kv := range pairs {
+		if _, err := m.client().Put(ctx, string(kv.Key), string(kv.Value)); err != nil {
+			return true, err
+		}
+	}
+	m.log.Info("restored a backup", "backup", c.RestoreBackup.Backup, "keys", len(pairs))
+	m.lead.commands = m.lead.commands[1:]
+	return true, m.host.Remove(c.url)
+}
+
+// readBackup returns the newest value of every key.
+func (m *Manager) readBackup(name string) ([]*mvccpb.KeyValue, error) {
+	packed, err := m.host.Read(m.flags.backupStore + "/" + name + "/etcd.backup.gz")
+	if err != nil {
+		return nil, err
+	}
+	reader, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		return nil, err
+	}
+	snapshot, err := io.ReadAll(reader)
+	if err != nil {
+		return nil, err
+	}
+	database := snapshot[:max(len(snapshot)-sha256.Size, 0)]
+	if sum := sha256.Sum256(database); !bytes.HasSuffix(snapshot, sum[:]) {
+		return nil, errors.New("its checksum is wrong")
+	}
+	file := filepath.Join(m.volume, "restore.db")
+	if err := os.WriteFile(file, database, 0o600); err != nil {
+		return nil, err
+	}
+	defer os.Remove(file)
+	db := backend.NewDefaultBackend(zap.NewNop(), file)
+	defer db.Close()
+	store := mvcc.NewStore(zap.NewNop(), db, &lease.FakeLessor{}, mvcc.StoreConfig{})
+	defer store.Close()
+	all, err := store.Range(m.ctx, []byte{0}, []byte{}, mvcc.RangeOptions{})
+	if err != nil {
+		return nil, err
+	}
+	return all.KVs, nil
+}
