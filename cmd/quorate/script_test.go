@@ -128,6 +128,8 @@ func conversations(dir string, setup func(*testscript.Env) error) testscript.Par
 			"learn":                  learnCommand,
 			"annotate":               annotateCommand,
 			"await":                  awaitCommand,
+			"await-backup":           awaitBackupCommand,
+			"crash-restores":         crashRestoresCommand,
 			"capture":                captureCommand,
 			"reconciles":             reconcilesCommand,
 			"expire":                 expireCommand,

@@ -35,6 +35,7 @@ it does not name comes up again:
 	f.StringSliceVar(&s.Zones, "zones", nil, "availability zones (default a, b and c)")
 	f.Uint8Var(&s.Network.Octet, "loopback", 0, "run all instances in 127.N.0.0/16 (default N from their simulated addresses, unless another simulated region uses it)")
 	f.StringVar(&s.Dir, "dir", "", "folder for volumes (default a temporary one)")
+	f.StringVar(&s.EtcdLog, "etcd-log", "", "file to log to what the etcd-managers of all instances do")
 	f.DurationVar(&s.Latency, "latency", 0, "time added to every call, e.g. 30ms")
 	f.Float64Var(&s.Speed, "speed", 20, "speed of the simulation, as a multiple of real time")
 	faultFlags(c, &s.Faults)

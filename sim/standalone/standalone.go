@@ -34,6 +34,8 @@ type Simulation struct {
 	Region, Account string
 	// Dir has the volumes; empty means a temporary folder.
 	Dir string
+	// EtcdLog is a file for what the etcd-managers do; empty discards it.
+	EtcdLog string
 	// Zones are the region's a, b and c if there are none. Domains are public hosted zones, and Policies files of IAM policies to enforce.
 	Zones, Domains, Buckets, Policies []string
 	// Users are IAM users, each with its name as its access key.
@@ -116,7 +118,15 @@ func (s Simulation) createRegion(r *Running) (err error) {
 		r.cleanups = append(r.cleanups, release)
 	}
 	r.blockTransfers = filepath.Join(s.Dir, "block-transfers")
-	if r.Nodes, err = kopsnode.New(kopsnode.Config{Network: r.Network, Speed: s.Speed, BlockTransfers: r.blockTransfers}); err != nil {
+	nodes := kopsnode.Config{Network: r.Network, Speed: s.Speed, BlockTransfers: r.blockTransfers}
+	if s.EtcdLog != "" {
+		log, err := os.Create(s.EtcdLog)
+		if err != nil {
+			return err
+		}
+		nodes.Log, r.cleanups = log, append(r.cleanups, func() { log.Close() })
+	}
+	if r.Nodes, err = kopsnode.New(nodes); err != nil {
 		return err
 	}
 	r.Region = awssim.New(awssim.Config{
