@@ -299,6 +299,10 @@ race-all: $(KOPS) ## Run the tests of all concurrent packages under the race det
 crash-all: $(KOPS) ## Kill the service at every mutating AWS call of each scenario, and simulate three days instead of one
 	go test -count=1 -timeout 2h -run '^Test(Killed|ADayOfAutoscalers)' $(SCENARIOS) -days 3
 
+.PHONY: restore-crashes
+restore-crashes: build ## Restore etcd RESTORES (20) times, and kill the service at random points of each
+	CI=true go test -count=1 -timeout 2h -run '^TestScript$$/restores-survive-crashes' ./cmd/quorate -restores $(or $(RESTORES),20) -v | grep -E '^(ok|FAIL|[0-9]+ restores)|FAIL:'
+
 .PHONY: no-false-halts
 no-false-halts: $(KOPS) ## Run ROLLOUTS (100) simulated rollouts with an autoscaler, spot interruptions and unrelated failing pods
 	go test -count=1 -timeout 1h -v -run '^TestChurn' ./sync/reconcile -rollouts $(or $(ROLLOUTS),100)
@@ -348,8 +352,8 @@ e2e-aws-sim: build ## Run e2e-aws against the simulated region, also with Ctrl-C
 
 # Whole clusters: each instance is a container that boots with nodeup. See sim/realmachines/doc.go.
 .PHONY: real-machines
-real-machines: machines ## As root: upgrade a whole cluster, and roll back two bad commits; SCENARIO=name, ZONES=a, KEEP=1, ETCD_MANAGER=program ETCD=program
-	$(if $(ETCD_MANAGER),install $(ETCD_MANAGER) $(MACHINES)/etcd-manager && install $(ETCD) $(MACHINES)/etcd)
+real-machines: machines ## As root: upgrade a whole cluster, and roll back two bad commits; SCENARIO=name, ZONES=a, KEEP=1, ETCD_MANAGER= ETCD= ETCDUTL= (programs)
+	$(if $(ETCD_MANAGER),install $(ETCD_MANAGER) $(MACHINES)/etcd-manager && install $(ETCD) $(MACHINES)/etcd && install $(ETCDUTL) $(MACHINES)/etcdutl)
 	go test -C sim/realmachines -count=1 -timeout 2h -v -run '^TestWholeCluster$$/$(SCENARIO)' -machines $(CURDIR)/$(MACHINES) \
 		$(if $(ZONES),-zones $(ZONES)) $(if $(KEEP),-keep) $(if $(ETCD_MANAGER),-etcd-manager)
 

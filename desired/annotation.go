@@ -134,6 +134,8 @@ type Policy struct {
 	Lost []string
 	// Restore is quorate.dev/restore.
 	Restore RestoreRequest
+	// Restoring says that a restore is about to start or in progress. It comes from a plan, so manifests never set it.
+	Restoring bool
 	// Answer is the number of the drift that is to be put back: quorate.dev/correct-drift, where it is one.
 	Answer string
 	// ConfirmedPlan is the id of the first plan that may be carried out: quorate.dev/confirm-plan.

@@ -77,7 +77,10 @@ func crashRestoresCommand(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 func getFromRegion(ts *testscript.TestScript, path string) string {
-	response, err := http.Get(ts.Getenv("AWS_ENDPOINT_URL") + path)
+	request, err := http.NewRequest(http.MethodGet, ts.Getenv("AWS_ENDPOINT_URL")+path, nil)
+	ts.Check(err)
+	request.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=alice/20260101/us-east-1/s3/aws4_request, SignedHeaders=host, Signature=0")
+	response, err := http.DefaultClient.Do(request)
 	ts.Check(err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)

@@ -45,6 +45,9 @@ func TestWholeCluster(t *testing.T) {
 			stopWriter()
 		})
 	}
+	if !t.Failed() {
+		t.Run("restore", c.testRestore) // without the clients: the API is down for minutes
+	}
 }
 
 func (c *cluster) testUpgrade(t *testing.T) {

@@ -23,6 +23,8 @@ type clusterSpec struct {
 	FeatureGate string
 	// ReadyWithin is the value of quorate.dev/ready-within, unless it is empty.
 	ReadyWithin string
+	// Restore is the value of quorate.dev/restore, likewise.
+	Restore string
 }
 
 //go:embed testdata/cluster.yaml

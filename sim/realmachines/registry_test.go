@@ -31,9 +31,9 @@ func lookupImage(name, tag string) (image, bool) {
 	single := func(file, program string) (image, bool) {
 		return image{links: map[string]string{file: program}, entrypoint: []string{file}}, true
 	}
-	etcdManager, etcd := "standin", "standin"
+	etcdManager, etcd, etcdctl := "standin", "standin", "standin"
 	if *realManager {
-		etcdManager, etcd = "etcd-manager", "etcd"
+		etcdManager, etcd, etcdctl = "etcd-manager", "etcd", "etcdutl" // etcd-manager only runs snapshot restore
 	}
 	logRunner := kubernetesProgram("v"+newVersion, "kube-log-runner")
 	switch name {
@@ -53,7 +53,7 @@ func lookupImage(name, tag string) (image, bool) {
 	case "cluster-proportional-autoscaler", "shop":
 		return single("/"+name, name)
 	case "etcd":
-		return image{links: map[string]string{"/usr/local/bin/etcd": etcd, "/usr/local/bin/etcdctl": "standin"}}, true
+		return image{links: map[string]string{"/usr/local/bin/etcd": etcd, "/usr/local/bin/etcdctl": etcdctl}}, true
 	case "etcd-manager-slim":
 		return image{links: map[string]string{"/go-runner": logRunner, "/ko-app/etcd-manager": etcdManager}}, true
 	}

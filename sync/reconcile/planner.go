@@ -160,7 +160,7 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 		return Planned{}, err
 	}
 	seen.PruneCreated(state.Topology, at)
-	if restores.active() { // the API is down or about to be, and what a restore does to AWS is no drift
+	if c.Policy.Restoring = restores.active(); c.Policy.Restoring { // the API is down or about to be, and what a restore does to AWS is no drift
 		p.Kubernetes, p.Status, p.drift = nil, nil, nil
 	}
 	c, images, err := p.pinImages(awsapi.WithConfiguration(ctx), c, &state, stored.accepted)
@@ -170,7 +170,7 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	known := p.nodes(ctx, c, state.Instances)
 	state.Instances = known.versions(state.Instances)
 	planned, err := p.compare(awsapi.WithConfiguration(ctx), Planned{Cluster: c, State: state, At: at, Images: images, imageWait: p.imageWait, accepted: stored.accepted, restore: restores}, known.marked(), stored.accepted.Inventory)
-	planned.incomplete = incomplete || known.err != nil || restores.active()
+	planned.incomplete = incomplete || known.err != nil || c.Policy.Restoring
 	planned.Identity, planned.Cluster.Policy.Paused = seen, stored.paused(c.Policy.Paused)
 	if err != nil {
 		return planned, err

@@ -2,10 +2,14 @@ apiVersion: kops.k8s.io/v1alpha2
 kind: Cluster
 metadata:
   name: ha.example.com
-  {{- with .ReadyWithin}}
   annotations:
+    quorate.dev/prune: "true"
+    {{- with .ReadyWithin}}
     quorate.dev/ready-within: {{.}}
-  {{- end}}
+    {{- end}}
+    {{- with .Restore}}
+    quorate.dev/restore: "{{.}}"
+    {{- end}}
 spec:
   api:
     loadBalancer: {class: Network, type: Public}
@@ -13,14 +17,16 @@ spec:
   cloudProvider: aws
   configBase: s3://state.example.com/ha.example.com
   etcdClusters:
+  # etcd 3.6 cannot be restored with a containerd this old.
   - name: main
-    version: 3.6.12
+    version: 3.5.31
+    manager: {backupInterval: 2m}
     etcdMembers:
     {{- range .Zones}}
     - {name: {{.}}, instanceGroup: control-plane-{{.}}}
     {{- end}}
   - name: events
-    version: 3.6.12
+    version: 3.5.31
     etcdMembers:
     {{- range .Zones}}
     - {name: {{.}}, instanceGroup: control-plane-{{.}}}

@@ -122,7 +122,7 @@ func (f Furnisher) of(c desired.Cluster) Furnisher {
 // notAgain refuses to begin a cluster where one of its name has ended: etcd-manager knows from the store that there was
 // one, and would wait for its volumes for ever.
 func (f Furnisher) notAgain(ctx context.Context, c desired.Cluster, state actual.State) error {
-	if len(topology.ControlPlaneGroups(state.Topology)) > 0 || len(topology.EtcdVolumes(state.Topology)) > 0 {
+	if c.Policy.Restoring || len(topology.ControlPlaneGroups(state.Topology)) > 0 || len(topology.EtcdVolumes(state.Topology)) > 0 {
 		return nil
 	}
 	for _, file := range topology.Of[topology.StoreFile](c.Topology) {
@@ -132,7 +132,7 @@ func (f Furnisher) notAgain(ctx context.Context, c desired.Cluster, state actual
 		}
 		where, anew := backups, "write another backupStore" // kops leaves these alone
 		if !strings.Contains(backups, "://") {
-			where, anew = c.ConfigBase, "delete that folder: kops delete cluster --name "+c.Name+" --yes"
+			where, anew = c.ConfigBase, "delete that folder with the backups: kops delete cluster --name "+c.Name+" --yes"
 			backups = strings.TrimRight(where, "/") + "/" + backups
 		}
 		created, err := actual.EtcdCreated(ctx, f.Stores, backups)
@@ -141,7 +141,8 @@ func (f Furnisher) notAgain(ctx context.Context, c desired.Cluster, state actual
 		}
 		if created {
 			return RefusalError{Problems: []desired.Problem{c.Problem("", "metadata.name", fmt.Sprintf(
-				"nothing of this cluster is in %s, and %s has the backups of its etcd: it was deleted, or the credentials are for another account; to create it again, %s",
+				"nothing of this cluster is in %s, and %s has the backups of its etcd: it was deleted, or the credentials are for another account; "+
+					"to rebuild it from a backup, set quorate.dev/restore; to create it empty, %s",
 				c.Region, where, anew))}}
 		}
 	}

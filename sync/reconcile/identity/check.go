@@ -163,7 +163,7 @@ func (k *Checker) checkVolumes(ctx context.Context, c desired.Cluster, state act
 			return err
 		}
 		if existed && !slices.Contains(c.Policy.Lost, id) {
-			refused[v.Ref()] = condition.Of(condition.EtcdVolumeLost, "volume", id)
+			refused[v.Ref()] = condition.Of(condition.EtcdVolumeLost, "volume", id, "restore", adviseRestore(v, state))
 		}
 	}
 	return nil
@@ -200,4 +200,13 @@ func isRetired(id string, state actual.State) bool {
 
 func withoutRetired(ids []string, state actual.State) []string {
 	return slices.DeleteFunc(ids, func(id string) bool { return isRetired(id, state) })
+}
+
+// adviseRestore is empty if most members of the volume's etcd cluster still have theirs, and can fill an empty one.
+func adviseRestore(lost topology.Volume, state actual.State) string {
+	left := slices.DeleteFunc(topology.EtcdVolumes(state.Topology), func(v topology.Volume) bool { return v.EtcdCluster != lost.EtcdCluster })
+	if 2*len(left) > len(lost.Members) {
+		return ""
+	}
+	return "to recover, set quorate.dev/restore to a backup; "
 }
