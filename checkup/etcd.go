@@ -21,6 +21,9 @@ func etcd(f Facts) []Finding {
 		return []Finding{unknown("", "how the members are: "+f.Control.Unknown, "")}
 	}
 	var found []Finding
+	if f.Restoring.Code != "" {
+		found = append(found, failure("restore", f.Restoring.String(), "wait for the commit status; see docs/restoring.md").of(f.Restoring))
+	}
 	for _, r := range f.Control.Value.Status.Etcd {
 		ill := members(r)
 		found = append(found, ill...)

@@ -43,7 +43,9 @@ type Facts struct {
 	Stopped bool
 	// Deregistered are the pinned images that no longer exist, and Notices are those of [reconcile.Planned.Notices].
 	Deregistered, Notices []condition.Condition
-	Control               Fact[Control]
+	// Restoring is zero unless etcd is being restored.
+	Restoring condition.Condition
+	Control   Fact[Control]
 	// Holder says who holds the cluster's lease; empty if it is free.
 	Holder Fact[string]
 	Groups Fact[[]vitals.Group]

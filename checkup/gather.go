@@ -72,7 +72,7 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 	state := planned.State
 	f := Facts{Cluster: planned.Cluster, State: state, Plan: planned.Plan, Steps: planned.Steps, PlanFailure: planned.PlanFailure, Unconfirmed: planned.AwaitsConfirmation()}
 	f.Stopped, f.Deregistered, f.Notices = planned.Stopped(), planned.DeregisteredImages(), planned.Notices()
-	f.ZoneLoss = planned.ZoneLoss()
+	f.ZoneLoss, f.Restoring = planned.ZoneLoss(), planned.Restoring()
 	if f.Stopped {
 		without = slices.DeleteFunc(Checks(), func(name string) bool { return appliesWhenStopped(name) && !slices.Contains(without, name) })
 	}

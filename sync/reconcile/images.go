@@ -148,7 +148,7 @@ func onlyIf(is bool, text string) string {
 
 // Notices are good to know about a cluster, and keep nothing from happening: unmanaged drift, that it is stopped, and newer images.
 func (p Planned) Notices() (notices []condition.Condition) {
-	if report := drift.ReportUnmanaged("", p.Plan, p.At); len(report.Findings) > 0 {
+	if report := drift.ReportUnmanaged("", p.Plan, p.At); len(report.Findings) > 0 && !p.restore.active() {
 		notices = append(notices, report.Why(p.Cluster.Name))
 	}
 	if p.Stopped() {

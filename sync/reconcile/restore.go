@@ -53,6 +53,14 @@ func (s restoreState) active() bool { return s.requested || s.log.Last().InProgr
 // LastRestore is the cluster's newest restore; zero if it has had none.
 func (p Planned) LastRestore() restore.Restore { return p.restore.log.Last() }
 
+// Restoring is zero unless a restore is in progress.
+func (p Planned) Restoring() condition.Condition {
+	if last := p.LastRestore(); last.InProgress() {
+		return condition.Of(condition.RestoreInProgress, "backup", last.Backups[0].Name).Begun(last.Started)
+	}
+	return condition.Condition{}
+}
+
 // NextRestoreAttempt is the number that a request needs to go back before the last restore.
 func (p Planned) NextRestoreAttempt() int { return len(p.restore.log.Restores) + 1 }
 

@@ -111,7 +111,7 @@ func TestAClusterIsNotBegunWhereOneOfItsNameHasEnded(t *testing.T) {
 	}
 	f.Renderer = founded{backups: "file://" + filepath.Dir(control)}
 	c.ConfigBase = "file://" + t.TempDir()
-	if _, _, err := f.Complete(t.Context(), c, actual.State{}); err == nil || !strings.Contains(err.Error(), "to create it again, write another backupStore") {
+	if _, _, err := f.Complete(t.Context(), c, actual.State{}); err == nil || !strings.Contains(err.Error(), "to create it empty, write another backupStore") {
 		t.Errorf("one that kept its backups elsewhere: %v", err)
 	}
 	volumes, err := topology.New(topology.Volume{Name: "a.etcd-main", EtcdCluster: "main", Member: "a"})
