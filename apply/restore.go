@@ -264,7 +264,7 @@ func (s *restorer) isAttachedOrOverdue(ctx context.Context, v topology.Volume) (
 	return len(found[v.Ref()].Attachments) > 0, err
 }
 
-// startGroups gives the groups their sizes back. The plan does that too, but it may be held, or there may be none.
+// startGroups gives the groups their sizes back. The plan does that too, but it may be blocked, or there may be none.
 func (s *restorer) startGroups(ctx context.Context) (err error) {
 	for _, name := range slices.Sorted(maps.Keys(s.Groups)) {
 		size := int32(s.Groups[name])

@@ -31,7 +31,9 @@ func documentChanges(file, want, have string) []FieldChange {
 	h, haveRead := readDocument(have)
 	if wantRead && haveRead {
 		c.secret = strings.HasPrefix(nameOf(w), "Secret ") || strings.HasPrefix(nameOf(h), "Secret ")
-		c.walk(nil, w, h)
+		if c.walk(nil, w, h); len(c.found) == 0 && strings.HasSuffix(file, "/control/etcd-cluster-spec") {
+			return nil // etcd-manager rewrites it with other white space whenever it creates or restores a cluster
+		}
 	}
 	if len(c.found) == 0 {
 		return []FieldChange{{Path: "content", Have: lengthOf(have), Want: lengthOf(want), Effect: InPlace}}

@@ -242,3 +242,13 @@ func TestAPlanThatSwitchesKarpenterOffSaysWhatKeepsRunning(t *testing.T) {
 		}
 	}
 }
+
+func TestWhiteSpaceInTheClusterSpecOfEtcdIsNoChange(t *testing.T) {
+	const file, byKops = "backups/etcd/main/control/etcd-cluster-spec", "{\n  \"memberCount\": 3,\n  \"etcdVersion\": \"3.6.5\"\n}"
+	if changes := documentChanges(file, byKops, `{"memberCount":  3, "etcdVersion":  "3.6.5"}`); len(changes) > 0 {
+		t.Errorf("the file that etcd-manager rewrote differs: %v", changes)
+	}
+	if changes := documentChanges(file, byKops, `{"memberCount":  3, "etcdVersion":  "3.5.31"}`); len(changes) != 1 {
+		t.Errorf("got %v; want a change of the version", changes)
+	}
+}

@@ -107,7 +107,7 @@ func (r policyRequest) scope(c *cobra.Command) (permissions.Scope, error) {
 	for _, c := range clusters {
 		cluster := permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, Elsewhere: c.Elsewhere(), DiscoveryStore: c.DiscoveryStore(), Images: c.Images(), Topology: c.Topology}
 		cluster.Lifecycles = c.Policy.Lifecycles
-		cluster.VerifyBackups = c.Policy.VerifyBackups > 0
+		cluster.VerifyBackups = c.Policy.VerifyBackups > 0 || c.Policy.Restore.Text != ""
 		for _, v := range topology.EtcdVolumes(c.Topology) {
 			cluster.BackupStores = append(cluster.BackupStores, c.BackupStore(v.EtcdCluster))
 		}

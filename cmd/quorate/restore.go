@@ -99,13 +99,13 @@ func (a *application) startRestore(ctx context.Context, planner reconcile.Planne
 // followRestore carries the restore out, or watches while the holder of the lease does.
 func (a *application) followRestore(ctx context.Context, planner reconcile.Planner) error {
 	for shown := restore.Phase(""); ctx.Err() == nil; wait(ctx, a.pause) {
-		session, held := a.service.OpenSession(ctx, a.cluster)
-		if held == nil {
+		session, leaseErr := a.service.OpenSession(ctx, a.cluster)
+		if leaseErr == nil {
 			defer session.Close(ctx)
 			return a.converge(ctx, session)
 		}
-		if !errors.Is(held, lease.ErrHeld) {
-			return explained(held)
+		if !errors.Is(leaseErr, lease.ErrHeld) {
+			return explained(leaseErr)
 		}
 		last, err := planner.LoadLastRestore(ctx, a.cluster)
 		switch {
@@ -116,7 +116,7 @@ func (a *application) followRestore(ctx context.Context, planner reconcile.Plann
 			return nil
 		case last.Phase != shown:
 			shown = last.Phase
-			fmt.Fprintf(a.c.OutOrStdout(), "%s. The holder of the lease carries the restore out: %v\n", last.Phase, held)
+			fmt.Fprintf(a.c.OutOrStdout(), "%s. The holder of the lease carries the restore out: %v\n", last.Phase, leaseErr)
 		}
 	}
 	return errStopped

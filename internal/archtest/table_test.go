@@ -66,7 +66,7 @@ var table = map[string]row{
 	"sync/access": {
 		[]string{
 			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "explain", "internal/durable",
-			"internal/awsapi", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/reconcile/...", "sync/state", "topology",
+			"internal/awsapi", "internal/etcdbackup", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
 	},

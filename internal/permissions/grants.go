@@ -263,6 +263,7 @@ var changing = []grant{
 	}},
 	{id: "ChangeWhoSeesNames", actions: "route53:AssociateVPCWithHostedZone route53:DisassociateVPCFromHostedZone", on: within("route53", fixed("hostedzone/*"))},
 	{id: "WriteState", actions: "s3:PutObject", on: join(inStore([]string{"*"}, []string{"*"}), within("s3", Cluster.secretStores), within("s3", func(c Cluster) []string { return c.elsewhere("cluster-spec") }))},
+	{id: "WriteRestoreCommands", actions: "s3:PutObject", on: within("s3", Cluster.restoreCommands)},
 	{id: "KeepIssuerPublic", actions: "s3:GetObjectAcl s3:PutObjectAcl", on: within("s3", Cluster.published)},
 	{id: "ReadKeys", actions: "s3:GetObject", on: inStore([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"})},
 	{id: "ReadBackups", actions: "s3:GetObject", on: within("s3", Cluster.backupObjects)},

@@ -236,6 +236,16 @@ func (c Cluster) backupObjects() (names []string) {
 	return names
 }
 
+// restoreCommands are Quorate's commands for etcd-manager in backup stores outside of the cluster's folder.
+func (c Cluster) restoreCommands() (names []string) {
+	for _, store := range c.BackupStores {
+		if !strings.HasPrefix(store, c.Folder+"/") {
+			names = append(names, path.Join(strings.TrimPrefix(store, "s3://"), "control/quorate-restore/*"))
+		}
+	}
+	return names
+}
+
 // verifications is the document with the results of verified backups, if there is one.
 func (c Cluster) verifications() []string {
 	if _, kept := c.store(); c.VerifyBackups {

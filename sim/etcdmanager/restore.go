@@ -86,6 +86,10 @@ func (m *Manager) restore(ctx context.Context, v view) (bool, error) {
 			return true, err
 		}
 	}
+	spec, _ := json.Marshal(c.RestoreBackup.ClusterSpec) // as the real one, with other white space than kops's
+	if err := m.host.Write(m.flags.backupStore+"/control/etcd-cluster-spec", spec); err != nil {
+		return true, err
+	}
 	m.log.Info("restored a backup", "backup", c.RestoreBackup.Backup, "keys", len(pairs))
 	m.lead.commands = m.lead.commands[1:]
 	return true, m.host.Remove(c.url)

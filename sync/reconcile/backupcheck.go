@@ -45,7 +45,7 @@ func (p Planner) checkBackups(ctx context.Context, c desired.Cluster, planned Pl
 // needsBackup reports whether the cluster has data, and the plan has a change that cannot be undone and has not begun.
 func (p Planned) needsBackup(c desired.Cluster) bool {
 	irreversible := slices.DeleteFunc(slices.Clone(p.Plan.Changes), func(c diff.Change) bool { return !disruption.IsIrreversible(c) })
-	if len(irreversible) == 0 || p.Plan.EndsCluster() || len(topology.EtcdVolumes(p.State.Topology)) == 0 {
+	if len(irreversible) == 0 || p.Plan.EndsCluster() || c.Policy.Restoring || len(topology.EtcdVolumes(p.State.Topology)) == 0 {
 		return false
 	}
 	return p.accepted.Digest != c.Digest && !slices.ContainsFunc(irreversible, p.hasBegun)

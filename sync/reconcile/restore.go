@@ -235,7 +235,7 @@ func checkEtcdutl(want topology.Topology, b restore.Backup) condition.Condition 
 	return condition.Condition{}
 }
 
-// StartRestore verifies the backups of the restore that a plan has, and records it. From then on, whoever holds the cluster's
+// StartRestore verifies the backups of the restore that a plan has, and records it. From then on, the process with the cluster's
 // lease carries it out. It changes nothing else, so it needs no lease. If a backup is not usable, it refuses the plan and returns nil.
 // confirm is called last, and can prevent the restore by an error.
 func (p Planner) StartRestore(ctx context.Context, planned *Planned, confirm func(context.Context) error) error {
