@@ -97,6 +97,8 @@ type Facts struct {
 	Marks map[topology.Ref]topology.Tags
 	// Desired is the desired capacity of each Auto Scaling group.
 	Desired map[topology.Ref]int
+	// Holders are the ids of the instances that etcd volumes are attached to.
+	Holders map[topology.Ref]string
 	// RetiredVolumes were those of etcd members. They are among [State.Leftovers], too.
 	RetiredVolumes []topology.RetiredVolume
 	// Unreadable are the kinds whose resources are only assumed to exist: AWS denies reading them, and [Scope.Lifecycles] allows that.
@@ -176,7 +178,7 @@ func (o *observation) state() (State, error) {
 // facts are read off the answers when all resources have their names.
 func (o *observation) facts() Facts {
 	f := Facts{Architectures: map[string]string{}, RootSizes: map[string]int{}, FreeAddresses: map[topology.Ref]int{}, NetworkLoadBalancers: len(o.loadBalancers.found), API: o.apiEndpoint(), Marks: o.marks(), Desired: o.desiredCapacities()}
-	f.Unreadable, f.RetiredVolumes = o.unreadableKinds(), o.retired
+	f.Unreadable, f.RetiredVolumes, f.Holders = o.unreadableKinds(), o.retired, o.holders()
 	f.AMIs, f.TemplateAMIs, f.InstanceTypes = o.amis(), o.templateAMIs(), o.instanceTypes
 	for name, image := range o.images.known() {
 		f.Architectures[name], f.RootSizes[name] = string(image.Architecture), rootSize(image)

@@ -85,3 +85,13 @@ func performance(t ec2types.VolumeType, iops, throughput *int32) (setIOPS, setTh
 	}
 	return 0, 0
 }
+
+func (o *observation) holders() map[topology.Ref]string {
+	holders := map[topology.Ref]string{}
+	for _, v := range o.volumes {
+		if ref, known := o.refs[aws.ToString(v.VolumeId)]; known && len(v.Attachments) > 0 {
+			holders[ref] = aws.ToString(v.Attachments[0].InstanceId)
+		}
+	}
+	return holders
+}

@@ -21,6 +21,8 @@ func (r *run) withStepPermits(ctx context.Context, c diff.Change) context.Contex
 	switch {
 	case r.in.Plan.EndsCluster():
 		return r.withTeardownPermits(ctx)
+	case onGroup && group.Role == topology.ControlPlane && r.in.Plan.Change(group.Ref()).Effect == diff.Delete:
+		return disruption.WithPermits(ctx, r.permitVacated)
 	case onGroup && group.Role == topology.ControlPlane:
 		return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 			return r.control.PermitChange(ctx, group.Ref(), describeChange(c))
@@ -34,6 +36,18 @@ func (r *run) withStepPermits(ctx context.Context, c diff.Change) context.Contex
 		return r.withTeardownPermits(ctx)
 	}
 	return awsapi.WithoutPermit(ctx)
+}
+
+// permitVacated is for the deletion of a control-plane group. Once every wanted node is ready, no member is left on it.
+func (r *run) permitVacated(ctx context.Context) (*disruption.Permit, error) {
+	status, err := r.control.Check(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if missing := status.Recovering(r.now()); len(missing) > 0 {
+		return nil, condition.Wait(missing[0])
+	}
+	return r.applier.checkPause.Issue(ctx, disruption.Teardown, disruption.Start, time.Now())
 }
 
 func (r *run) withTeardownPermits(ctx context.Context) context.Context {

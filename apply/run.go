@@ -112,6 +112,8 @@ type Input struct {
 	Desired map[topology.Ref]int
 	// Maintenance says how etcd is maintained.
 	Maintenance controlplane.MaintenancePolicy
+	// RetiredVolumes were those of replaced etcd members.
+	RetiredVolumes []topology.RetiredVolume
 	// Checks are those of the cluster's environment.
 	Checks validation.Checks
 	// Marks are the tags by which the service remembers what it did about a group; see topology.MarkTags.

@@ -146,6 +146,9 @@ func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) (err err
 	if err := r.mayBegin(ctx, c); err != nil {
 		return err
 	}
+	if c.Member != nil {
+		return r.replaceMembers(ctx, *c.Member, out)
+	}
 	if c.Effect != diff.Roll {
 		r.control.Changed() // at once: steps run side by side
 	}

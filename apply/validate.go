@@ -106,7 +106,7 @@ func (r *run) validationInput() validation.Input {
 	for i, s := range r.in.Steps {
 		turn[s.Change.Ref] = i
 	}
-	for _, g := range topology.Of[topology.AutoScalingGroup](r.in.Want) {
+	for _, g := range topology.Of[topology.AutoScalingGroup](r.in.Plan.BeforeReplacements(r.in.Want)) {
 		in.Groups, in.Ignore = append(in.Groups, r.validationGroup(g)), append(in.Ignore, r.in.Rolling[g.Ref()].IgnoreHealth...)
 	}
 	slices.SortStableFunc(in.Groups, func(a, b validation.Group) int { return cmp.Compare(turn[a.Ref], turn[b.Ref]) })

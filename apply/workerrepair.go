@@ -30,6 +30,7 @@ func (r *run) repair(ctx context.Context) []controlplane.Repair {
 	if err != nil {
 		return nil // whatever comes next asks the same, and tells
 	}
+	repairs = append(repairs, r.finishMemberReplacements(ctx)...)
 	if r.control.Seen().ReadOnly() {
 		return repairs // no worker can join, be drained or be uncordoned
 	}
@@ -39,7 +40,9 @@ func (r *run) repair(ctx context.Context) []controlplane.Repair {
 
 // releaseStranded returns nodes to service if their roll waits behind a step that failed: it may fail for days.
 func (r *run) releaseStranded(ctx context.Context, report Report) []controlplane.Repair {
-	first := slices.IndexFunc(report.Outcomes, func(o Outcome) bool { return o.Effect == diff.Roll })
+	first := slices.IndexFunc(report.Outcomes, func(o Outcome) bool {
+		return o.Effect == diff.Roll || r.in.Plan.Change(o.Ref).Member != nil
+	})
 	if ctx.Err() != nil || report.Status == nil || !report.has(Failed) || first < 0 || report.Outcomes[first].Behind.IsZero() {
 		return nil
 	}

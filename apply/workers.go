@@ -274,7 +274,7 @@ func (r *run) observeWorkers(ctx context.Context, group topology.AutoScalingGrou
 
 // isOld reports whether the plan replaces an instance.
 func (r *run) isOld(m topology.Instance) bool {
-	return slices.ContainsFunc(r.in.Plan.Changes, func(c diff.Change) bool { return diff.Among(c.Old, m) })
+	return r.in.Plan.ReplacesMembersOf(m.Group) || slices.ContainsFunc(r.in.Plan.Changes, func(c diff.Change) bool { return diff.Among(c.Old, m) })
 }
 
 // asSeen joins what this reconcile saw of an instance with what its group says now.

@@ -70,6 +70,8 @@ var (
 		lost: {isLost, "ids: `\"vol-0a1b2c3d\"`",
 			"Confirms that an etcd volume or the cluster's VPC is permanently lost, so that Quorate may create a new one. Copy the ID from the commit status ([restoring](restoring.md))"},
 
+		replaceVolume: {isVolumeIDs, "ids: `\"vol-0a1b2c3d\"`",
+			"Gives the etcd member on this volume a new, empty one, which it fills from the other members. It acts once, and keeps the old volume ([replace an etcd member](replace-an-etcd-member.md))"},
 		restoreAnnotation: {isRestore, "a backup of etcd main, or a time: `\"2026-11-21T22:00:00Z\"`",
 			"Restores etcd from that backup, or from the last one before that time. Each value runs once ([restoring](restoring.md))"},
 		allowDowntime: {isBool, "`true`, `false` (default)",
@@ -132,6 +134,8 @@ type Policy struct {
 	// Lost are the ids of what is gone for good, so that it may be made anew: etcd volumes, or the VPC of a cluster
 	// that is to be founded again: quorate.dev/lost. A volume whose id is unknown goes by its name.
 	Lost []string
+	// ReplaceVolumes are the ids of etcd volumes whose members are to get empty ones: quorate.dev/replace-volume.
+	ReplaceVolumes []string
 	// Restore is quorate.dev/restore.
 	Restore RestoreRequest
 	// Restoring says that a restore is about to start or in progress. It comes from a plan, so manifests never set it.
@@ -171,6 +175,7 @@ func (m manifest) policy() Policy {
 		ConfirmedPlan: m.Metadata.Annotations[annotationPrefix+confirmPlan],
 
 		Etcd:            m.etcdPolicy(),
+		ReplaceVolumes:  splitList(m.Metadata.Annotations[annotationPrefix+replaceVolume]),
 		Lifecycles:      overrides,
 		RemoveUnmanaged: splitPatterns(m.Metadata.Annotations[annotationPrefix+removeUnmanaged]),
 	}
@@ -222,6 +227,18 @@ func isLost(_ manifest, value string) string {
 		return "it is empty; use the ID from the error message, or remove the annotation"
 	}
 	return ""
+}
+
+const replaceVolume = "replace-volume"
+
+var volumeID = regexp.MustCompile(`^vol-[0-9a-f]+$`)
+
+// isVolumeIDs takes no names: the new volume has the same one, and would be replaced again.
+func isVolumeIDs(_ manifest, value string) string {
+	if all := splitList(value); len(all) > 0 && !slices.ContainsFunc(all, func(id string) bool { return !volumeID.MatchString(id) }) {
+		return ""
+	}
+	return strconv.Quote(value) + " is not a list of volume IDs such as vol-0a1b2c3d; copy the ID from quorate check, or remove the annotation"
 }
 
 const kopsVersion = "kops-version"

@@ -50,7 +50,7 @@ func bootFilesChange(want, have topology.AutoScalingGroup) []FieldChange {
 }
 
 // subnetChange lets workers move between zones, and a control-plane group only
-// between subnets of its own zone.
+// between subnets of its own zone, unless its members move: see allowVacatedGroup.
 func subnetChange(want, have topology.AutoScalingGroup) []FieldChange {
 	if want.Role == topology.ControlPlane && text(want.Zones) != text(have.Zones) {
 		return forbid(condition.Of(condition.ControlPlaneMoves), "subnets")(want, have)

@@ -46,6 +46,7 @@ func (p Policy) compare(have topology.Topology, instances []topology.Instance) P
 	}
 	p.refuseMissingDependencies(&plan, have)
 	p.planDeletions(&plan, have)
+	p.planMemberReplacements(&plan, have, instances)
 	p.warnOfUnusedOverrides(&plan, have)
 	plan.disband(instances)
 	if p.Stopped {
@@ -78,7 +79,7 @@ func (p Policy) changeOf(want, have topology.Resource, found bool, instances []t
 		c.Effect, c.Have = Create, nil
 		return c, true
 	}
-	c.Fields = rows[c.Ref.Kind].compare(want, have)
+	c.Fields = append(p.requestedReplacement(c.Ref), rows[c.Ref.Kind].compare(want, have)...)
 	p.consent(c.Fields)
 	if group, ok := want.(topology.AutoScalingGroup); ok && !p.Stopped && !p.isFrozen(group) {
 		c.Old = p.outOfDate(group, instances)

@@ -135,7 +135,7 @@ func alone(r topology.Resource) topology.Topology {
 const pageHead = `# What a change does
 
 Use this page to find out whether a change updates a resource in place, replaces instances, or is refused. For example, the table for
-[volumes](#volume) shows that you can grow an etcd volume in place but cannot shrink it. To see the effect of a specific edit to your
+[volumes](#volume) shows that you can grow an etcd volume in place, but not shrink it. To see the effect of a specific edit to your
 manifests, run ` + "`quorate plan`" + `.
 
 There is one table for each type of AWS resource. ` + "`make golden`" + ` generates them from the code in ` + "`diff/`" + `.
@@ -152,6 +152,8 @@ There is one table for each type of AWS resource. ` + "`make golden`" + ` genera
 
 - Launch template changes are listed as in-place because they only create a new template version. The Auto Scaling group that uses the
   template is then rolled.
+- The tables show a cluster with one etcd member. With three or more, Quorate [replaces the member](replace-an-etcd-member.md) to move a
+  control-plane group to another zone, or to encrypt or shrink a volume.
 - Most in-place changes to a control-plane group [wait for the quorum check](rolling.md#settings-of-control-plane-groups).
 - Adding workers, or changing the template of a group that has no instances, [does not wait](rolling.md#adding-capacity-during-an-outage).
 - Quorate never changes a shared resource (one that the manifest refers to by ID), except for the tags that Kubernetes uses to find subnets.

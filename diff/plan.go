@@ -64,6 +64,8 @@ type Change struct {
 	// Old are the instances of a group that are to be replaced, the oldest first; those in a warm pool too. Which ones
 	// these are is decided only here.
 	Old []OldInstance
+	// Member is set for an etcd volume that is replaced.
+	Member *MemberReplacement
 	// Want is nil for Delete, and Have is nil for Create.
 	Want, Have topology.Resource
 }

@@ -33,6 +33,9 @@ type Policy struct {
 	// Blocked are the groups whose image is deregistered, each with the reason. They keep their launch template, and none of
 	// their instances is replaced.
 	Blocked map[topology.Ref]condition.Condition
+	// ReplaceVolumes has the ids of the etcd volumes that the author wants replaced, and Holders those of the instances that
+	// etcd volumes are attached to.
+	ReplaceVolumes, Holders map[topology.Ref]string
 	// Stopped says that the manifests have the whole cluster at zero.
 	Stopped bool
 

@@ -94,6 +94,9 @@ func (p Plan) Risks() map[Risk]int {
 	counts := map[Risk]int{}
 	for _, c := range p.Changes {
 		counts[max(c.risk(running), p.scalesIn(c))]++
+		if c.Member != nil { // it is destructive, and a rule for changes that affect quorum applies as well
+			counts[RiskQuorum]++
+		}
 	}
 	if p.Stops() { // every workload goes down, so a rule for any of the three highest risks applies
 		counts[RiskDestructive]++

@@ -51,7 +51,7 @@ func even(group topology.AutoScalingGroup, instances []topology.Instance) bool {
 	return len(counts) == 0 || slices.Max(counts)-slices.Min(counts) < 2
 }
 
-// outside reports that an instance runs where its group is not to be. A control-plane node never moves: its volumes cannot.
+// outside reports that an instance runs where its group is not to be. A control-plane node moves only with its members.
 func outside(group topology.AutoScalingGroup, m topology.Instance) bool {
 	return group.Role != topology.ControlPlane && len(group.Zones) > 0 && m.Zone != "" && !slices.Contains(group.Zones, m.Zone)
 }

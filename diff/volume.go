@@ -9,6 +9,7 @@ import (
 
 const volumeKeptReason = "Quorate keeps etcd volumes, so that a member that is added again finds its data; to remove it, delete the volume by hand in EC2 once it is detached and its member has left etcd"
 
+// What AWS cannot change on a volume is forbidden here; planMemberReplacements allows it where the member can be replaced.
 // Tags are exact, as kops has them: a stray k8s.io/etcd key would make etcd-manager
 // take the volume for a member's.
 var volumeFields = []field{

@@ -42,7 +42,7 @@ func (p Plan) Headline() string {
 	case p.anyChange(startsControlPlane):
 		return "start the cluster"
 	}
-	phrases := slices.Concat(p.versionPhrases(), p.groupPhrases(), p.settingPhrases())
+	phrases := slices.Concat(p.memberPhrases(), p.versionPhrases(), p.groupPhrases(), p.settingPhrases())
 	if p.anyChange(func(c diff.Change) bool { return c.Ref == addonsFile }) {
 		phrases = append(phrases, "change the addon objects")
 	}

@@ -126,6 +126,8 @@ func (p Plan) riskLine() string {
 		return ""
 	case len(p.Security) > 0:
 		return fmt.Sprintf("⚠ %s, %s: review the security changes below", diff.RiskSecurity, p.Risk)
+	case p.anyChange(replacesMember):
+		return fmt.Sprintf("%s, %s: etcd members get empty volumes", p.Risk, diff.RiskQuorum)
 	}
 	return fmt.Sprintf("%s: %s", p.Risk, riskMeanings[p.Risk])
 }
@@ -147,6 +149,9 @@ func (p Plan) countNodes() (replaced, removed map[topology.Role]int) {
 		}
 		replaced[group.Role] += n - surplus
 		removed[group.Role] += surplus
+	}
+	if n := p.countMemberNodes(); n > 0 {
+		replaced[topology.ControlPlane] += n
 	}
 	return replaced, removed
 }
@@ -201,7 +206,7 @@ func (p Plan) deletesLines() (lines []string) {
 	}
 	var refs []topology.Ref
 	for _, l := range p.Lines {
-		if l.Change.Destroys() {
+		if l.Change.Destroys() && !replacesMember(l.Change) { // the old volume is kept
 			refs = append(refs, l.Change.Ref)
 		}
 		for _, f := range l.Change.Fields {
@@ -233,6 +238,8 @@ func (p Plan) availabilityLine() string {
 		return "The API and all workloads go down."
 	case p.createsCluster() || p.anyChange(startsControlPlane):
 		return ""
+	case p.anyChange(replacesMember):
+		sentences = append(sentences, p.memberAvailability())
 	case touchesEtcd && margin.During < margin.Majority:
 		sentences = append(sentences, "The API is down while the control-plane node is replaced: etcd has no member to spare.")
 	case touchesEtcd:
@@ -278,8 +285,14 @@ func (p Plan) rollbackLine() string {
 		return "Not possible after the first control-plane node: Kubernetes cannot be downgraded."
 	case p.Irreversible():
 		return "Not possible once it has started: etcd cannot be downgraded."
+	case changesVolume(func(c diff.Change) bool { return replacesMember(c) && c.Has("encrypted") }):
+		return "Not possible: encryption is never removed from an etcd volume. The old volumes are kept."
+	case changesVolume(replacesMember):
+		return "A revert does not bring a replaced member back. The old volumes are kept, and no instance attaches them."
 	case changesVolume(func(c diff.Change) bool { return c.Effect == diff.Create }):
 		return "Not possible: etcd members cannot be removed again."
+	case changesVolume(func(c diff.Change) bool { return c.Has("sizeGiB") && canReplaceMember(c) }):
+		return "A volume cannot shrink, so a revert replaces each etcd member in turn."
 	case changesVolume(func(c diff.Change) bool { return c.Has("sizeGiB") }):
 		return "Not possible: a volume cannot shrink again."
 	case p.anyChange(diff.Change.Destroys):

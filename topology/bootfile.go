@@ -3,6 +3,7 @@ package topology
 import (
 	"crypto/sha256"
 	"encoding/base64"
+	"regexp"
 	"strings"
 )
 
@@ -49,4 +50,28 @@ func BootVersion(files []BootFile) string {
 		}
 	}
 	return ""
+}
+
+// EtcdManagerReplacesMembers is the first release of etcd-manager that takes in a member with an empty volume under an
+// existing name (pkg/controller/replacement.go in its source).
+const EtcdManagerReplacesMembers = "v3.0.20260531"
+
+var etcdManagerImage = regexp.MustCompile(`(?m)^\s*(?:- )?image: \S+:v?(\d\.\d\.\d{8})`)
+
+// EtcdManagerVersion is the oldest version of etcd-manager that instances run which boot from these files, such as
+// v3.0.20260707. Versions sort as strings. It is empty if the tag of an image does not tell.
+func EtcdManagerVersion(files []BootFile) (oldest string) {
+	for _, f := range files {
+		if !strings.HasPrefix(f.Path, "manifests/etcd/") {
+			continue
+		}
+		match := etcdManagerImage.FindStringSubmatch(f.Content)
+		if match == nil {
+			return ""
+		}
+		if version := "v" + match[1]; oldest == "" || version < oldest {
+			oldest = version
+		}
+	}
+	return oldest
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"reflect"
 	"slices"
 )
@@ -52,6 +53,14 @@ func (t Topology) All() iter.Seq2[Ref, Resource] {
 			}
 		}
 	}
+}
+
+// Swap returns a copy that has r in place of the resource old. References are not checked.
+func (t Topology) Swap(old Ref, r Resource) Topology {
+	byRef := maps.Clone(t.byRef)
+	delete(byRef, old)
+	byRef[r.Ref()] = r
+	return Topology{byRef: byRef, refs: slices.SortedFunc(maps.Keys(byRef), CompareRefs)}
 }
 
 // Len is the number of resources.

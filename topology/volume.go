@@ -41,7 +41,7 @@ const (
 	TagRetiredFrom = "quorate.dev/retired-from"
 	// TagRetiredReason has a time (RFC 3339) and a sentence.
 	TagRetiredReason = "quorate.dev/retired-reason"
-	// TagRetiredInstance has the id of the instance that ran the member, if that is to be terminated.
+	// TagRetiredInstance has the ids of the instances that ran the member and are to be terminated, separated by spaces.
 	TagRetiredInstance = "quorate.dev/retired-instance"
 )
 

@@ -102,7 +102,11 @@ func (s Status) unhealthy(n Node) []repair.Member {
 	for _, r := range s.Etcd {
 		for _, m := range r.Members {
 			if slices.Contains(r.Listed, m.Name) && m.Health == quorum.Unhealthy && n.carries(r.Name, m.Name) {
-				members = append(members, repair.Member{Etcd: r.Name, Name: m.Name, Corrupt: slices.Contains(r.Corrupt, m.Name)})
+				// A successor is silent under the same name until etcd-manager has removed the member with the alarm.
+				boots := r.Silent[m.Name] && s.At.Sub(n.Launched) < s.rolling[n.Group].RecoveryLimit()
+				corrupt := slices.Contains(r.Corrupt, m.Name) && !boots
+				seat := n.Members[slices.IndexFunc(n.Members, func(own Member) bool { return own.Etcd == r.Name })]
+				members = append(members, repair.Member{Etcd: r.Name, Name: m.Name, Volume: s.facts.Volumes[seat.Volume].ID, Corrupt: corrupt})
 			}
 		}
 	}

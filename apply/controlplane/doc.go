@@ -11,7 +11,7 @@
 //  5. repair.go: what is done about a node that is broken. repair, a pure function, decides what that is. diagnose.go
 //     gathers its facts, and witness.go asks who else knows how an instance is.
 //  6. halt.go: when nothing may roll, and how a roll goes back. release.go: nodes that stay after all, or are gone.
-//     irreversible.go: steps that cannot be rolled back.
+//     irreversible.go: steps that cannot be rolled back. member.go: a node whose members get new volumes.
 //  7. maintenance.go: compaction and defragmentation. nospace.go: what is done while etcd is out of space.
 //
 // A [Run] is all that one reconcile does here. It changes AWS only through a [Writer], which package apply implements;

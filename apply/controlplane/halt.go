@@ -126,5 +126,6 @@ func (p *replacement) haltedOrPaused() error {
 // rolls reports that a roll that may go on is about to replace the instances of the group anyway.
 func (r *Run) rolls(group topology.AutoScalingGroup, marks repair.Marks) bool {
 	halts := marks.Halt.Set() || r.MayRoll() != nil
-	return r.Plan.Change(group.Ref()).Effect == diff.Roll && !halts && !r.waitsForPause(group, marks)
+	replaces := r.Plan.Change(group.Ref()).Effect == diff.Roll || r.Plan.ReplacesMembersOf(group.Ref())
+	return replaces && !halts && !r.waitsForPause(group, marks)
 }

@@ -131,9 +131,12 @@ func (p *replacement) terminate(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := p.Writer.Terminate(ctx, p.facts.ID); err != nil {
-		return err
+	var err error
+	if p.remove != nil {
+		err = p.remove(disruption.WithPermits(ctx, p.permitSettle), Removal{Down: p.facts.Down, Confirm: p.confirmGate})
+	} else {
+		err = p.Writer.Terminate(ctx, p.facts.ID)
 	}
-	p.facts.Ended = true
-	return nil
+	p.facts.Ended = err == nil
+	return err
 }

@@ -137,8 +137,36 @@ func (p *replacement) permitSettle(ctx context.Context) (permit *disruption.Perm
 			return nil, err
 		}
 	}
+	if p.remove != nil {
+		s = s.assumeDown(p.group.Ref())
+		p.status = s // observing a dead zone is slow, and more calls follow
+	}
 	if err := s.checkScaledUp(); err != nil {
 		return nil, err
 	}
 	return p.issuePermit(ctx, s, p.group.Ref(), p.phase())
+}
+
+// confirmGate asks the gate about a step that needs no permit.
+func (p *replacement) confirmGate(ctx context.Context) error {
+	_, err := p.permitSettle(ctx)
+	return err
+}
+
+// PermitStale is for a call that can only cost an instance whose members were replaced; instance is empty for a call on its
+// group. The rest of the gate does not apply, because the new node is not ready yet. But until etcd-manager has removed a
+// stale member, quorum may come to depend on it again.
+func (r *Run) PermitStale(ctx context.Context, instance string) (*disruption.Permit, error) {
+	observedAt := time.Now()
+	if instance != "" {
+		s, err := r.Status(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if why := s.standsWithout(instance); why.Code != "" {
+			return nil, condition.Wait(why)
+		}
+		observedAt = s.known
+	}
+	return r.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Finish, observedAt)
 }

@@ -43,7 +43,7 @@ func (r *Run) ReleaseAllBut(ctx context.Context, s Status, working topology.Ref)
 			continue
 		}
 		old, found := r.old(n.Group)
-		goes := found && old.ID == n.Instance || slices.Contains(r.broken, n.Group)
+		goes := found && old.ID == n.Instance || slices.Contains(r.broken, n.Group) || r.Plan.ReplacesMembersOf(n.Group)
 		if goes && (working.IsZero() || working == n.Group) {
 			continue
 		}

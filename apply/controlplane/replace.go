@@ -22,6 +22,8 @@ type replacement struct {
 	group topology.AutoScalingGroup
 	// broken is what is known of the group if its instance is ended for being broken, and nil for a roll.
 	broken *repair.Group
+	// remove is set if the members of the node are replaced, and is called in place of terminating the instance.
+	remove func(context.Context, Removal) error
 
 	status  Status
 	mine    Node
@@ -124,6 +126,11 @@ func (p *replacement) gather(ctx context.Context, s Status, instance, zone strin
 
 // judge reads a status: what the gate says, and how the instance is.
 func (p *replacement) judge(s Status) {
+	if p.remove != nil {
+		s = s.assumeDown(p.group.Ref())
+		p.facts.ID = s.node(p.group.Ref()).Instance
+		defer p.judgeRemoval()
+	}
 	p.status, p.mine = s, s.node(p.group.Ref())
 	verdict := s.MayGo(p.group.Ref())
 	p.result.Verdict = &verdict
@@ -169,7 +176,7 @@ func (p *replacement) checkAgain(ctx context.Context) error {
 		return err
 	}
 	p.judge(fresh)
-	if p.mine.Instance == "" || p.mine.Instance != p.facts.ID {
+	if !p.facts.Down && (p.mine.Instance == "" || p.mine.Instance != p.facts.ID) {
 		return condition.Wait(condition.Of(condition.InstanceLeft, "instance", p.facts.ID))
 	}
 	return nil
@@ -199,7 +206,7 @@ func (p *replacement) wait(reason condition.Condition) error {
 
 // progress counts the nodes that are as wanted and ready.
 func (p *replacement) progress() string {
-	if p.broken != nil {
+	if p.broken != nil || p.remove != nil {
 		return ""
 	}
 	done := 0

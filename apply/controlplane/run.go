@@ -96,7 +96,9 @@ func (r *Run) Status(ctx context.Context) (Status, error) {
 }
 
 // Check observes the control plane now.
-func (r *Run) Check(ctx context.Context) (Status, error) { return r.Observe(ctx, r.Want) }
+func (r *Run) Check(ctx context.Context) (Status, error) {
+	return r.Observe(ctx, r.Plan.BeforeReplacements(r.Want))
+}
 
 // Seen is the control plane before the first step; nil if it was not observed.
 func (r *Run) Seen() *Status { return r.seen }

@@ -57,6 +57,9 @@ func AddCapacity(have, want topology.AutoScalingGroup, empty bool) topology.Auto
 	if !empty && (want.Role == topology.ControlPlane || have.Role == topology.ControlPlane) {
 		return have
 	}
+	if want.Role == topology.ControlPlane && !slices.Equal(want.Zones, have.Zones) {
+		return have // its volumes are in the other zone
+	}
 	have.Min, have.Max = max(have.Min, want.Min), max(have.Max, want.Max)
 	have.SuspendedProcesses = slices.DeleteFunc(slices.Clone(have.SuspendedProcesses), func(process string) bool {
 		return (empty || process == "Launch") && !slices.Contains(want.SuspendedProcesses, process)

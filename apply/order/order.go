@@ -44,7 +44,7 @@ type Step struct {
 }
 
 // NeedsStatus reports whether the change has a place in the chain of control-plane zones, whose order depends on their [Status].
-func NeedsStatus(c diff.Change) bool { return disruption.NeedsGate(c) }
+func NeedsStatus(c diff.Change) bool { return disruption.NeedsGate(c) || c.Member != nil }
 
 // Steps orders the changes of a plan, so that every step stands behind all that it waits for. Forbidden changes are no
 // steps. The order of plan.Changes does not matter. now decides which control-plane instance goes first; if it is
@@ -70,13 +70,17 @@ func Steps(plan diff.Plan, now Status) []Step {
 	prerequisites := last(steps)
 	steps = append(steps, behind(in.groups, steps, "instances start only when everything around them is in place")...)
 	steps = append(steps, byNeed(in.attached, steps)...)
+	steps = append(steps, replacingMembers(in.members, steps, now)...)
+	steps = append(steps, behind(in.successors, steps, "its instance takes over the members of etcd, once the old one is gone")...)
+	steps = append(steps, byNeed(in.onSuccessors, steps)...)
 	// Instances need not wait for names: a broken one may be what a name waits for.
 	steps = slices.Concat(steps, moving(in.moves, steps), rolling(in.rolls, steps, now, max(1, plan.ParallelGroups)))
 	steps = append(steps, behind(in.late, steps, "instances that do not know of the hook would wait at it in vain")...)
 	steps = append(steps, behind(in.checks, steps, "old instances may fail the new health check")...)
 	for i, s := range steps {
 		if c := s.Change; c.Ref.Kind == topology.KindAutoScalingGroup && (c.Effect == diff.InPlace || c.Effect == diff.Roll) {
-			steps[i].Early, steps[i].Prerequisites = true, prerequisites
+			// A group that was set to zero for its members must not launch an instance that attaches the old volumes.
+			steps[i].Early, steps[i].Prerequisites = !plan.ReplacesMembersOf(c.Ref), prerequisites
 		}
 	}
 	return append(steps, clearing(in.removals, steps)...)
@@ -89,6 +93,9 @@ type parts struct {
 	etcd         []diff.Change // other versions of it
 	groups       []diff.Change
 	attached     []diff.Change // what is put on groups
+	members      []diff.Change // etcd volumes that are replaced
+	successors   []diff.Change // new groups for their members
+	onSuccessors []diff.Change // what is put on those
 	moves        []diff.Change // clients that are led elsewhere
 	rolls        []diff.Change
 	late         []diff.Change // hooks of which the new instances know
@@ -103,6 +110,10 @@ func sorted(changes []diff.Change) parts {
 	for _, c := range changes {
 		part := &in.surroundings
 		switch {
+		case c.Member != nil:
+			part = &in.members
+		case c.Effect == diff.Create && isSuccessor(c.Ref, changes):
+			part = &in.successors
 		case takesOver(c, retiring) || leadsToNewcomers(c, changes):
 			part = &in.moves
 		case holdsNewInstances(c) && c.Effect == diff.Delete:
@@ -124,6 +135,7 @@ func sorted(changes []diff.Change) parts {
 		}
 		*part = append(*part, c)
 	}
+	in.attached, in.onSuccessors = splitBySuccessor(in.attached, in.successors)
 	return in
 }
 

@@ -163,13 +163,18 @@ func (s *story) play(ctx context.Context) (Summary, error) {
 	defer witnesses.close()
 
 	s.chapter("Commit another instance type for them, while a client writes to etcd")
-	if err := s.stage.repo.push(withControlPlaneType(manifest, "m5.large"), "Give the control-plane nodes m5.large"); err != nil {
+	manifest = withControlPlaneType(manifest, "m5.large")
+	if err := s.stage.repo.push(manifest, "Give the control-plane nodes m5.large"); err != nil {
 		return Summary{}, err
 	}
 	if _, err := s.until(ctx, "the control-plane nodes are rolled", func(r result) bool { return r.Converged() && len(s.zones()) == 3 }); err != nil {
 		return Summary{}, err
 	}
 	s.tell("Rolled one zone at a time: %s.", strings.Join(s.zones(), ", "))
+
+	if manifest, err = s.loseZone(ctx, manifest); err != nil {
+		return Summary{}, err
+	}
 
 	s.chapter("An operator deletes a security-group rule and workers by hand")
 	s.expectDrift()
@@ -186,18 +191,18 @@ func (s *story) play(ctx context.Context) (Summary, error) {
 	}
 	s.tell("Found and corrected:")
 	s.list(s.drift())
-	return s.sum(ctx, built.cluster, witnesses)
+	return s.sum(ctx, built.cluster, manifest, witnesses)
 }
 
 // sum observes once more and asks the witnesses.
-func (s *story) sum(ctx context.Context, c desired.Cluster, w *witnesses) (Summary, error) {
+func (s *story) sum(ctx context.Context, c desired.Cluster, manifest string, w *witnesses) (Summary, error) {
 	s.chapter("The last check")
 	written, watched, err := w.testify(ctx)
 	if err != nil {
 		return Summary{}, err
 	}
 	// The service has moved the manifest on; the last observation uses what it says now.
-	files := []desired.File{{Name: manifestPath, Data: []byte(withControlPlaneType(string(s.cfg.Manifest), "m5.large"))}}
+	files := []desired.File{{Name: manifestPath, Data: []byte(manifest)}}
 	clusters, _ := desired.Build(files)
 	planned, err := s.cfg.Plan(ctx, clusters[0])
 	if err != nil {
@@ -211,7 +216,7 @@ func (s *story) sum(ctx context.Context, c desired.Cluster, w *witnesses) (Summa
 	}
 	found := s.drift()
 	summary := Summary{Clusters: []ClusterSummary{{
-		Name: c.Name, Converged: planned.Plan.Empty(), Resources: planned.State.Topology.Len(), Etcd: watched, Rolled: s.zones(),
+		Name: c.Name, Converged: planned.Plan.Empty(), Resources: planned.State.Topology.Len(), Etcd: watched, Rolled: s.zones(), Zones: memberZones(planned.State.Topology),
 		Writes: written, Drift: DriftSummary{Found: len(found), Corrected: len(found) - remaining, Refs: found},
 		Calls: s.stage.calls(), FinalChanges: len(planned.Plan.Changes),
 	}}}

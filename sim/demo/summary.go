@@ -1,6 +1,9 @@
 package demo
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Summary is what the story showed.
 type Summary struct {
@@ -17,7 +20,9 @@ type ClusterSummary struct {
 	Resources int           `json:"resources"`
 	Etcd      []EtcdSummary `json:"etcd"`
 	// Rolled lists the control-plane zones in the order in which they were taken out.
-	Rolled []string     `json:"rolled"`
+	Rolled []string `json:"rolled"`
+	// Zones are those that have a member of etcd at the end.
+	Zones  []string     `json:"zones"`
 	Writes WriteSummary `json:"writes"`
 	Drift  DriftSummary `json:"drift"`
 	Calls  int          `json:"awsCalls"`
@@ -76,6 +81,7 @@ func (c ClusterSummary) problems() []string {
 	must(c.Writes.Failed == 0, "writes failed")
 	must(c.Writes.Lost == 0, "acknowledged writes were lost")
 	must(len(c.Rolled) == 3, "not every zone was rolled exactly once")
+	must(slices.Contains(c.Zones, spareZone) && !slices.Contains(c.Zones, lostZone), "the control-plane node did not leave the lost zone")
 	must(c.Drift.Found > 0 && c.Drift.Found == c.Drift.Corrected, "drift was not found, or not corrected")
 	for _, e := range c.Etcd {
 		must(e.Healthy == e.Members, "etcd "+e.Name+" is not whole at the end")

@@ -82,7 +82,7 @@ func (s *stage) populate() error {
 	s.nodes = nodes
 	s.closers = append(s.closers, nodes.Close)
 	s.region = awssim.New(awssim.Config{
-		Speed: speed, Dir: filepath.Join(s.dir, "volumes"), Network: s.network, Boot: nodes.Boot,
+		Speed: speed, Dir: filepath.Join(s.dir, "volumes"), Network: s.network, Boot: nodes.Boot, Zones: regionZones,
 	})
 	s.closers = append(s.closers, s.region.Close)
 	s.region.SetTraits(awssim.UsualDelays)

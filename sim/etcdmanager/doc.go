@@ -13,6 +13,8 @@
 //     its member starts at once, but learns where the others are only from the leader, half a minute later.
 //   - A real leader that has done something checks again at once. This one lets an interval pass.
 //   - Of several new members the real leader adds any, and this one the first by name.
+//   - A real leader replaces a member with an empty volume only from version 3.0.20260531 on, and only while all members run the
+//     wanted version of etcd.
 //   - To restore, the real leader creates the new cluster twice, and reads the backup with a temporary etcd.
 //   - If some members are quarantined, some are not, and no majority is healthy, the real leader quarantines all.
 //

@@ -193,6 +193,8 @@ func (n *node) proxy(w http.ResponseWriter, r *http.Request) {
 			p.Out.URL.Path = "/" + r.PathValue("path")
 		},
 		Transport: &http.Transport{DialContext: n.config.Network.DialContext, DisableKeepAlives: true},
+		// As an API server does for a node that is down. The default would also log each one to the terminal of the demo.
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
 	}
 	to.ServeHTTP(w, r)
 }

@@ -48,6 +48,9 @@ func TestWholeCluster(t *testing.T) {
 	if !t.Failed() {
 		t.Run("restore", c.testRestore) // without the clients: the API is down for minutes
 	}
+	if !t.Failed() {
+		t.Run("zone-loss", c.testZoneLoss) // it has a client of its own, whose requests may fail
+	}
 }
 
 func (c *cluster) testUpgrade(t *testing.T) {

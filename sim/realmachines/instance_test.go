@@ -33,6 +33,9 @@ func (m *instance) hostPath(path string) string {
 	return filepath.Join("/proc", strconv.Itoa(m.pid), "root", path)
 }
 
+// link is the name of its port on the bridge.
+func (m *instance) link() string { return "m" + m.InstanceID[len(m.InstanceID)-12:] }
+
 func (m *instance) accessKeyID() string { return "ASIA" + m.InstanceID }
 
 func (m *instance) isControlPlane() bool { return m.Tags["k8s.io/role/control-plane"] != "" }
@@ -102,7 +105,7 @@ func (h *host) start(ctx context.Context, m *instance) (*exec.Cmd, error) {
 	m.pid = process.Process.Pid
 	err = addToCgroups(m.InstanceID, m.pid)
 	if err == nil {
-		err = connect(m.pid, "m"+m.InstanceID[len(m.InstanceID)-12:], m.PrivateIP)
+		err = connect(m.pid, m.link(), m.PrivateIP)
 	}
 	if err == nil {
 		err = json.NewEncoder(stdin).Encode(bootConfig{Name: m.InstanceID, Programs: *programs, Disk: m.disk, Address: m.PrivateIP, Cgroups: cgroupHierarchies()})

@@ -21,6 +21,8 @@ type clusterSpec struct {
 	WorkerImage       string
 	// FeatureGate is enabled in kube-controller-manager, unless it is empty.
 	FeatureGate string
+	// Moved says that spareZone has a subnet, and that the members named after lostZone are there.
+	Moved bool
 	// ReadyWithin is the value of quorate.dev/ready-within, unless it is empty.
 	ReadyWithin string
 	// Restore is the value of quorate.dev/restore, likewise.
@@ -29,6 +31,14 @@ type clusterSpec struct {
 
 //go:embed testdata/cluster.yaml
 var clusterTemplate string
+
+// Member is the name of the etcd members in a zone.
+func (s clusterSpec) Member(zone string) string {
+	if s.Moved && zone == spareZone {
+		return lostZone
+	}
+	return zone
+}
 
 func (s clusterSpec) manifest() (string, error) {
 	var text strings.Builder

@@ -66,7 +66,7 @@ func newWorld(t *testing.T) *world {
 			t.Errorf("etcd on %s: %v", m.InstanceID, err)
 		}
 	}
-	w.region = awssim.New(awssim.Config{Speed: speed, Dir: filepath.Join(w.dir, "volumes"), Network: network, Boot: w.host.boot})
+	w.region = awssim.New(awssim.Config{Speed: speed, Dir: filepath.Join(w.dir, "volumes"), Network: network, Boot: w.host.boot, Zones: regionZones})
 	t.Cleanup(w.region.Close)
 	w.region.AddBucket(bucket)
 	go syncRoutes(t.Context(), w.region)

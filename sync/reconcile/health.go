@@ -62,6 +62,7 @@ func (p Planner) observeControlPlane(ctx context.Context, planned Planned) apply
 		return apply.Report{}
 	}
 	c := planned.Cluster
+	c.Topology = planned.Plan.BeforeReplacements(c.Topology)
 	if !planned.compared {
 		c.Topology = planned.State.Topology
 	}

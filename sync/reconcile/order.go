@@ -58,6 +58,7 @@ func (p Planned) withAddonRolls() Planned {
 
 // status says how the control-plane nodes are, or why that is unknown.
 func (p Planner) status(ctx context.Context, planned Planned) (seen controlplane.Status, doubt string) {
+	planned.Cluster.Topology = planned.Plan.BeforeReplacements(planned.Cluster.Topology)
 	seen, err := p.Status(ctx, planned.Cluster, planned.State.Bindings)
 	switch {
 	case err != nil:

@@ -293,6 +293,8 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 		policy.Lifecycles, policy.Unmanaged = overrides, diff.FindUnmanaged(next.cluster.Topology, next.state.Topology, planned.inventory, c.Policy.RemoveUnmanaged)
 		policy.RestoredAt = planned.LastRestore().Started
 		policy.Blocked, policy.Stopped = blockedGroups(planned.Images), c.Policy.Stopped
+		policy.Holders, policy.ReplaceVolumes = state.Facts.Holders, volumesToReplace(c, state)
+		warnings = append(warnings, unknownVolumes(c, state)...)
 		planned.Cluster, planned.State, planned.compared = next.cluster, next.state, true
 		planned.Plan = policy.Between(next.cluster.Topology, next.state.Topology, next.state.Instances)
 		planned.Plan.UpgradeStep, planned.UpgradeSteps, planned.minorUpgrade = next.upgradeStep, next.steps, next.minorUpgrade

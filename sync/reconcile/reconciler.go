@@ -282,7 +282,8 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 		Bindings: p.State.Bindings, Instances: p.State.Instances, Desired: p.State.Facts.Desired, Rolling: p.Cluster.Rolling, Approved: p.accepted.Rolling,
 		Marks: p.State.Facts.Marks, Status: p.Status, Created: p.Identity.Identity.Created, Digest: c.Digest, Paused: p.pause(),
 		Stopped: c.Policy.Stopped || p.accepted.Stopped, Maintenance: controlplane.MaintenancePolicy{Quotas: c.Policy.Etcd.Quotas},
-		Restore: p.LastRestore(),
+		RetiredVolumes: p.State.Facts.RetiredVolumes,
+		Restore:        p.LastRestore(),
 	}
 }
 

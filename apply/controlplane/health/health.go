@@ -80,6 +80,8 @@ type Report struct {
 	Listed []string
 	// Corrupt names the members that have raised etcd's alarm CORRUPT: their data differs from the others'.
 	Corrupt []string
+	// OrphanedAlarm reports that a member which has been removed left the alarm CORRUPT behind.
+	OrphanedAlarm bool
 	// NoSpace are the ids of the members that have raised the alarm NOSPACE, which may have left since. While there is one, all
 	// members reject writes.
 	NoSpace []uint64

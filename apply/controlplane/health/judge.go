@@ -24,6 +24,7 @@ func judge(c Cluster, first, second round, raised alarms) Report {
 	if t.unsettled == "" {
 		r.Leader = after.name(after.leader)
 		r.Listed, r.Corrupt = after.listed(), after.corrupt(raised)
+		r.OrphanedAlarm = len(after.orphans(raised)) > 0
 	}
 	for _, m := range c.Members {
 		verdict, reason := t.of(m)

@@ -7,6 +7,8 @@ import (
 // A Member is an etcd member of a control-plane node that etcd lists, and that a majority without it calls unhealthy.
 type Member struct {
 	Etcd, Name string
+	// Volume is the id of its volume.
+	Volume string
 	// Corrupt reports etcd's alarm CORRUPT: its data differs from the others'.
 	Corrupt bool
 }
@@ -38,6 +40,6 @@ func (n Node) oneIsLost() Advice {
 
 func (n Node) damaged(member Member, why string) Advice {
 	instance := n.instance()
-	reason := condition.Of(condition.MemberDamaged, "member", member.Name, "etcd", member.Etcd, "zone", n.Zone, "why", why)
+	reason := condition.Of(condition.MemberDamaged, "member", member.Name, "etcd", member.Etcd, "zone", n.Zone, "why", why, "volume", member.Volume)
 	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.Begun(n.since(instance))}
 }

@@ -21,6 +21,8 @@ type Replacement struct {
 	Unhealthy bool
 	// Repair is set if the instance goes because witnesses call it broken, and not for a roll.
 	Repair bool
+	// Down is set if its members are replaced, and none of them works. Nothing is asked of the instance then, which may be in a dead zone.
+	Down bool
 	// Downtime is set for the only control-plane node of a cluster. The gate is open for it only if the manifest allows
 	// the cluster to be down meanwhile.
 	Downtime bool
@@ -127,6 +129,8 @@ func (r Replacement) Next() Move {
 	switch {
 	case r.Ended:
 		return Move{Wait: condition.Of(condition.InstanceReplaced, "instance", r.ID, "zone", r.Zone)}
+	case r.Down:
+		return r.abandon()
 	case r.Leaving && (r.stranded() || r.LeaderStuck()):
 		return Move{Verb: Release}
 	case r.LeaderStuck():
@@ -145,6 +149,21 @@ func (r Replacement) Next() Move {
 		return Move{Verb: Settle}
 	}
 	return r.takeOut()
+}
+
+// abandon is the way of a node that is down: it has no clients to move, and no leadership.
+func (r Replacement) abandon() Move {
+	switch {
+	case r.canBackUp():
+		return Move{Verb: TakeBackup}
+	case !r.Open:
+		return Move{Wait: r.Closed}
+	case r.backupMissing().Code != "":
+		return Move{Wait: r.backupMissing()}
+	case !r.Sure:
+		return Move{Verb: CheckAgain}
+	}
+	return Move{Verb: Terminate}
 }
 
 // takeOut goes on when all agree that the instance may go.

@@ -23,13 +23,13 @@ spec:
     manager: {backupInterval: 2m}
     etcdMembers:
     {{- range .Zones}}
-    - {name: {{.}}, instanceGroup: control-plane-{{.}}}
+    - {name: {{$.Member .}}, instanceGroup: control-plane-{{.}}}
     {{- end}}
   - name: events
     version: 3.5.31
     etcdMembers:
     {{- range .Zones}}
-    - {name: {{.}}, instanceGroup: control-plane-{{.}}}
+    - {name: {{$.Member .}}, instanceGroup: control-plane-{{.}}}
     {{- end}}
   iam: {allowContainerRegistry: true}
   {{- with .FeatureGate}}
@@ -47,6 +47,9 @@ spec:
   - {name: a, zone: us-east-1a, type: Public, cidr: 172.20.16.0/24}
   - {name: b, zone: us-east-1b, type: Public, cidr: 172.20.32.0/24}
   - {name: c, zone: us-east-1c, type: Public, cidr: 172.20.48.0/24}
+  {{- if .Moved}}
+  - {name: d, zone: us-east-1d, type: Public, cidr: 172.20.64.0/24}
+  {{- end}}
   topology:
     dns: {type: None}
   updatePolicy: external

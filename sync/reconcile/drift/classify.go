@@ -80,7 +80,8 @@ func Classify(plan diff.Plan, policy desired.DriftPolicy, history History, now t
 	for _, c := range plan.Changes {
 		risk := riskOf(plan, c)
 		mode := policy.Mode(risk.String())
-		if c.Effect == diff.Forbid {
+		// No member of etcd is replaced without a person's word, as when an operator has enlarged its volume by hand.
+		if c.Effect == diff.Forbid || c.Member != nil && mode == desired.FixDrift {
 			mode = desired.AskDrift
 		}
 		found := findings(c)

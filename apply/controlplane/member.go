@@ -1,0 +1,166 @@
+package controlplane
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Removal is the end of a node whose etcd members get new volumes, once the gate is open and the node is out of service.
+type Removal struct {
+	// Down reports that none of its members works. Then a termination that fails must not keep them from being replaced.
+	Down bool
+	// Confirm asks the gate again, and returns a [*condition.WaitError] unless it is open.
+	Confirm func(context.Context) error
+}
+
+// RemoveNode takes the node of a group out of service as a rollout does, and then calls remove in place of terminating it.
+// Disruptive calls in remove get permits from the gate. The error is a [*condition.WaitError] even if remove succeeded.
+func (r *Run) RemoveNode(ctx context.Context, group topology.AutoScalingGroup, remove func(context.Context, Removal) error) (Result, error) {
+	s, err := r.Status(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	if err := errors.Join(r.FinishReplacements(ctx, s), r.ReleaseAllBut(ctx, s, group.Ref())); err != nil {
+		return Result{}, err
+	}
+	p := &replacement{Run: r, group: group, remove: remove}
+	p.facts.Settled, p.facts.Zone = true, s.node(group.Ref()).Zone // the group is changed only after its instance is gone
+	p.judge(s)
+	if err := r.MayRoll(); err != nil {
+		if p.facts.Leaving {
+			err = errors.Join(r.release(ctx, p.mine), err)
+		}
+		return p.result, err
+	}
+	if !p.facts.Leaving {
+		if err := errors.Join(r.confirmCommit(ctx), r.checkReplacement(s, group.Ref())); err != nil {
+			return p.result, err
+		}
+	}
+	if p.backups, err = r.Writer.Backups(ctx, s.etcds()); err != nil {
+		return p.result, err
+	}
+	p.facts.Backups = s.backups(p.backups, p.mine, r.Now())
+	err = p.goOn(ctx)
+	return p.result, err
+}
+
+const (
+	gib = 1 << 30
+	// logRoom is what etcd needs beside its database: five WAL files of 64 MB, one in preparation, and raft snapshots.
+	logRoom = gib / 2
+)
+
+// checkReplacement returns an error if the new member could not join, or could not hold the data.
+func (r *Run) checkReplacement(s Status, group topology.Ref) error {
+	for _, c := range r.Plan.ReplacedVolumes(group) {
+		want, _ := c.Want.(topology.Volume)
+		for _, report := range s.Etcd {
+			if report.Name != want.EtcdCluster {
+				continue
+			}
+			if len(report.Versions) > 1 { // etcd-manager replaces no member then
+				return condition.Wait(condition.Of(condition.EtcdUpgrades, "etcd", report.Name, "versions", strings.Join(report.Versions, " and ")))
+			}
+			var largest int64
+			for _, size := range report.Sizes {
+				largest = max(largest, size.File)
+			}
+			// A defragmentation, or a snapshot from the leader, needs room for a second copy.
+			if least := (2*largest + logRoom + gib - 1) / gib; c.Has("sizeGiB") && int64(want.SizeGiB) < least {
+				return condition.Fail(condition.Of(condition.VolumeTooSmall, "etcd", report.Name, "size", want.SizeGiB, "least", least))
+			}
+		}
+	}
+	return nil
+}
+
+// assumeDown returns the status with the members of a node taken for unhealthy where their health is unknown, as it is in a
+// dead zone. The gate counts on none of them anyway, and each of the others must still be confirmed by a majority.
+func (s Status) assumeDown(group topology.Ref) Status {
+	mine := s.node(group)
+	s.Etcd, s.Nodes = slices.Clone(s.Etcd), slices.Clone(s.Nodes)
+	for i := range s.Etcd {
+		r := &s.Etcd[i]
+		r.Members = slices.Clone(r.Members)
+		for j, m := range r.Members {
+			if m.Health == quorum.Unknown && r.Leader != "" && mine.carries(r.Name, m.Name) {
+				r.Members[j].Health = quorum.Unhealthy
+			}
+		}
+	}
+	for i, n := range s.Nodes {
+		if n.Group == group {
+			s.Nodes[i].Faults = s.faults(n)
+		}
+	}
+	return s
+}
+
+// judgeRemoval adapts the facts of a rollout to a node whose members are replaced.
+func (p *replacement) judgeRemoval() {
+	works := slices.ContainsFunc(p.mine.Members, func(m Member) bool { return m.Health == quorum.Healthy || m.Leads })
+	p.facts.Down, p.facts.Repair = !works, p.facts.Unhealthy
+	if p.facts.Down {
+		p.facts.Transfer.Failure = condition.Condition{}
+	}
+	// While the alarm is raised etcd takes no writes, so no pod can be evicted.
+	if slices.ContainsFunc(p.status.Etcd, func(r health.Report) bool { return len(r.Corrupt) > 0 }) {
+		p.facts.Node.Ready = false
+	}
+}
+
+// An AlarmDisarmer is an [Etcd] that can disarm alarms; [health.Prober] is one.
+type AlarmDisarmer interface {
+	DisarmOrphanedAlarms(ctx context.Context, c health.Cluster) error
+}
+
+var _ AlarmDisarmer = health.Prober{}
+
+// DisarmOrphanedAlarms disarms CORRUPT once the member that raised it has been removed. etcd keeps the alarm, and takes no
+// writes, until it is disarmed.
+func (r *Run) DisarmOrphanedAlarms(ctx context.Context, s Status) (repairs []Repair) {
+	disarmer, can := r.Etcd.(AlarmDisarmer)
+	for i, report := range s.Etcd {
+		if !can || !report.OrphanedAlarm {
+			continue
+		}
+		err := r.CheckPause.Allow(ctx, disruption.Repair)
+		if err == nil {
+			err = disarmer.DisarmOrphanedAlarms(ctx, s.asked[i])
+		}
+		done := Repair{Advice: repair.Advice{Verb: repair.Wait, Reason: condition.Of(condition.AlarmOutlivesMember, "etcd", report.Name)}, Acted: err == nil}
+		if err != nil {
+			done.Reason = done.Reason.Suffix(": " + err.Error())
+		}
+		repairs = append(repairs, done)
+	}
+	return repairs
+}
+
+// standsWithout returns the zero condition if every etcd cluster has a healthy majority on other instances.
+func (s Status) standsWithout(instance string) condition.Condition {
+	var on Node
+	if i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Instance == instance }); i >= 0 {
+		on = s.Nodes[i]
+	}
+	if len(s.Etcd) == 0 {
+		return condition.Of(condition.EtcdNotAsked)
+	}
+	for _, r := range s.Etcd {
+		m := quorum.Decide(r.Cluster, func(m quorum.Member) bool { return on.carries(r.Name, m.Name) }).Margin
+		if m.HealthyAfter < m.Majority {
+			return condition.Of(condition.QuorumUnproven, "etcd", r.Name, "healthy", m.HealthyAfter, "voters", m.Voters)
+		}
+	}
+	return condition.Condition{}
+}

@@ -1,0 +1,58 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+func replacesMember(c diff.Change) bool { return c.Member != nil }
+
+// memberPhrases name the control-plane nodes that move, and count the other etcd volumes that are replaced.
+func (p Plan) memberPhrases() (phrases []string) {
+	inPlace := 0
+	for _, l := range p.Lines {
+		switch m := l.Change.Member; {
+		case m == nil:
+		case l.Change.Has("zone"):
+			phrases = append(phrases, fmt.Sprintf("move the control-plane node in %s to %s", m.From.Zones[0], m.To.Zones[0]))
+		default:
+			inPlace++
+		}
+	}
+	if inPlace > 0 {
+		phrases = append(phrases, "replace "+printable.Count(inPlace, "etcd volume"))
+	}
+	return slices.Compact(phrases)
+}
+
+// countMemberNodes counts the control-plane nodes whose members are replaced.
+func (p Plan) countMemberNodes() int {
+	groups := map[string]bool{}
+	for _, l := range p.Lines {
+		if replacesMember(l.Change) {
+			groups[l.Change.Member.From.Name] = true
+		}
+	}
+	return len(groups)
+}
+
+// memberAvailability is for a plan that replaces a member.
+func (p Plan) memberAvailability() string {
+	members := 0
+	for _, l := range p.Lines {
+		if old, is := l.Change.Have.(topology.Volume); is && replacesMember(l.Change) {
+			members = len(old.Members)
+		}
+	}
+	return fmt.Sprintf("etcd runs on %d of %d members until a new one has copied the data. No API downtime is expected.", members-1, members)
+}
+
+// canReplaceMember reports whether a change is of an etcd volume that a revert could replace.
+func canReplaceMember(c diff.Change) bool {
+	old, _ := c.Have.(topology.Volume)
+	return len(old.Members) >= diff.MinMembersToReplace
+}

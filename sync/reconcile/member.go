@@ -1,0 +1,35 @@
+package reconcile
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/topology"
+)
+
+// volumesToReplace are the ids of the etcd volumes that quorate.dev/replace-volume names and that are still in use.
+func volumesToReplace(c desired.Cluster, state actual.State) map[topology.Ref]string {
+	ids := map[topology.Ref]string{}
+	for _, v := range topology.EtcdVolumes(state.Topology) {
+		if id := state.Bindings[v.Ref()]; slices.Contains(c.Policy.ReplaceVolumes, id) {
+			ids[v.Ref()] = id
+		}
+	}
+	return ids
+}
+
+// unknownVolumes warns of ids in quorate.dev/replace-volume that are mistyped, or whose retired volume has been deleted.
+func unknownVolumes(c desired.Cluster, state actual.State) (warnings []string) {
+	known := slices.Collect(maps.Values(volumesToReplace(c, state)))
+	for _, v := range state.Facts.RetiredVolumes {
+		known = append(known, v.ID)
+	}
+	for _, id := range c.Policy.ReplaceVolumes {
+		if !slices.Contains(known, id) {
+			warnings = append(warnings, "quorate.dev/replace-volume names "+id+", which is not an etcd volume of this cluster; correct the ID, or remove it")
+		}
+	}
+	return warnings
+}
