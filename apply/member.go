@@ -142,10 +142,7 @@ func (r *run) addMembers(ctx context.Context, m diff.MemberReplacement, volumes 
 	if m.To.Name == m.From.Name {
 		return r.resize(ctx, m.From, m.To.Subnets)
 	}
-	if err := r.beforeInstances(ctx, m.To); err != nil {
-		return err
-	}
-	return r.create(ctx, diff.Change{Ref: m.To.Ref(), Effect: diff.Create, Want: m.To})
+	return r.createWithBootFiles(ctx, diff.Change{Ref: m.To.Ref(), Effect: diff.Create, Want: m.To})
 }
 
 // resize has a group that was set to zero launch one instance in the subnets, from the template that is known to work.

@@ -162,10 +162,7 @@ func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) (err err
 	out.Acted = true
 	switch c.Effect {
 	case diff.Create:
-		if err := r.beforeInstances(ctx, c.Want); err != nil {
-			return err
-		}
-		return r.create(ctx, c)
+		return r.createWithBootFiles(ctx, c)
 	case diff.InPlace:
 		if err := r.correct(ctx, c); err != nil {
 			return err
@@ -192,6 +189,13 @@ func (r *run) carryOut(ctx context.Context, s order.Step, out *Outcome) (err err
 	case diff.None, diff.Forbid:
 	}
 	return fmt.Errorf("a change with effect %s is no step", c.Effect)
+}
+
+func (r *run) createWithBootFiles(ctx context.Context, c diff.Change) error {
+	if err := r.beforeInstances(ctx, c.Want); err != nil {
+		return err
+	}
+	return r.create(ctx, c)
 }
 
 // remove deletes the resource of a change. The pause is checked also for a deletion that needs no permit.

@@ -17,7 +17,7 @@ var regionZones = []string{"us-east-1a", "us-east-1b", lostZone, spareZone}
 // loseZone fails a zone, moves its control-plane node by one commit, and brings the zone back. It returns the new manifest.
 func (s *story) loseZone(ctx context.Context, manifest string) (string, error) {
 	s.chapter("Zone " + lostZone + " fails; one commit moves its control-plane node to " + spareZone)
-	s.stage.region.ZoneDown(lostZone)
+	s.stage.region.ZoneDown(lostZone) //nolint:contextcheck // the region has a context of its own
 	if _, err := s.until(ctx, "the outage is noticed", func(r result) bool { return r.Report.Status != nil && !r.Report.Status.Ready() }); err != nil {
 		return "", err
 	}
@@ -33,7 +33,7 @@ func (s *story) loseZone(ctx context.Context, manifest string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	s.stage.region.ZoneUp(lostZone)
+	s.stage.region.ZoneUp(lostZone) //nolint:contextcheck // likewise
 	s.tell("Three voting members again. %s has recovered; its %d old volumes are kept, and no instance attaches them.", lostZone, len(moved.Planned.State.Facts.RetiredVolumes))
 	return manifest, nil
 }
