@@ -13,6 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // Cluster is the Kubernetes API of one cluster.
@@ -21,6 +23,9 @@ type Cluster struct {
 	now   func() time.Time
 	guard func(ctx context.Context, operation string) error // nil allows everything
 	until func() time.Time
+	// pageTimeout bounds each request for nodes, and timedOut is when one last ran into it.
+	pageTimeout time.Duration
+	timedOut    *atomic.Pointer[time.Time]
 }
 
 // New makes no call. A nil clock is the computer's.
@@ -28,7 +33,7 @@ func New(api kubernetes.Interface, now func() time.Time) Cluster {
 	if now == nil {
 		now = time.Now
 	}
-	return Cluster{api: api, now: now}
+	return Cluster{api: api, now: now, pageTimeout: nodePageTimeout, timedOut: new(atomic.Pointer[time.Time])}
 }
 
 // Guarded asks guard before each request that changes a node or removes a pod. After an error the request is not sent. It is
@@ -109,7 +114,7 @@ func (c Cluster) Nodes(ctx context.Context) (map[string]Node, error) {
 	nodes := map[string]Node{}
 	options := metav1.ListOptions{Limit: nodePage}
 	for {
-		page, err := c.api.CoreV1().Nodes().List(ctx, options)
+		page, err := c.listNodes(ctx, options)
 		if err != nil {
 			return nil, fmt.Errorf("list nodes: %w", err)
 		}
@@ -128,6 +133,26 @@ func (c Cluster) Nodes(ctx context.Context) (map[string]Node, error) {
 		}
 		options.Continue = page.Continue
 	}
+}
+
+// An API server without etcd accepts a request and lets it hang. Every stage of a reconcile lists the nodes, so only the first waits
+// for that. Otherwise they would use up the time that the calls to AWS need, and AWS would get the blame.
+const (
+	nodePageTimeout = 15 * time.Second
+	retryHungAPI    = time.Minute
+)
+
+func (c Cluster) listNodes(ctx context.Context, options metav1.ListOptions) (*corev1.NodeList, error) {
+	if at := c.timedOut.Load(); at == nil || time.Since(*at) > retryHungAPI {
+		limited, cancel := context.WithTimeout(ctx, c.pageTimeout)
+		defer cancel()
+		page, err := c.api.CoreV1().Nodes().List(limited, options)
+		if err == nil || limited.Err() == nil || ctx.Err() != nil {
+			return page, err
+		}
+		c.timedOut.Store(new(time.Now()))
+	}
+	return nil, fmt.Errorf("the Kubernetes API did not answer within %s", printable.Duration(c.pageTimeout))
 }
 
 func nodeOf(n corev1.Node) Node {
