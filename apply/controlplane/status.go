@@ -249,16 +249,10 @@ func notHealthy(r health.Report, member quorum.Member) condition.Condition {
 
 // HasQuorum reports whether most members of an etcd cluster are healthy.
 func (s Status) HasQuorum(etcd string) bool {
-	return slices.ContainsFunc(s.Etcd, func(r health.Report) bool {
-		healthy := slices.DeleteFunc(slices.Clone(r.Members), func(m quorum.Member) bool { return m.Health != quorum.Healthy })
-		return r.Name == etcd && 2*len(healthy) > len(r.Members)
-	})
+	members := s.report(etcd).Members
+	healthy := slices.DeleteFunc(slices.Clone(members), func(m quorum.Member) bool { return m.Health != quorum.Healthy })
+	return 2*len(healthy) > len(members)
 }
 
-// EtcdCluster is where the members of an etcd cluster were probed. It has no members if there is no such cluster.
-func (s Status) EtcdCluster(name string) health.Cluster {
-	if i := slices.IndexFunc(s.asked, func(c health.Cluster) bool { return c.Name == name }); i >= 0 {
-		return s.asked[i]
-	}
-	return health.Cluster{Name: name}
-}
+// EtcdCluster has the addresses at which the members of an etcd cluster were probed.
+func (s Status) EtcdCluster(name string) health.Cluster { return s.cluster(name) }
