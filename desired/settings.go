@@ -39,6 +39,9 @@ type Settings struct {
 	Images map[topology.Ref]ImagePin `json:"images,omitempty"`
 	// UpgradeSteps are the versions of the upgrade steps that lie ahead, by minor version. They come from a plan, too.
 	UpgradeSteps map[int]string `json:"upgradeSteps,omitempty"`
+	// VolumeSizes has, by ID, the largest size in GiB that each etcd volume had when it was first seen, or that manifests asked for
+	// since. They come from a plan, too.
+	VolumeSizes map[string]int `json:"volumeSizes,omitempty"`
 	// Digest is that of the manifests, and Rolling the rolling update settings of each group.
 	Digest  string                                  `json:"digest,omitempty"`
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`

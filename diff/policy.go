@@ -17,6 +17,10 @@ type Policy struct {
 	Now time.Time
 	// Rolling says from when on, and up to which age, instances of a group may stay.
 	Rolling map[topology.Ref]topology.RollingUpdate
+	// Enlarged are the etcd volumes that are larger than any manifests asked for. They are not shrunk unless ReplaceVolumes has them.
+	Enlarged map[topology.Ref]bool
+	// Restoring says that a restore gives all etcd members new volumes, so that any control-plane group may change its zone.
+	Restoring bool
 	// RestoredAt is when the last restore of etcd began. Workers from before that have seen data that is gone.
 	RestoredAt time.Time
 	// Marked are the ids of instances whose nodes ask to be replaced.

@@ -62,9 +62,10 @@ func (p Policy) requestedReplacement(ref topology.Ref) []FieldChange {
 
 // needsNewVolume reports whether the table forbids a change only because AWS cannot make it to an existing volume.
 // Encryption is never removed: an account that encrypts by default would have its volumes replaced for ever.
-func needsNewVolume(c Change) bool {
+func (p Policy) needsNewVolume(c Change) bool {
 	want, isVolume := c.Want.(topology.Volume)
-	if !isVolume || c.Effect != Forbid || len(c.Fields) == 0 {
+	shrinksUnasked := c.Has("sizeGiB") && p.Enlarged[c.Ref] && p.ReplaceVolumes[c.Ref] == ""
+	if !isVolume || c.Effect != Forbid || len(c.Fields) == 0 || shrinksUnasked {
 		return false
 	}
 	return !slices.ContainsFunc(c.Fields, func(f FieldChange) bool {
@@ -76,7 +77,12 @@ func needsNewVolume(c Change) bool {
 // planMemberReplacements turns the changes that AWS cannot make to a volume into replacements of its member, where that is
 // safe. With too few members they stay forbidden for the reason in the table.
 func (p Policy) planMemberReplacements(plan *Plan, have topology.Topology, instances []topology.Instance) {
-	if !p.hasMembersToSpare(have) {
+	if p.Restoring {
+		for i := range plan.Changes {
+			p.allowVacatedGroup(plan, &plan.Changes[i], have, instances)
+		}
+	}
+	if p.Restoring || !p.hasMembersToSpare(have) {
 		return
 	}
 	seats := topology.SeatsOf(have, func(v topology.Volume) topology.Ref {
@@ -87,7 +93,7 @@ func (p Policy) planMemberReplacements(plan *Plan, have topology.Topology, insta
 	})
 	for _, ref := range slices.SortedFunc(maps.Keys(seats), topology.CompareRefs) {
 		from, _ := topology.Find[topology.AutoScalingGroup](have, ref)
-		if slices.ContainsFunc(seats[ref], func(v topology.Volume) bool { return needsNewVolume(plan.Change(v.Ref())) }) {
+		if slices.ContainsFunc(seats[ref], func(v topology.Volume) bool { return p.needsNewVolume(plan.Change(v.Ref())) }) {
 			p.planNode(plan, have, from, seats[ref])
 		}
 	}
@@ -110,10 +116,10 @@ func (p Policy) planNode(plan *Plan, have topology.Topology, from topology.AutoS
 	for i := range plan.Changes {
 		c := &plan.Changes[i]
 		switch ofNode := slices.ContainsFunc(volumes, func(v topology.Volume) bool { return v.Ref() == c.Ref }); {
-		case ofNode && needsNewVolume(*c) && refusal.Code == "":
+		case ofNode && p.needsNewVolume(*c) && refusal.Code == "":
 			c.allow(Replace)
 			c.Member, c.Reason = member, describeReplacement(*c, *member)
-		case refusal.Code != "" && (ofNode && needsNewVolume(*c) || c.Ref == from.Ref() && c.Effect == Forbid):
+		case refusal.Code != "" && (ofNode && p.needsNewVolume(*c) || c.Ref == from.Ref() && c.Effect == Forbid):
 			c.Reason = refusal
 			for j := range c.Fields {
 				c.Fields[j].Reason = condition.Condition{}
@@ -216,7 +222,7 @@ func (p Policy) allowVacatedGroup(plan *Plan, c *Change, have topology.Topology,
 	}
 	volumes := topology.EtcdVolumes(have)
 	hasVolume := slices.ContainsFunc(volumes, func(v topology.Volume) bool { return slices.Contains(group.Zones, v.Zone) })
-	vacated := !hasVolume || group.Min == 0 && group.Max > 0
+	vacated := p.Restoring || !hasVolume || group.Min == 0 && group.Max > 0
 	if !plan.ReplacesMembersOf(c.Ref) && !vacated {
 		return
 	}
@@ -227,7 +233,7 @@ func (p Policy) allowVacatedGroup(plan *Plan, c *Change, have topology.Topology,
 		}
 	case condition.EtcdMembersLeave:
 		renames := slices.ContainsFunc(plan.Changes, func(other Change) bool { return other.Effect == Forbid && other.Has("members") })
-		if renames || len(topology.ControlPlaneGroups(p.want)) < len(volumes[0].Members) {
+		if renames || len(volumes) > 0 && len(topology.ControlPlaneGroups(p.want)) < len(volumes[0].Members) {
 			return
 		}
 		c.Effect, c.Reason = Delete, condition.Of(condition.NoLongerWanted)

@@ -55,11 +55,12 @@ var securityRules = []securityRule{
 	// Metadata.
 	{kopsKinds, "metadata.annotations[quorate.dev/follow-image]", codeOnNodes, unlessOneOf(nil, "false")},
 	{kindCluster, "metadata.annotations[quorate.dev/verify-backups]", encryption, unlessOneOf(nil, "false")}, // the service then reads all Secrets
+	{kindCluster, "metadata.annotations[quorate.dev/restore]", authentication, unlessOneOf(nil)},             // revoked tokens and roles return
 	{kopsKinds, "metadata.annotations[quorate.dev/drift]", enforcement, unlessOneOf(nil, "fix")},
 	{kopsKinds, "metadata.annotations[quorate.dev/{lifecycle-overrides,share}]", enforcement, addsEntries},
 	{kopsKinds, `metadata.annotations[quorate.dev/{alarms-topic,allow-downtime,confirm-plan,correct-drift,deletion,drain-force-after,drain-unmanaged}]
 		metadata.annotations[quorate.dev/{drift-schedule,ignore-health,kops-version,lost,max-instance-age,override-preflight,parallel-groups,paused,prune}]
-		metadata.annotations[quorate.dev/{etcd-defrag-schedule,etcd-defrag-threshold}]
+		metadata.annotations[quorate.dev/{etcd-defrag-schedule,etcd-defrag-threshold,replace-volume}]
 		metadata.annotations[quorate.dev/{ready-within,refresh-image,remove-unmanaged,resume,roll-at,scaling-cpu-target,scaling-schedule}]
 		metadata.annotations[quorate.dev/{snapshot-max-age,switch-network,upgrade-steps}]`, harmless, nil},
 	{kopsKinds, "metadata.annotations[{quorate.dev/*,*kops.*}]", unclassified, nil},

@@ -45,7 +45,7 @@ func Summarize(p Plan) Summary {
 		s.Add("Availability", "The API is down for about "+restoreDowntime+". Pods keep running until their worker is replaced, unless the backup does not have them.")
 		s.Add("Rollback", "A revert does not undo it. The old etcd volumes are kept, each with a snapshot.")
 		s.Add("Blockers", blockers...)
-		s.Add("Security", append(p.securityLines(), "Secrets and RBAC also return to the state of the backup.")...)
+		s.Add("Security", append([]string{"Secrets and RBAC also return to the state of the backup."}, p.securityLines()...)...)
 	case len(p.Lines)+len(p.Security) > 0:
 		s.Add("Risk", p.riskLines(len(blockers) > 0)...)
 		s.Add("Replaces", p.replacesLine())

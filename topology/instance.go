@@ -80,7 +80,7 @@ const TagLeadershipTransfer = "quorate.dev/leadership-transfer"
 // the state store. Its value is the versions from before.
 const TagEtcdVersions = "quorate.dev/etcd-versions"
 
-// TagMountedSize, followed by ETCD/MEMBER, is the key of the tag on a control-plane instance whose etcd volume Quorate grew. Its
+// TagMountedSize is followed by ETCD/MEMBER in the key of a tag on a control-plane instance whose etcd volume Quorate grew. Its
 // value is the size in GiB that the volume had before, which its file system keeps until another instance mounts it.
 const TagMountedSize = "quorate.dev/mounted-size/"
 

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -32,4 +33,26 @@ func unknownVolumes(c desired.Cluster, state actual.State) (warnings []string) {
 		}
 	}
 	return warnings
+}
+
+// findEnlarged finds the etcd volumes that were enlarged outside Git. That is done in emergencies, and the next unrelated commit must
+// not replace their members to undo it.
+func findEnlarged(state actual.State, accepted desired.Settings) map[topology.Ref]bool {
+	enlarged := map[topology.Ref]bool{}
+	for _, v := range topology.EtcdVolumes(state.Topology) {
+		size, recorded := accepted.VolumeSizes[state.Bindings[v.Ref()]]
+		enlarged[v.Ref()] = recorded && v.SizeGiB > size
+	}
+	return enlarged
+}
+
+// nextVolumeSizes is [desired.Settings.VolumeSizes] once the plan is accepted.
+func (p Planned) nextVolumeSizes() map[string]int {
+	sizes := map[string]int{}
+	for _, v := range topology.EtcdVolumes(p.State.Topology) {
+		id := p.State.Bindings[v.Ref()]
+		want, _ := topology.Find[topology.Volume](p.Cluster.Topology, v.Ref())
+		sizes[id] = max(cmp.Or(p.accepted.VolumeSizes[id], v.SizeGiB), want.SizeGiB)
+	}
+	return sizes
 }

@@ -291,7 +291,7 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 			return planned, err
 		}
 		policy.Lifecycles, policy.Unmanaged = overrides, diff.FindUnmanaged(next.cluster.Topology, next.state.Topology, planned.inventory, c.Policy.RemoveUnmanaged)
-		policy.RestoredAt = planned.LastRestore().Started
+		policy.RestoredAt, policy.Restoring, policy.Enlarged = planned.LastRestore().Started, c.Policy.Restoring, findEnlarged(state, planned.accepted)
 		policy.Blocked, policy.Stopped = blockedGroups(planned.Images), c.Policy.Stopped
 		policy.Holders, policy.ReplaceVolumes = state.Facts.Holders, volumesToReplace(c, state)
 		warnings = append(warnings, unknownVolumes(c, state)...)

@@ -75,7 +75,7 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 		next = c.Settings()
 		next.Inventory = planned.nextInventory()
 		next.Annotations = c.Annotations()
-		next.Images = planned.imagePins()
+		next.Images, next.VolumeSizes = planned.imagePins(), planned.nextVolumeSizes()
 		next.KopsVersion = kopsVersionIn(planned.Cluster.Topology)
 	case next.Name == "":
 		next = c.Settings()
