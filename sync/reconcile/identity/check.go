@@ -208,5 +208,5 @@ func adviseRestore(lost topology.Volume, state actual.State) string {
 	if 2*len(left) > len(lost.Members) {
 		return ""
 	}
-	return "to recover, set quorate.dev/restore to a backup; "
+	return "set quorate.dev/restore, or "
 }

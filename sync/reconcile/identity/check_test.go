@@ -153,7 +153,7 @@ func TestAClusterIsKnownAgain(t *testing.T) {
 		"a volume was deleted":                   {func(w *world) { w.loses(volume("b", "main")) }, `volume/b.etcd-main.ha.example.com: vol-b-main, which had`},
 		"a volume was deleted, and that is said": {func(w *world) { w.loses(volume("b", "main")); w.cluster.Policy.Lost = []string{"vol-b-main"} }, ""},
 		"another one is said to be lost":         {func(w *world) { w.loses(volume("b", "main")); w.cluster.Policy.Lost = []string{"vol-a-main"} }, `set quorate.dev/lost: "vol-b-main"`},
-		"everything was deleted":                 {func(w *world) { w.shows, w.has = nil, nil }, `was in vpc-1, which is gone; to rebuild it from a backup, set quorate.dev/restore; to create it empty, set quorate.dev/lost: "vpc-1"`},
+		"everything was deleted":                 {func(w *world) { w.shows, w.has = nil, nil }, `was in vpc-1, which is gone; set quorate.dev/restore, or for an empty cluster, set quorate.dev/lost: "vpc-1"`},
 		"it is to be founded again":              {func(w *world) { w.shows, w.has, w.cluster.Policy.Lost = nil, nil, []string{"vpc-1"} }, ""},
 		"it is to be founded again elsewhere": {func(w *world) {
 			w.account, w.shows, w.has, w.cluster.Policy.Lost = "222222222222", nil, nil, []string{"vpc-1"}
