@@ -59,7 +59,7 @@ func (m *Manager) readCommands() error {
 
 // restore replaces whatever runs with a new cluster, and copies the keys of a backup into it: without their leases, revisions and
 // history. A majority of the managers is enough. One that arrives later is added only if its volume is empty.
-func (m *Manager) restore(ctx context.Context, v view) (bool, error) {
+func (m *Manager) restore(_ context.Context, v view) (bool, error) {
 	if len(m.lead.commands) == 0 {
 		return false, nil
 	}
@@ -74,17 +74,8 @@ func (m *Manager) restore(ctx context.Context, v view) (bool, error) {
 	if err != nil {
 		return true, fmt.Errorf("read backup %s: %w", c.RestoreBackup.Backup, err)
 	}
-	ctx, cancel := context.WithTimeout(m.ctx, restoreTimeout) //nolint:contextcheck // it outlasts the cycle, and ends with the node
-	defer cancel()
-	for !m.report().healthy {
-		if err := pause(ctx, probeInterval); err != nil {
-			return true, err
-		}
-	}
-	for _, kv := range pairs {
-		if _, err := m.client().Put(ctx, string(kv.Key), string(kv.Value)); err != nil {
-			return true, err
-		}
+	if err := m.copyKeys(pairs); err != nil { //nolint:contextcheck // it outlasts the cycle, and ends with the node
+		return true, err
 	}
 	spec, _ := json.Marshal(c.RestoreBackup.ClusterSpec) // as the real one, with other white space than kops's
 	if err := m.host.Write(m.flags.backupStore+"/control/etcd-cluster-spec", spec); err != nil {
@@ -93,6 +84,24 @@ func (m *Manager) restore(ctx context.Context, v view) (bool, error) {
 	m.log.Info("restored a backup", "backup", c.RestoreBackup.Backup, "keys", len(pairs))
 	m.lead.commands = m.lead.commands[1:]
 	return true, m.host.Remove(c.url)
+}
+
+// copyKeys waits for the new cluster to serve, and writes the keys into it.
+func (m *Manager) copyKeys(pairs []*mvccpb.KeyValue) error {
+	ctx, cancel := context.WithTimeout(m.ctx, restoreTimeout)
+	defer cancel()
+	for !m.report().healthy {
+		if err := pause(ctx, probeInterval); err != nil {
+			return err
+		}
+	}
+	client := m.client()
+	for _, kv := range pairs {
+		if _, err := client.Put(ctx, string(kv.Key), string(kv.Value)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // readBackup returns the newest value of every key.
@@ -117,7 +126,7 @@ func (m *Manager) readBackup(name string) ([]*mvccpb.KeyValue, error) {
 	if err := os.WriteFile(file, database, 0o600); err != nil {
 		return nil, err
 	}
-	defer os.Remove(file)
+	defer func() { _ = os.Remove(file) }()
 	db := backend.NewDefaultBackend(zap.NewNop(), file)
 	defer db.Close()
 	store := mvcc.NewStore(zap.NewNop(), db, &lease.FakeLessor{}, mvcc.StoreConfig{})

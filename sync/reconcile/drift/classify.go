@@ -79,11 +79,7 @@ func Classify(plan diff.Plan, policy desired.DriftPolicy, history History, now t
 	blocked := map[topology.Ref]bool{}
 	for _, c := range plan.Changes {
 		risk := riskOf(plan, c)
-		mode := policy.Mode(risk.String())
-		// No member of etcd is replaced without a person's word, as when an operator has enlarged its volume by hand.
-		if c.Effect == diff.Forbid || c.Member != nil && mode == desired.FixDrift {
-			mode = desired.AskDrift
-		}
+		mode := modeOf(c, policy.Mode(risk.String()))
 		found := findings(c)
 		for i := range found {
 			f := &found[i]
@@ -107,6 +103,14 @@ func Classify(plan diff.Plan, policy desired.DriftPolicy, history History, now t
 	}
 	report.addUnmanaged(plan.Unmanaged, history, now)
 	return plan, report
+}
+
+// modeOf asks before a change that is refused, or that replaces an etcd member, whatever the policy would fix.
+func modeOf(c diff.Change, mode desired.DriftMode) desired.DriftMode {
+	if c.Effect == diff.Forbid || c.Member != nil && mode == desired.FixDrift {
+		return desired.AskDrift
+	}
+	return mode
 }
 
 // ReportUnmanaged is the report while the manifests of the key are not yet applied. Unmanaged items are its only findings:
