@@ -33,6 +33,8 @@ const (
 	deadZoneWait = 4 * time.Minute
 	// restoreOverdue is when a restore asks for an operator. The documented manual restore took 13 minutes.
 	restoreOverdue = 30 * time.Minute
+	// queuedFor is how long a queued restore may wait. It outlasts a lease and a drift interval; after that, the operator has moved on.
+	queuedFor = 15 * time.Minute
 )
 
 // RestoreFinisher is [health.Prober.RemoveStaleLeases].
@@ -79,6 +81,12 @@ func (s *restorer) stopControlPlane(ctx context.Context, _ *Outcome) error {
 	ctx = disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 		return s.applier.checkPause.Issue(ctx, disruption.Restore, disruption.Finish, time.Now())
 	})
+	if err := s.dequeue(ctx); err != nil {
+		return err
+	}
+	if err := s.checkBackupsExist(ctx); err != nil {
+		return err
+	}
 	if err := s.terminateInstances(ctx); err != nil {
 		return err
 	}
@@ -99,6 +107,40 @@ func (s *restorer) stopControlPlane(ctx context.Context, _ *Outcome) error {
 		return err
 	}
 	return condition.Wait(condition.Of(condition.RestoreStarting, "what", "the new etcd volumes"))
+}
+
+// dequeue returns nil once the restore can no longer be canceled.
+func (s *restorer) dequeue(ctx context.Context) error {
+	if s.Phase != restore.Queued {
+		return nil
+	}
+	if s.now().Sub(s.Started) > queuedFor {
+		s.Phase = restore.Canceled
+		return cmp.Or(s.in.SaveRestore(ctx, s.Restore), condition.Wait(condition.Of(condition.RestoreExpired, "after", queuedFor)))
+	}
+	if err := cmp.Or(s.applier.checkPause.Allow(ctx, disruption.Start), s.checkBackupsExist(ctx)); err != nil {
+		return err
+	}
+	s.Phase, s.Started = restore.Stopping, s.now().Truncate(time.Second)
+	return s.in.SaveRestore(ctx, s.Restore)
+}
+
+// checkBackupsExist is for a restore that is resumed: etcd-manager or a lifecycle rule may have removed a backup since it was verified.
+func (s *restorer) checkBackupsExist(ctx context.Context) error {
+	for _, b := range s.Backups {
+		store, err := objectAt(b.Store)
+		if err != nil {
+			return err
+		}
+		objects, err := s.applier.boot.store.names(ctx, store.below(b.Name))
+		if err != nil {
+			return err
+		}
+		if len(objects) < 2 { // the data and its metadata
+			return condition.Wait(condition.Of(condition.RestoreBackupGone, "backup", b.Name, "etcd", b.Etcd))
+		}
+	}
+	return nil
 }
 
 // terminateInstances returns nil once no etcd-manager can execute a command: it needs a majority of the members for that.
@@ -215,12 +257,13 @@ func (s *restorer) startControlPlane(ctx context.Context, out *Outcome) error {
 			pending = append(pending, b.Etcd)
 		}
 	}
-	switch {
-	case len(pending) == 0:
+	if len(pending) == 0 {
 		return s.finish(ctx, out)
-	case startErr != nil:
-		return startErr
-	case missing != "":
+	}
+	if err := cmp.Or(s.checkBackupsExist(ctx), startErr); err != nil {
+		return err
+	}
+	if missing != "" {
 		return s.wait(condition.Of(condition.RestoreStarting, "what", missing), s.Stopped)
 	}
 	return s.wait(condition.Of(condition.RestoreRunning, "etcd", strings.Join(pending, " and ")), s.Stopped)

@@ -42,7 +42,7 @@ func (m manifest) parseRestore(value string) (r RestoreRequest, err error) {
 		}
 	}
 	if len(words) == 0 || err != nil {
-		return RestoreRequest{}, fmt.Errorf("%q is neither a backup nor a time; copy a name that quorate backups lists for etcd main, or write a time such as 2026-11-21T22:00:00Z", value)
+		return RestoreRequest{}, fmt.Errorf("%q is neither a backup nor a time; copy a name that quorate backups lists for etcd main, or write a time with its zone, such as 2026-11-21T22:00:00Z", value)
 	}
 	for _, word := range words[1:] {
 		key, text, _ := strings.Cut(word, "=")

@@ -42,7 +42,7 @@ type Drain struct {
 // what is in progress, then what is only to be done.
 func Of(f Facts) Report {
 	if f.Restoring.Code != "" { // all that is down is down on purpose
-		return Report{Cluster: f.Cluster.Name, At: f.At, Waiting: slices.Concat([]condition.Condition{f.Restoring}, f.unheld(), f.forbidden())}
+		return Report{Cluster: f.Cluster.Name, At: f.At, Waiting: slices.Concat([]condition.Condition{f.Restoring}, f.paused(), f.unheld(), f.forbidden())}
 	}
 	waiting := append([]condition.Condition{}, slices.Concat(f.paused(), f.unheld(), f.forbidden(), f.explainUnconfirmed(), f.inTheWay(), f.withoutQuorum(), f.broken(), f.Deregistered, f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest())...) // JSON has a list, also of none
 	return Report{Cluster: f.Cluster.Name, At: f.At, Waiting: waiting}

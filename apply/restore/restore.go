@@ -7,10 +7,12 @@ package restore
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -18,6 +20,10 @@ import (
 type Phase string
 
 const (
+	// Queued is a restore that quorate restore has recorded for the holder of the lease. Nothing has been changed yet.
+	Queued Phase = "Queued"
+	// Canceled removes a queued restore from the log, as if it had never been requested.
+	Canceled Phase = "Canceled"
 	// Stopping terminates the control plane, retires the etcd volumes, and writes the commands for etcd-manager.
 	// Everything in it can be repeated, because nothing runs that could read a command.
 	Stopping Phase = "Stopping"
@@ -30,6 +36,9 @@ const (
 // A Log lists the restores of a cluster, oldest first. All but the last are finished or were superseded.
 type Log struct {
 	Restores []Restore `json:"restores"`
+	// Refusals are by request. They are final: otherwise a request would run by itself once its time is no longer in the future,
+	// or once its corrupt backup has expired.
+	Refusals map[string]condition.Condition `json:"refusals,omitempty"`
 }
 
 // A Restore has all that is needed to finish it, so that it needs neither Git nor manifests once it has started.
@@ -87,19 +96,40 @@ func (l Log) Has(request string) bool {
 	return slices.ContainsFunc(l.Restores, func(r Restore) bool { return r.Request == request })
 }
 
-// Put adds a restore, or updates the one with the same request. It never moves a restore to an earlier phase.
-func (l *Log) Put(r Restore) {
-	order := []Phase{Stopping, Restoring, Finished}
-	switch i := slices.IndexFunc(l.Restores, func(other Restore) bool { return other.Request == r.Request }); {
-	case i < 0:
+// Add appends a restore, unless its request is there already.
+func (l *Log) Add(r Restore) {
+	if !l.Has(r.Request) {
 		l.Restores = append(l.Restores, r)
-	case slices.Index(order, r.Phase) > slices.Index(order, l.Restores[i].Phase):
-		l.Restores[i] = r
 	}
 }
 
+// The errors of [Log.Advance].
+var (
+	ErrCanceled = errors.New("the restore was canceled")
+	ErrBegun    = errors.New("the restore has begun")
+)
+
+// Advance moves the restore with the same request to the phase of r. It never moves one to an earlier phase.
+func (l *Log) Advance(r Restore) error {
+	order := []Phase{Queued, Stopping, Restoring, Finished}
+	switch i := slices.IndexFunc(l.Restores, func(other Restore) bool { return other.Request == r.Request }); {
+	case i < 0 && r.Phase != Canceled:
+		return ErrCanceled
+	case i < 0:
+	case r.Phase == Canceled && l.Restores[i].Phase != Queued:
+		return ErrBegun
+	case r.Phase == Canceled:
+		l.Restores = slices.Delete(l.Restores, i, i+1)
+	case slices.Index(order, r.Phase) > slices.Index(order, l.Restores[i].Phase):
+		l.Restores[i] = r
+	}
+	return nil
+}
+
 // InProgress is false for the zero value.
-func (r Restore) InProgress() bool { return r.Phase == Stopping || r.Phase == Restoring }
+func (r Restore) InProgress() bool {
+	return r.Phase == Queued || r.Phase == Stopping || r.Phase == Restoring
+}
 
 // Members are the volumes of an etcd cluster, sorted by member name. etcd-manager's leader is the first one that runs.
 func (r Restore) Members(etcd string) []topology.Volume {

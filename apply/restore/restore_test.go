@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -10,10 +11,25 @@ import (
 // A process that saves late must not make the next one write the command again.
 func TestARestoreNeverMovesToAnEarlierPhase(t *testing.T) {
 	var log Log
-	for _, step := range []struct{ put, want Phase }{{Stopping, Stopping}, {Restoring, Restoring}, {Stopping, Restoring}, {Finished, Finished}, {Restoring, Finished}} {
-		log.Put(Restore{Request: "backup", Phase: step.put})
-		if len(log.Restores) != 1 || log.Last().Phase != step.want {
-			t.Fatalf("after saving %s, the log is %+v; want one restore in %s", step.put, log, step.want)
+	log.Add(Restore{Request: "backup", Phase: Queued})
+	for _, step := range []struct{ save, want Phase }{{Stopping, Stopping}, {Restoring, Restoring}, {Stopping, Restoring}, {Finished, Finished}, {Restoring, Finished}} {
+		if err := log.Advance(Restore{Request: "backup", Phase: step.save}); err != nil || len(log.Restores) != 1 || log.Last().Phase != step.want {
+			t.Fatalf("after saving %s, the log is %+v (%v); want one restore in %s", step.save, log, err, step.want)
+		}
+	}
+}
+
+func TestAQueuedRestoreEitherBeginsOrIsCanceled(t *testing.T) {
+	for _, c := range []struct {
+		first, second Phase
+		want          error
+	}{{Canceled, Stopping, ErrCanceled}, {Stopping, Canceled, ErrBegun}} {
+		log := Log{Restores: []Restore{{Phase: Queued}}}
+		if err := log.Advance(Restore{Phase: c.first}); err != nil {
+			t.Fatal(err)
+		}
+		if err := log.Advance(Restore{Phase: c.second}); !errors.Is(err, c.want) {
+			t.Errorf("%s after %s: got %v; want %v", c.second, c.first, err, c.want)
 		}
 	}
 }

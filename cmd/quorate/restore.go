@@ -34,8 +34,8 @@ It prints the plan, asks for confirmation, verifies the backups, and restores
 them. Like quorate apply, it also applies the manifests, so use current ones. If
 the service is working on the cluster, the service carries the restore out.
 
-Each value of --from is restored once. If the command is interrupted, run it
-again, or leave the rest to the service.`,
+Each value of --from is restored once. Ctrl-C cancels the restore if it has not
+begun. After that, run the command again, or leave the rest to the service.`,
 	}
 	chosen.flags(c)
 	c.Flags().StringVar(&from, "from", "", "a backup of etcd main as quorate backups lists it, or a time to restore the last backup before it")
@@ -60,15 +60,19 @@ again, or leave the rest to the service.`,
 		if err != nil {
 			return explained(err)
 		}
-		if started, err := a.startRestore(c.Context(), planner); !started || err != nil {
-			return err
+		started, err := a.startRestore(c.Context(), planner)
+		if started && err == nil {
+			err = a.followRestore(c.Context(), planner)
 		}
-		return a.followRestore(c.Context(), planner)
+		if started && err != nil {
+			err = a.cancelRestore(c.Context(), planner, err)
+		}
+		return err
 	}
 	return c
 }
 
-// startRestore also reports true if the restore was started earlier, and is the cluster's last.
+// startRestore reports true if the restore may be on record, also from an earlier run.
 func (a *application) startRestore(ctx context.Context, planner reconcile.Planner) (bool, error) {
 	planned, err := planner.Plan(ctx, a.cluster)
 	if err != nil {
@@ -83,17 +87,39 @@ func (a *application) startRestore(ctx context.Context, planner reconcile.Planne
 		fmt.Fprintf(a.c.OutOrStdout(), "Continuing the restore that started at %s.\n", last.Started.UTC().Format(time.RFC3339))
 		return true, nil
 	}
+	if why := planned.Cluster.Policy.Paused; why != "" {
+		return false, fmt.Errorf("nothing was changed: the cluster is paused (%s); run quorate resume, or remove quorate.dev/paused", why)
+	}
 	if agreed, err := a.agreed(ctx, planned); !agreed || err != nil {
 		return false, err
 	}
 	fmt.Fprintln(a.c.OutOrStdout(), "Verifying the backups.")
-	if err := planner.StartRestore(ctx, &planned, func(context.Context) error { return nil }); err != nil {
-		return false, explained(err)
+	if err := planner.StartRestore(ctx, &planned, restore.Queued, func(context.Context) error { return nil }); err != nil {
+		return true, explained(err)
 	}
 	if forbidden := planned.Plan.Forbidden(); len(forbidden) > 0 {
 		return false, fmt.Errorf("nothing was changed: %s", forbidden[0].Reason)
 	}
+	fmt.Fprintln(a.c.OutOrStdout(), "The backups are good. Starting the restore.")
 	return true, nil
+}
+
+// cancelLimit bounds the requests that cancel a restore after Ctrl-C.
+const cancelLimit = 20 * time.Second
+
+// cancelRestore makes sure that a command that fails leaves no restore behind without saying so.
+func (a *application) cancelRestore(ctx context.Context, planner reconcile.Planner, cause error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelLimit)
+	defer cancel()
+	switch err := planner.CancelRestore(ctx, a.cluster); {
+	case err == nil:
+		fmt.Fprintln(a.c.ErrOrStderr(), "The restore is canceled, and nothing was changed.")
+	case errors.Is(err, restore.ErrBegun):
+		fmt.Fprintln(a.c.ErrOrStderr(), "The restore has begun, and cannot be canceled. The service finishes it, or run this command again.")
+	default:
+		fmt.Fprintf(a.c.ErrOrStderr(), "The restore may still begin within 15 minutes, unless you run quorate pause: %v\n", err)
+	}
+	return cause
 }
 
 // followRestore carries the restore out, or watches while the holder of the lease does.
@@ -111,6 +137,8 @@ func (a *application) followRestore(ctx context.Context, planner reconcile.Plann
 		switch {
 		case err != nil:
 			return explained(err)
+		case last.Request != a.cluster.Policy.Restore.Text:
+			return errors.New("the restore did not begin in time, or another one has superseded it")
 		case last.Phase == restore.Finished:
 			fmt.Fprintf(a.c.OutOrStdout(), "etcd: %s. The service now replaces the workers.\n", apply.DescribeRestored(last))
 			return nil

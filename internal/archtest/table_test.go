@@ -53,7 +53,7 @@ var table = map[string]row{
 	"apply/order":                {[]string{"apply/disruption", "diff", "internal/printable", "topology"}, pureStage},
 	"apply/validation":           {[]string{"apply/kube", "condition", "internal/printable", "topology"}, pureStage},
 	"apply/creation":             {[]string{"topology"}, pureStage},
-	"apply/restore":              {[]string{"topology"}, pureStage},
+	"apply/restore":              {[]string{"condition", "topology"}, pureStage},
 	"apply/pace":                 {[]string{"condition", "topology"}, pureStage},
 	"apply/controlplane/repair":  {[]string{"condition", "internal/printable", "topology"}, pureStage},
 	"apply/controlplane/rollout": {[]string{"condition"}, pureStage},

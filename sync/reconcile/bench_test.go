@@ -27,14 +27,14 @@ func threeGroups() string {
 }
 
 // TestAPlanWithNothingToChangeCostsFewCalls counts them for three control-plane nodes and three worker
-// groups, so that fifty clusters checked each minute stay far below AWS's limits. Five of the calls read the
+// groups, so that fifty clusters checked each minute stay far below AWS's limits. Six of the calls read the
 // account and the cluster's state.
 func TestAPlanWithNothingToChangeCostsFewCalls(t *testing.T) {
 	without := strings.Replace(threeGroups(), "  cloudProvider: aws\n", "  cloudProvider: aws\n  nodeTerminationHandler: {enabled: false}\n", 1)
 	for name, c := range map[string]struct {
 		manifest string
 		most     int
-	}{"with the termination queue": {threeGroups(), 65}, "without it": {without, 50}} {
+	}{"with the termination queue": {threeGroups(), 65}, "without it": {without, 51}} {
 		t.Run(name, func(t *testing.T) {
 			sim := newSim(t)
 			never.commit(t, sim, c.manifest, "calls")

@@ -20,7 +20,7 @@ func (p Planner) preflight(ctx context.Context, c desired.Cluster, planned *Plan
 	changes := slices.DeleteFunc(coming(planned.Plan), func(change preflight.Change) bool {
 		return change.Have == nil && planned.Identity.Identity.Created[change.Ref].ID != ""
 	})
-	if len(changes) == 0 {
+	if changes = append(changes, planned.restoredVolumes()...); len(changes) == 0 {
 		return nil
 	}
 	found, err := p.Preflight(ctx, preflight.Input{Cluster: c.Name, Region: c.Region, Changes: changes, Want: planned.Cluster.Topology, Have: planned.State})

@@ -100,8 +100,8 @@ func (r *Reconciler) reconcile(ctx context.Context, req Request) Result {
 	}
 	writable := req.Lease != nil && !r.cfg.PlanOnly
 	result.Mode, result.Hold = decideMode(result, writable)
-	if result.Mode == Apply && result.Planned.restore.requested {
-		result.Err = w.planner.StartRestore(ctx, &result.Planned, func(ctx context.Context) error { return req.Source.ConfirmCommit(ctx, req.Commit) })
+	if writable && result.Err == nil && result.Planned.restore.requested {
+		result.Err = w.decideRestore(ctx, &result)
 		result.Mode, result.Hold = decideMode(result, writable)
 	}
 	if result.Err == nil && result.Mode != PlanOnly {
@@ -235,6 +235,9 @@ func (w work) apply(ctx context.Context, r *Result) {
 	r.Report = w.applier.Run(ctx, in)
 	if in.Restore.InProgress() && !r.Planned.restore.requested && len(topology.ControlPlaneGroups(in.Have)) > 0 {
 		r.Decision = nil // the restore does not depend on the plan, so the status is about the restore
+	}
+	if in.Restore.InProgress() && r.Planned.restore.requested && r.Hold.Code == condition.Paused {
+		r.Report.Paused = r.Hold // the new request may be what the restore in progress waits for
 	}
 	w.recordDrift(ctx, r)
 }

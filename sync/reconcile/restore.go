@@ -23,6 +23,8 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/etcdbackup"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
@@ -37,6 +39,8 @@ type restoreState struct {
 	// requested is set if the manifests ask for a restore that has not started. next is that restore, unless it is refused.
 	requested bool
 	next      restore.Restore
+	// refusal is set if the request is refused because of its backups, and that is not on record yet.
+	refusal condition.Condition
 	// lost are the IDs that a restore gives up without quorate.dev/lost.
 	lost []string
 }
@@ -86,10 +90,11 @@ func (p Planner) acceptLosses(ctx context.Context, c desired.Cluster, observed a
 // planRestore leaves the etcd volumes and all rollouts out of the plan while a restore is active, and adds the restore that is requested.
 func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *Planned) error {
 	if !planned.compared || !planned.restore.active() {
+		planned.warnOfLostQuorum(c)
 		return nil
 	}
 	plan, ref := &planned.Plan, restore.Ref(c.Name)
-	refusal := findRestoreConflict(c, *plan)
+	refusal := planned.findRestoreConflict(c)
 	plan.Changes = slices.DeleteFunc(plan.Changes, func(change diff.Change) bool {
 		return change.Ref.Kind == topology.KindVolume || change.Effect == diff.Roll && len(change.Old) > 0
 	})
@@ -105,18 +110,40 @@ func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *Pl
 	case planned.restore.requested:
 		change := diff.Change{Ref: ref, Effect: diff.Replace, Reason: condition.Of(condition.RestoreLosesWrites, "taken", next.Backups[0].Taken.Format(time.RFC3339))}
 		for _, b := range next.Backups {
-			change.Fields = append(change.Fields, diff.FieldChange{Path: b.Etcd, Effect: diff.Replace, Have: "current data", Want: fmt.Sprintf("backup %s (%.1f MiB)", b.Name, float64(b.Size)/(1<<20))})
+			change.Fields = append(change.Fields, diff.FieldChange{Path: b.Etcd, Effect: diff.Replace, Have: "current data", Want: fmt.Sprintf("backup %s (%s)", b.Name, printable.Bytes(b.Size))})
 		}
 		plan.Changes = slices.Insert(plan.Changes, 0, change)
 	}
 	return nil
 }
 
-func findRestoreConflict(c desired.Cluster, plan diff.Plan) condition.Condition {
-	switch {
+// warnOfLostQuorum is for quorate.dev/lost with most volumes of an etcd cluster.
+func (p *Planned) warnOfLostQuorum(c desired.Cluster) {
+	lost := map[string]int{}
+	for _, change := range p.Plan.Changes {
+		v, _ := change.Want.(topology.Volume)
+		if change.Effect != diff.Create || !slices.Contains(c.Policy.Lost, p.Identity.Identity.Volumes[v.Name]) {
+			continue
+		}
+		if lost[v.EtcdCluster]++; lost[v.EtcdCluster] == (len(v.Members)+1)/2 {
+			p.Plan.Warnings = append(p.Plan.Warnings, condition.Of(condition.RestoreNeeded, "etcd", v.EtcdCluster).String())
+		}
+	}
+}
+
+func (p Planned) findRestoreConflict(c desired.Cluster) condition.Condition {
+	isMoved := func(v topology.Volume) bool {
+		want, _ := topology.Find[topology.Volume](p.Cluster.Topology, v.Ref())
+		return want.Zone != v.Zone
+	}
+	switch earlier, refused := p.restore.log.Refusals[c.Policy.Restore.Text]; {
+	case refused && p.restore.requested:
+		return earlier
+	case !p.restore.requested && slices.ContainsFunc(p.LastRestore().Volumes, isMoved):
+		return condition.Of(condition.RestoreKeepsZones, "attempt", p.NextRestoreAttempt())
 	case c.Policy.Stopped:
 		return condition.Of(condition.RestoreConflict, "what", "a control plane that is scaled to zero")
-	case slices.ContainsFunc(plan.Changes, disruption.AddsEtcdMembers):
+	case slices.ContainsFunc(p.Plan.Changes, disruption.AddsEtcdMembers):
 		return condition.Of(condition.RestoreConflict, "what", "new etcd members")
 	}
 	return condition.Condition{}
@@ -126,7 +153,7 @@ func findRestoreConflict(c desired.Cluster, plan diff.Plan) condition.Condition 
 func (p Planner) chooseBackups(ctx context.Context, c desired.Cluster, planned *Planned) (refusal condition.Condition, err error) {
 	request, want := c.Policy.Restore, planned.Cluster.Topology
 	next := restore.Restore{
-		Request: request.Text, Phase: restore.Stopping, Volumes: topology.EtcdVolumes(want), Groups: map[string]int{},
+		Request: request.Text, Volumes: topology.EtcdVolumes(want), Groups: map[string]int{},
 		OldVolumes: slices.Sorted(maps.Values(planned.Identity.Identity.Volumes)),
 	}
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
@@ -141,6 +168,7 @@ func (p Planner) chooseBackups(ctx context.Context, c desired.Cluster, planned *
 			return refusal, err
 		}
 		if refusal, err = chooseBackup(ctx, store, request, planned.At, &b); err != nil || refusal.Code != "" {
+			planned.restore.refusal = refusal
 			return refusal, err
 		}
 		if refusal = checkEtcdutl(want, b); refusal.Code != "" && !c.OverridesPreflight() {
@@ -149,7 +177,7 @@ func (p Planner) chooseBackups(ctx context.Context, c desired.Cluster, planned *
 		}
 		next.Backups = append(next.Backups, b)
 	}
-	if last, attempt := planned.LastRestore(), planned.NextRestoreAttempt(); next.Backups[0].Taken.Before(last.Started) && request.Attempt != attempt {
+	if last, attempt := planned.LastRestore(), planned.NextRestoreAttempt(); next.Backups[0].Taken.Before(last.Started) && request.Attempt < attempt {
 		return condition.Of(condition.RestoreRepeated, "at", last.Started.UTC().Format(time.RFC3339), "attempt", attempt), nil
 	}
 	planned.restore.next = next
@@ -187,7 +215,7 @@ func chooseBackup(ctx context.Context, store etcdbackup.Store, request desired.R
 	case name != "":
 		which, chosen = name, slices.IndexFunc(all, func(other etcdbackup.Backup) bool { return other.Name == name })
 	case len(request.Backups) == 0 && request.Time.After(now): // the backup would depend on when the commit is applied
-		which, chosen = "for "+request.Time.UTC().Format(time.RFC3339)+", which is in the future", -1
+		which, chosen = "for "+request.Time.UTC().Format(time.RFC3339)+", a time that was still in the future", -1
 	case b.Etcd != "main" && len(all) > 0:
 		chosen = max(chosen, 0)
 	}
@@ -237,8 +265,9 @@ func checkEtcdutl(want topology.Topology, b restore.Backup) condition.Condition 
 
 // StartRestore verifies the backups of the restore that a plan has, and records it. From then on, the process with the cluster's
 // lease carries it out. It changes nothing else, so it needs no lease. If a backup is not usable, it refuses the plan and returns nil.
-// confirm is called last, and can prevent the restore by an error.
-func (p Planner) StartRestore(ctx context.Context, planned *Planned, confirm func(context.Context) error) error {
+// The phase is [restore.Stopping] for the holder of the lease, and [restore.Queued] for others. confirm is called last, and can prevent
+// the restore by an error.
+func (p Planner) StartRestore(ctx context.Context, planned *Planned, phase restore.Phase, confirm func(context.Context) error) error {
 	c, next := planned.Cluster, planned.restore.next
 	if next.Request == "" {
 		return errors.New("the plan has no restore")
@@ -248,7 +277,9 @@ func (p Planner) StartRestore(ctx context.Context, planned *Planned, confirm fun
 		return fmt.Errorf("nothing was changed: cannot verify the backups: %w", err)
 	}
 	if refusal.Code != "" {
-		planned.Plan.Refuse(restore.Ref(c.Name), refusal)
+		if planned.Plan.Refuse(restore.Ref(c.Name), refusal); refusal.Code != condition.RestoreNeedsEtcd {
+			planned.restore.refusal = refusal
+		}
 		planned.Steps = slices.DeleteFunc(planned.Steps, func(s order.Step) bool { return s.Change.Restores() })
 		return nil
 	}
@@ -264,11 +295,11 @@ func (p Planner) StartRestore(ctx context.Context, planned *Planned, confirm fun
 	if err := confirm(ctx); err != nil {
 		return err
 	}
-	next.Started = p.Now().Truncate(time.Second) // as launch times are
-	if err := p.restoreSaver(c)(ctx, next); err != nil {
+	next.Phase, next.Started = phase, p.Now().Truncate(time.Second) // as launch times are
+	if err := p.updateRestoreLog(ctx, c, func(log *restore.Log) error { log.Add(next); return nil }); err != nil {
 		return err
 	}
-	planned.restore.log.Put(next)
+	planned.restore.log.Add(next)
 	planned.restore.requested = false
 	return nil
 }
@@ -283,9 +314,9 @@ func (p Planner) verifyBackups(ctx context.Context, backups []restore.Backup) (r
 			return refusal, err
 		}
 		result, err := store.Verify(ctx, b.Name)
-		switch _, corrupt := errors.AsType[*etcdbackup.CorruptError](err); {
+		switch corruption, corrupt := errors.AsType[*etcdbackup.CorruptError](err); {
 		case corrupt:
-			return condition.Of(condition.RestoreBackupCorrupt, "etcd", b.Etcd, "why", err), nil
+			return condition.Of(condition.RestoreBackupCorrupt, "etcd", b.Etcd, "why", corruption.Reason), nil
 		case errors.Is(err, fs.ErrNotExist):
 			return condition.Of(condition.RestoreNoBackup, "etcd", b.Etcd, "which", b.Name), nil
 		case err != nil:
@@ -296,21 +327,54 @@ func (p Planner) verifyBackups(ctx context.Context, backups []restore.Backup) (r
 	return refusal, nil
 }
 
+func (p Planner) updateRestoreLog(ctx context.Context, c desired.Cluster, change func(*restore.Log) error) error {
+	store, err := p.Store(ctx, c)
+	if err == nil {
+		err = state.Update(ctx, store, restoreDocument, change)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot record the restore: %w", err)
+	}
+	return nil
+}
+
 // restoreSaver is [apply.Input.SaveRestore].
 func (p Planner) restoreSaver(c desired.Cluster) func(context.Context, restore.Restore) error {
 	return func(ctx context.Context, r restore.Restore) error {
-		store, err := p.Store(ctx, c)
-		if err == nil {
-			err = state.Update(ctx, store, restoreDocument, func(log *restore.Log) error {
-				log.Put(r)
-				return nil
-			})
+		return p.updateRestoreLog(ctx, c, func(log *restore.Log) error { return log.Advance(r) })
+	}
+}
+
+// CancelRestore withdraws the cluster's request if it is queued, or was never recorded. Otherwise the error wraps [restore.ErrBegun].
+func (p Planner) CancelRestore(ctx context.Context, c desired.Cluster) error {
+	return p.restoreSaver(c)(ctx, restore.Restore{Request: c.Policy.Restore.Text, Phase: restore.Canceled})
+}
+
+// decideRestore starts the requested restore if the plan may proceed, and records if it is refused because of its backups.
+func (w work) decideRestore(ctx context.Context, r *Result) error {
+	if r.Mode == Apply {
+		if err := w.planner.StartRestore(ctx, &r.Planned, restore.Stopping, func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }); err != nil {
+			return err
 		}
-		if err != nil {
-			return fmt.Errorf("cannot record the restore: %w", err)
-		}
+	}
+	if r.Planned.restore.refusal.Code == "" {
 		return nil
 	}
+	return w.planner.updateRestoreLog(ctx, w.Cluster, func(log *restore.Log) error {
+		if log.Refusals == nil {
+			log.Refusals = map[string]condition.Condition{}
+		}
+		log.Refusals[w.Cluster.Policy.Restore.Text] = r.Planned.restore.refusal
+		return nil
+	})
+}
+
+// restoredVolumes are the volumes that a requested restore creates, for the preflight.
+func (p Planned) restoredVolumes() (changes []preflight.Change) {
+	for _, v := range p.restore.next.Volumes {
+		changes = append(changes, preflight.Change{Ref: v.Ref(), Want: v})
+	}
+	return changes
 }
 
 // LoadLastRestore reads the cluster's newest restore from the state store; zero if it has had none.
