@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -133,4 +134,22 @@ func (r *run) untaint(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// isStale is [kube.Node.Stale].
+func (r *run) isStale(m topology.Instance) bool {
+	return m.Role == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(r.in.Restore.Started)
+}
+
+// taintStale taints the stale workers of all groups at once, and not only of the one whose turn it is: a pod that is evicted
+// must not land on any of them.
+func (r *run) taintStale(ctx context.Context) error {
+	var workers []worker
+	for _, m := range r.in.Instances {
+		if node, known := r.nodes[m.ID]; r.isStale(m) && r.isOld(m) && r.proceeds() && !r.control.Halted() {
+			node.Stale = true
+			workers = append(workers, worker{Instance: pace.Instance{Old: true}, node: node, known: known})
+		}
+	}
+	return r.taintOld(ctx, workers)
 }

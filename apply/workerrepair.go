@@ -63,7 +63,7 @@ func (r *run) uncordon(ctx context.Context, repairs []controlplane.Repair) (fail
 		r.control.Changed()
 		failed = append(failed, controlplane.NotReleased(r.releaseWorker(ctx, m, node))...)
 	}
-	return append(failed, controlplane.NotReleased(r.untaint(ctx))...)
+	return append(failed, controlplane.NotReleased(cmp.Or(r.untaint(ctx), r.taintStale(ctx)))...)
 }
 
 // mayDrain reports whether a repair may be why the instance is being drained. A rollback does not touch the instances of the

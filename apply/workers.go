@@ -258,6 +258,7 @@ func (r *run) observeWorkers(ctx context.Context, group topology.AutoScalingGrou
 		}
 		if len(nodes) > 0 {
 			w.node, w.known = nodes[m.ID]
+			w.node.Stale = r.isStale(m)
 			w.Ready = w.Ready && w.node.Ready && r.validator.isValidated(m.ID)
 			w.Draining, w.Blocked = !w.node.Draining.IsZero(), w.node.SetAside
 		}

@@ -67,7 +67,7 @@ func (b Blocked) String() string {
 // Drain takes one step in draining a node: it marks the node, so that neither the scheduler nor a load
 // balancer nor the cluster autoscaler counts on it, asks every pod to go that may, and says what is
 // left. Pods of DaemonSets and static pods stay; what is in emptyDir volumes is lost, as with kops. It
-// is called again until [Progress.Empty]. On a node that is not ready, a pod is waited for only until its grace period ends.
+// is called again until [Progress.Empty]. On a node that is not ready or is stale, a pod is waited for only until its grace period ends.
 func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpdate) (Progress, error) {
 	if err := c.mark(ctx, &node); err != nil {
 		return Progress{}, err
@@ -79,7 +79,7 @@ func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpda
 	var progress Progress
 	force := pace.ForceAfter > 0 && c.now().Sub(node.Draining) >= pace.ForceAfter
 	for _, pod := range list.Pods() {
-		if end := pod.DeletionTimestamp; end != nil && !node.Ready && c.now().After(end.Time) {
+		if end := pod.DeletionTimestamp; end != nil && (!node.Ready || node.Stale) && c.now().After(end.Time) {
 			continue // a dead kubelet never confirms the end, so the pod stays until the instance is gone
 		}
 		if pod.DeletionTimestamp != nil {

@@ -88,6 +88,9 @@ type Node struct {
 	Marked bool
 	// Tainted is set while the node has the taint of [Cluster.SetTaint].
 	Tainted bool
+	// Stale is set by the caller for a node from before a restore of etcd. Revisions start over then, so its kubelet may be watching
+	// from one that lies far ahead: it reports that it is ready, and neither starts nor stops a pod.
+	Stale bool
 	// Labels and Taints are all that the node has. Callers must not change them.
 	Labels map[string]string
 	Taints []corev1.Taint

@@ -15,6 +15,9 @@ import (
 // updateTaint has the key that kops rolling-update uses. The value tells that Quorate set it, and may remove it.
 var updateTaint = corev1.Taint{Key: "kops.k8s.io/scheduled-for-update", Value: "quorate", Effect: corev1.TaintEffectPreferNoSchedule}
 
+// staleTaint comes and goes with updateTaint on a [Node.Stale] node, where a new pod might never start.
+var staleTaint = corev1.Taint{Key: "quorate.dev/restored", Effect: corev1.TaintEffectNoSchedule}
+
 func isUpdateTaint(t corev1.Taint) bool {
 	return t.MatchTaint(&updateTaint) && t.Value == updateTaint.Value
 }
@@ -29,9 +32,12 @@ func (c Cluster) SetTaint(ctx context.Context, node Node, tainted bool) error {
 	if err != nil {
 		return gone(err, "get node "+node.Name)
 	}
-	taints := slices.DeleteFunc(current.Spec.Taints, func(t corev1.Taint) bool { return t.MatchTaint(&updateTaint) })
+	taints := slices.DeleteFunc(current.Spec.Taints, func(t corev1.Taint) bool { return t.MatchTaint(&updateTaint) || t.MatchTaint(&staleTaint) })
 	if tainted {
 		taints = append(taints, updateTaint)
+	}
+	if tainted && node.Stale {
+		taints = append(taints, staleTaint)
 	}
 	// A patch replaces the whole list, so it must be based on the version that was read.
 	body, err := json.Marshal(map[string]any{"metadata": map[string]any{"resourceVersion": current.ResourceVersion}, "spec": map[string]any{"taints": taints}})

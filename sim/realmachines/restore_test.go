@@ -21,6 +21,10 @@ func (c *cluster) testRestore(t *testing.T) {
 	const listData = "kubectl -n data get configmaps,secrets -o 'jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.data.value}{\"\\n\"}{end}'"
 	c.run(t, `kubectl create namespace data; kubectl -n data create secret generic password --from-literal value=swordfish
 		for n in $(seq 20); do kubectl -n data create configmap before-$n --from-literal value=$n; done`)
+	// As on any real cluster, the old kubelets watch from a revision that the restored etcd does not reach during the test.
+	c.run(t, `kubectl create namespace churn
+		for n in $(seq 2000); do printf '%s\n' --- 'apiVersion: v1' 'kind: ConfigMap' "metadata: {name: c$n}"; done | kubectl -n churn create -f - >/dev/null
+		kubectl delete --raw /api/v1/namespaces/churn/configmaps >/dev/null`)
 	backup, want, nodes := c.awaitBackup(t), c.run(t, listData), c.nodes(t, "")
 	c.run(t, "kubectl -n data create configmap after --from-literal value=lost; kubectl -n data delete configmap before-1")
 
