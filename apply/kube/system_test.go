@@ -101,7 +101,10 @@ func TestKubernetesKeepsAUsersCordonAndTaints(t *testing.T) {
 		}
 		return all["i-1"]
 	}
-	step(func(n kube.Node) error { return cluster.SetTaint(t.Context(), n, true) })
+	stale := step(func(n kube.Node) error { n.Stale = true; return cluster.SetTaint(t.Context(), n, true) })
+	if !slices.Contains(stale.Taints, corev1.Taint{Key: "quorate.dev/restored", Effect: corev1.TaintEffectNoSchedule}) {
+		t.Errorf("a node from before a restore still takes pods: %v", stale.Taints)
+	}
 	if n := step(func(n kube.Node) error { return cluster.Cordon(t.Context(), n) }); !n.Tainted || n.Draining.IsZero() {
 		t.Errorf("the node is not tainted and draining: %+v", n)
 	}
