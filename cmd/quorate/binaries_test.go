@@ -1,11 +1,10 @@
 package main
 
 import (
-	"debug/buildinfo"
+	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/sim/testprocess"
@@ -25,13 +24,14 @@ func linkOrCopy(from, to string) error {
 func TestScriptBinaryHasNoSimulatorAndNoEtcdServer(t *testing.T) {
 	t.Parallel()
 	for program, want := range map[string]bool{"quorate": false, simProgram: true} {
-		info, err := buildinfo.ReadFile(filepath.Join(testprocess.BuildQuorate(t), program))
+		binary, err := os.ReadFile(filepath.Join(testprocess.BuildQuorate(t), program))
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, module := range []string{"github.com/quorate/quorate/sim", "go.etcd.io/etcd/server/v3"} {
-			if got := strings.Contains(info.String(), "\t"+module+"\t"); got != want {
-				t.Errorf("%s contains %s: %t, want %t", program, module, got, want)
+		// The product has etcd's storage layer, to verify backups, but nothing that starts a member.
+		for _, name := range []string{"\tgithub.com/quorate/quorate/sim\t", "go.etcd.io/etcd/server/v3/embed.StartEtcd"} {
+			if got := bytes.Contains(binary, []byte(name)); got != want {
+				t.Errorf("%s contains %q: %t, want %t", program, name, got, want)
 			}
 		}
 	}
