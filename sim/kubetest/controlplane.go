@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/server/v3/embed"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -74,6 +75,12 @@ func (c *ControlPlane) start(t testing.TB, etcd ...string) {
 	c.run(t, "kube-controller-manager", "--kubeconfig="+kubeconfig, "--leader-elect=false", "--secure-port=0",
 		"--controllers=disruption,replicaset,deployment,statefulset,daemonset,garbagecollector,serviceaccount-controller,namespace-controller")
 	c.run(t, "kube-scheduler", "--kubeconfig="+kubeconfig, "--leader-elect=false", "--secure-port=0")
+	for _, namespace := range []string{metav1.NamespaceDefault, metav1.NamespaceSystem} { // no pod is admitted without one
+		c.Await(t, "namespace "+namespace+" has its service account", func(ctx context.Context) (bool, error) {
+			_, err := c.Client.CoreV1().ServiceAccounts(namespace).Get(ctx, "default", metav1.GetOptions{})
+			return err == nil, nil
+		})
+	}
 }
 
 // startEtcd runs etcd in this process.
