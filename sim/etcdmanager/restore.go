@@ -74,7 +74,7 @@ func (m *Manager) restore(_ context.Context, v view) (bool, error) {
 	if err != nil {
 		return true, fmt.Errorf("read backup %s: %w", c.RestoreBackup.Backup, err)
 	}
-	if err := m.copyKeys(pairs); err != nil { //nolint:contextcheck // it outlasts the cycle, and ends with the node
+	if err := m.copyKeys(pairs); err != nil {
 		return true, err
 	}
 	spec, _ := json.Marshal(c.RestoreBackup.ClusterSpec) // as the real one, with other white space than kops's
