@@ -28,7 +28,7 @@ type Row struct {
 // maxRowLines bounds the sentences of a row. The rest is in the plan.
 const maxRowLines = 3
 
-// restoreDowntime is measured on small clusters; see docs/restoring.md.
+// restoreDowntime is an estimate: twice the 4.5 minutes of a small test cluster, whose instances launch faster than on AWS.
 const restoreDowntime = "10 minutes, and longer for a large database"
 
 // Summarize leaves out the rows that have nothing to say.
