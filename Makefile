@@ -383,8 +383,12 @@ fuzz: ## Fuzz each fuzz test for FUZZTIME (60s)
 	done
 
 .PHONY: bench
-bench: ## Run all benchmarks
-	go test -run '^$$' -bench . -benchmem $(call with,'^func Benchmark')
+bench: build ## Measure the service on generated fleets (hours): ONLY=check|rollouts|day|plan, CLUSTERS="1 10 100 1000", FLAGS=-details
+	CI=true go test -C sim/fleet -run '^$$' -bench 'Fleet/$(ONLY)' -benchtime 1x -timeout 12h -clusters '$(CLUSTERS)' $(FLAGS)
+
+.PHONY: bench-micro
+bench-micro: ## Run all other benchmarks
+	go test -run '^$$' -bench . -benchmem $(filter-out ./sim/fleet,$(call with,'^func Benchmark'))
 
 .PHONY: bench-takeover
 bench-takeover: $(KOPS) ## Measure how long a standby needs after kill -9 of the leader, with 10,000 past statuses

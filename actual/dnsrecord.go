@@ -19,20 +19,25 @@ import (
 // page300 is Route 53's largest page of records.
 var page300 = aws.Int32(300)
 
-// recordNames are the names whose records may be the cluster's: those that kops gives
+// RecordNames are the names whose records may be the cluster's: those that kops gives
 // inside the cluster's own name, and those that the manifest gives.
-func (o *observation) recordNames() []string {
-	var names []string
+func (s Scope) RecordNames() (names []string) {
 	for _, prefix := range []string{"api", "api.internal", "bastion", "kops-controller.internal"} {
-		names = append(names, prefix+"."+o.scope.Cluster)
+		names = append(names, prefix+"."+s.Cluster)
 	}
-	for _, ref := range o.scope.Records {
+	for _, ref := range s.Records {
 		name, _, _ := strings.Cut(ref.Name, "/")
-		if (topology.HostedZone{Name: o.zone.name}).Encloses(name) {
-			names = append(names, name)
-		}
+		names = append(names, name)
 	}
-	slices.SortFunc(names, func(a, b string) int { return strings.Compare(dnsOrder(a), dnsOrder(b)) })
+	return names
+}
+
+// recordNames are those that can be in the hosted zone, in Route 53's order.
+func (o *observation) recordNames() []string {
+	names := slices.DeleteFunc(o.scope.RecordNames(), func(name string) bool {
+		return !o.inCluster(name) && !(topology.HostedZone{Name: o.zone.name}).Encloses(name)
+	})
+	slices.SortFunc(names, func(a, b string) int { return strings.Compare(awsapi.DNSOrder(a), awsapi.DNSOrder(b)) })
 	return slices.Compact(names)
 }
 
@@ -83,7 +88,7 @@ func (o *observation) recordsIn(ctx context.Context, s span) ([]dnstypes.Resourc
 			return nil, err
 		}
 		for _, r := range page.ResourceRecordSets {
-			if dnsOrder(recordName(r)) > dnsOrder(s.to) {
+			if awsapi.DNSOrder(recordName(r)) > awsapi.DNSOrder(s.to) {
 				return found, nil
 			}
 			found = append(found, r)

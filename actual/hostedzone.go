@@ -79,7 +79,7 @@ func (o *observation) zonesNamed(ctx context.Context, names []string) ([]dnstype
 	listed := "" // all zones before it are in found
 	for _, name := range names {
 		in := &route53.ListHostedZonesByNameInput{DNSName: aws.String(name), MaxItems: page100}
-		for listed <= dnsOrder(name) {
+		for listed <= awsapi.DNSOrder(name) {
 			out, err := o.clients.Route53.ListHostedZonesByName(ctx, in)
 			if err != nil {
 				return nil, err
@@ -88,7 +88,7 @@ func (o *observation) zonesNamed(ctx context.Context, names []string) ([]dnstype
 			if !out.IsTruncated {
 				return distinct(found, zoneKey), nil
 			}
-			listed = dnsOrder(aws.ToString(out.NextDNSName))
+			listed = awsapi.DNSOrder(aws.ToString(out.NextDNSName))
 			in.DNSName, in.HostedZoneId = out.NextDNSName, out.NextHostedZoneId
 		}
 	}
@@ -96,14 +96,6 @@ func (o *observation) zonesNamed(ctx context.Context, names []string) ([]dnstype
 }
 
 func zoneKey(z dnstypes.HostedZone) *string { return z.Id }
-
-// dnsOrder is what Route 53 sorts names by: their labels from the right, each followed
-// by a dot.
-func dnsOrder(name string) string {
-	labels := strings.Split(strings.TrimSuffix(name, "."), ".")
-	slices.Reverse(labels)
-	return strings.Join(labels, ".") + "."
-}
 
 // choose takes the zone with the longest of the names. Of two, none is taken.
 func (a *hostedZoneAnswers) choose(wanted topology.HostedZone, names []string, zones []dnstypes.HostedZone) {

@@ -2,6 +2,8 @@ package actual
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -56,8 +58,28 @@ func observeTemplateVersions(ctx context.Context, o *observation) error {
 	return err
 }
 
-func (o *observation) versionsOf(ctx context.Context, t ec2types.LaunchTemplate) ([]ec2types.LaunchTemplateVersion, error) {
-	question := ec2.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: t.LaunchTemplateId, Versions: o.versionsNeeded(t)}
+// versionsOf uses the cache if only the newest version is needed. A version cannot be changed, but it can be deleted, and the
+// list of templates proves only of the newest that it still exists.
+func (o *observation) versionsOf(ctx context.Context, t ec2types.LaunchTemplate) (versions []ec2types.LaunchTemplateVersion, err error) {
+	needed := o.versionsNeeded(t)
+	if len(needed) > 1 {
+		return o.describeVersions(ctx, t, needed)
+	}
+	key := fmt.Sprintln(o.scope.Region, aws.ToString(t.LaunchTemplateId), aws.ToString(t.LaunchTemplateName), aws.ToTime(t.CreateTime).UnixNano(), needed)
+	if data, found := o.scope.Cache.Load(key); found && json.Unmarshal(data, &versions) == nil {
+		return versions, nil
+	}
+	versions, err = o.describeVersions(ctx, t, needed)
+	if len(versions) == 1 && number(versions[0].VersionNumber) == needed[0] && versions[0].LaunchTemplateData != nil {
+		if data, err := json.Marshal(versions); err == nil {
+			o.scope.Cache.Store(key, data)
+		}
+	}
+	return versions, err
+}
+
+func (o *observation) describeVersions(ctx context.Context, t ec2types.LaunchTemplate, numbers []string) ([]ec2types.LaunchTemplateVersion, error) {
+	question := ec2.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: t.LaunchTemplateId, Versions: numbers}
 	out, err := o.clients.EC2.DescribeLaunchTemplateVersions(ctx, &question)
 	if err == nil {
 		return out.LaunchTemplateVersions, nil

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
@@ -30,18 +31,47 @@ const (
 	// tagRevision is what kops writes, in Unix seconds, on a load balancer that takes
 	// the place of another.
 	tagRevision = "kops.k8s.io/revision"
-	// maxTagARNs is ELB's limit for one DescribeTags call.
+	// maxTagARNs is ELB's limit for the ARNs of one call.
 	maxTagARNs = 20
 )
 
-// observeLoadBalancers lists them all, as ELB cannot be searched by tag.
+// listOrDescribe calls describe with the known ARNs that contain a text, or with none to list the whole account.
+func listOrDescribe[T any](o *observation, containing string, describe func(arns []string) ([]T, error)) (found []T, err error) {
+	if !o.scope.OnlyBalancers {
+		return describe(nil)
+	}
+	arns := slices.DeleteFunc(slices.Concat(o.scope.Balancers, o.shared[topology.KindTargetGroup]), func(arn string) bool { return !strings.Contains(arn, containing) })
+	for chunk := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(arns))), maxTagARNs) {
+		some, err := describe(chunk)
+		if awsapi.NotFound(err) {
+			return describe(nil)
+		}
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, some...)
+	}
+	return found, nil
+}
+
+// observeLoadBalancers lists them all unless the cluster's are known, as ELB cannot be searched by tag.
 func observeLoadBalancers(ctx context.Context, o *observation) error {
-	pages := elb.NewDescribeLoadBalancersPaginator(o.clients.ELB, &elb.DescribeLoadBalancersInput{PageSize: page400})
-	found, err := awsapi.All(ctx, pages, func(p *elb.DescribeLoadBalancersOutput) []elbtypes.LoadBalancer { return p.LoadBalancers })
+	found, err := listOrDescribe(o, ":loadbalancer/", func(arns []string) ([]elbtypes.LoadBalancer, error) {
+		pages := elb.NewDescribeLoadBalancersPaginator(o.clients.ELB, &elb.DescribeLoadBalancersInput{LoadBalancerArns: arns, PageSize: pageUnless(arns)})
+		return awsapi.All(ctx, pages, func(p *elb.DescribeLoadBalancersOutput) []elbtypes.LoadBalancer { return p.LoadBalancers })
+	})
 	o.loadBalancers.found = slices.DeleteFunc(found, func(l elbtypes.LoadBalancer) bool {
 		return l.Type != elbtypes.LoadBalancerTypeEnumNetwork || l.State != nil && l.State.Code == elbtypes.LoadBalancerStateEnumFailed
 	})
 	return err
+}
+
+// pageUnless is nil for a call that names ARNs: ELB refuses to paginate that.
+func pageUnless(arns []string) *int32 {
+	if len(arns) > 0 {
+		return nil
+	}
+	return page400
 }
 
 // observeLoadBalancerTags asks for the tags of the load balancers and target groups in the

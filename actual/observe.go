@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -53,9 +54,15 @@ type Scope struct {
 	Ends bool
 	// Lifecycles say which IAM roles and instance profiles others create, and whether they must be readable.
 	Lifecycles topology.LifecycleOverrides
+	// OnlyBalancers reads the load balancers and target groups with the ARNs in Balancers, instead of all of the account. If one is
+	// gone, all are read.
+	OnlyBalancers bool
+	Balancers     []string
 	// HealthOnly observes only what health checks and repairs need: instances, their groups and launch templates, etcd
 	// volumes and load balancers. It needs no other field but Cluster and Region.
 	HealthOnly bool
+	// Cache holds what AWS never changes: the content of launch template versions. It may be zero.
+	Cache durable.SealedCache
 }
 
 // State is what AWS has of a cluster at one moment.
@@ -89,7 +96,7 @@ type Facts struct {
 	InstanceTypes map[string]instancetype.Type
 	// FreeAddresses counts the unused IPv4 addresses of each subnet found.
 	FreeAddresses map[topology.Ref]int
-	// NetworkLoadBalancers counts all of the region, not only the cluster's.
+	// NetworkLoadBalancers counts all of the region, unless [Scope.OnlyBalancers].
 	NetworkLoadBalancers int
 	// API is where the API servers' load balancer is reached.
 	API APIEndpoint

@@ -55,12 +55,9 @@ type storeObserver struct {
 	texts map[string]string
 }
 
-// behindBackups comes after everything below backups/, of which a cluster has thousands.
-const behindBackups, firstFolder = "backups0", "addons/"
-
 func (l *storeObserver) list(ctx context.Context) error {
 	type span struct{ prefix, after string }
-	lists, err := awsapi.Each(ctx, []span{{firstFolder, ""}, {"", behindBackups}}, func(ctx context.Context, s span) ([]kopsstore.Object, error) {
+	lists, err := awsapi.Each(ctx, []span{{kopsstore.AddonsFolder, ""}, {"", kopsstore.AfterBackups}}, func(ctx context.Context, s span) ([]kopsstore.Object, error) {
 		return l.home.Objects(ctx, s.prefix, s.after)
 	})
 	for _, o := range slices.Concat(lists...) {
@@ -71,7 +68,7 @@ func (l *storeObserver) list(ctx context.Context) error {
 
 // listed reports whether the lists would have shown a file.
 func listed(path string) bool {
-	return !strings.Contains(path, "://") && (strings.HasPrefix(path, firstFolder) || path > behindBackups)
+	return !strings.Contains(path, "://") && (strings.HasPrefix(path, kopsstore.AddonsFolder) || path > kopsstore.AfterBackups)
 }
 
 // observeElsewhere checks wanted files one by one that the lists leave out.
@@ -232,9 +229,9 @@ func (l *storeObserver) versions(state State) []topology.Instance {
 }
 
 // ImageFiles are the files of a store in which kops names container images, the oldest first. others are the objects of the
-// cluster's folder that come after its addons. It costs a list, and a read of each file that this process has not read as it is now.
+// cluster's folder that come after its addons. It costs a list, and a read of each file that is not cached.
 func ImageFiles(ctx context.Context, store kopsstore.Store, others []kopsstore.Object) ([]topology.BootFile, error) {
-	files, err := store.Objects(ctx, firstFolder, "")
+	files, err := store.Objects(ctx, kopsstore.AddonsFolder, "")
 	if err != nil {
 		return nil, err
 	}

@@ -19,8 +19,10 @@ type targetGroupAnswers struct {
 }
 
 func observeTargetGroups(ctx context.Context, o *observation) (err error) {
-	pages := elb.NewDescribeTargetGroupsPaginator(o.clients.ELB, &elb.DescribeTargetGroupsInput{PageSize: page400})
-	o.targetGroups.found, err = awsapi.All(ctx, pages, func(p *elb.DescribeTargetGroupsOutput) []elbtypes.TargetGroup { return p.TargetGroups })
+	o.targetGroups.found, err = listOrDescribe(o, ":targetgroup/", func(arns []string) ([]elbtypes.TargetGroup, error) {
+		pages := elb.NewDescribeTargetGroupsPaginator(o.clients.ELB, &elb.DescribeTargetGroupsInput{TargetGroupArns: arns, PageSize: pageUnless(arns)})
+		return awsapi.All(ctx, pages, func(p *elb.DescribeTargetGroupsOutput) []elbtypes.TargetGroup { return p.TargetGroups })
+	})
 	return err
 }
 

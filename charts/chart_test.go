@@ -251,7 +251,11 @@ func TestHelmGivesArgumentsThatQuorateTakes(t *testing.T) {
 	if s := only[appsv1.StatefulSet](t, render(t, looking...), "StatefulSet").Spec; *s.Replicas != 1 || !slices.Contains(s.Template.Spec.Containers[0].Args, "--plan-only") {
 		t.Errorf("%d pods that only plan: %v", *s.Replicas, s.Template.Spec.Containers[0].Args)
 	}
-	for name, values := range map[string][]string{"plain": plain, "full": full, "several": several, "plan only": looking} {
+	shard := append(slices.Clone(plain), "--set", "repository.path=prod", "--set", "repository.shard=prod")
+	if args := only[appsv1.StatefulSet](t, render(t, shard...), "StatefulSet").Spec.Template.Spec.Containers[0].Args; !slices.Contains(args, "--shard=prod") {
+		t.Errorf("a shard has the arguments %v", args)
+	}
+	for name, values := range map[string][]string{"plain": plain, "full": full, "several": several, "plan only": looking, "shard": shard} {
 		c := only[appsv1.StatefulSet](t, render(t, values...), "StatefulSet").Spec.Template.Spec.Containers[0]
 		if out, err := exec.CommandContext(t.Context(), quorate, append(c.Args, "--help")...).CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", name, err, out)

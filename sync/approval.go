@@ -2,12 +2,15 @@ package sync
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 )
@@ -21,6 +24,7 @@ func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, wa
 	}
 	if r.Decision != nil && r.Decision.Override != "" && !r.BlockedByRules() {
 		s.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: rulesContext, State: commitstatus.Success, Description: r.Decision.Reason.String()})
+		s.rollUpStale.Store(true)
 	}
 	for _, name := range s.cfg.Promotion.Record(r.Outcome(want, head.Hash)) {
 		s.cfg.Schedule.At(name, time.Now())
@@ -54,17 +58,21 @@ func (s *controller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook)
 	var clusters []promotion.Cluster
 	for name, m := range s.clusters {
 		if m.skip == nil {
-			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Inputs: s.units[m.unit].Inputs, Digest: m.want.Digest})
+			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Inputs: s.units[m.unit].Inputs, Files: m.files, Digest: m.want.Digest})
 		}
 	}
 	for path, u := range s.units {
-		if problems := u.Errors(); len(problems) > 0 {
-			file := problems[0].File
-			if u.Template != nil {
-				file = u.Template.Config // the problem may be in a shared file, which is in no environment
-			}
-			clusters = append(clusters, promotion.Cluster{Name: path, Unit: path, Path: file, Trouble: "its manifests have problems"})
+		if len(u.Errors()) > 0 {
+			clusters = append(clusters, describeInvalidUnit(path, u))
 		}
 	}
-	return s.cfg.Promotion.SetHead(commit, book, clusters)
+	return s.cfg.Promotion.SetHead(commit, book, slices.AppendSeq(clusters, maps.Values(s.foreign)))
+}
+
+func describeInvalidUnit(path string, u manifests.Unit) promotion.Cluster {
+	file := u.Errors()[0].File
+	if u.Template != nil {
+		file = u.Template.Config // the problem may be in a shared file, which is in no environment
+	}
+	return promotion.Cluster{Name: path, Unit: path, Path: file, Trouble: "its manifests have problems"}
 }

@@ -36,7 +36,7 @@ func OpenClaims(doc *state.Document, repositories []string) (*Claims, error) {
 type Claimant struct {
 	claims     *Claims
 	repository string
-	described  []string
+	described  []string            // sorted
 	rivals     map[string][]string // as of the last claim
 }
 
@@ -59,7 +59,7 @@ func (c *Claimant) claim(clusters []string, keep bool) (rivals map[string][]stri
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	before := all.of[c.repository]
-	c.described = slices.Clone(clusters)
+	c.described = slices.Sorted(slices.Values(clusters))
 	c.rivals = all.findOtherClaimants(c)
 	now := slices.DeleteFunc(slices.Clone(clusters), func(name string) bool { return len(c.rivals[name]) > 0 })
 	if keep {
@@ -111,7 +111,7 @@ func (c *Claims) findOtherClaimants(of *Claimant) map[string][]string {
 	rivals := map[string][]string{}
 	for _, other := range slices.Sorted(maps.Keys(c.of)) {
 		for _, cluster := range c.of[other] {
-			if other != of.repository && slices.Contains(of.described, cluster) {
+			if _, described := slices.BinarySearch(of.described, cluster); described && other != of.repository {
 				rivals[cluster] = append(rivals[cluster], other)
 			}
 		}

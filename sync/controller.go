@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
+	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/actual/inventory"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/templates"
@@ -19,6 +21,7 @@ import (
 	"github.com/quorate/quorate/sync/git/signature"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/schedule"
@@ -36,6 +39,8 @@ type controllerConfig struct {
 	Repository Repository
 	// Path is the folder of the repository that holds the clusters; empty for all of it.
 	Path string
+	// Shard is set if other services may manage the rest of the repository.
+	Shard *promotion.Shard
 	// Own, if set, says which clusters are run from this branch; the others are not its business.
 	Own func(cluster string) bool
 	// Claimant, if set, is this repository among others of the same service.
@@ -66,8 +71,9 @@ type controllerConfig struct {
 	Schema desired.SchemaFunc
 	// Plan plans for a cluster without changing anything; [reconcile.Planner.Plan] does.
 	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
-	// Slots bound the clusters at work at once, and may be shared.
-	Slots Slots
+	// Queue runs the reconciles, and may be shared.
+	Queue *queue.Queue
+	Fleet fleetConfig
 	Log   *slog.Logger
 	// OnResult hears the end of every reconcile with what brought it about. It
 	// may be called from several goroutines.
@@ -83,30 +89,31 @@ type controllerConfig struct {
 	Leads func(context.Context) bool
 }
 
-// Slots are places for clusters at work.
-type Slots chan struct{}
-
-// NewSlots makes n places.
-func NewSlots(n int) Slots { return make(Slots, max(n, 1)) }
-
 // A controller is the loop around the reconciles of one ref. It keeps in memory only what a restart finds
 // again: which manifests were read at which commit.
 type controller struct {
 	cfg       controllerConfig
 	manifests *manifests.Reader
-	tasks     sync.WaitGroup
+	// everything reads the whole repository, for a shard.
+	everything *manifests.Reader
+	tasks      sync.WaitGroup
 
 	mu        sync.Mutex
 	head      gitrepo.Commit
-	refused   string                    // the head of the branch, if it is not applied
-	units     map[string]manifests.Unit // by path
-	clusters  map[string]*member        // by name
-	inventory map[string]inventoryEntry // by name
-	removing  map[string]bool           // the clusters whose manifests are gone, until that has been posted
+	refused   string                       // the head of the branch, if it is not applied
+	units     map[string]manifests.Unit    // by path
+	clusters  map[string]*member           // by name
+	inventory map[string]inventoryEntry    // by name
+	foreign   map[string]promotion.Cluster // those of other shards, by name
+	removing  map[string]bool              // the clusters whose manifests are gone, until that has been posted
+	checking  map[*inventory.Account]bool  // the fleets whose scheduled check has not ended
 
 	// rollUpMu is taken before mu. rollUp is the one that was posted last.
 	rollUpMu sync.Mutex
 	rollUp   commitstatus.Status
+	// rollUpStale says that a reconcile has changed what the roll-ups are made from.
+	rollUpStale atomic.Bool
+	digests     commitDigests
 }
 
 // A task is one reconcile of one cluster.
@@ -125,6 +132,8 @@ type task struct {
 	touches int
 	// etcdCompacted is [reconcile.Request.EtcdCompacted].
 	etcdCompacted map[string]int64
+	// fleet is [reconcile.Request.Inventory].
+	fleet *inventory.Account
 }
 
 // member is a cluster that the head of the branch asks for.
@@ -137,18 +146,28 @@ type member struct {
 	// supersededBy is the last commit for which earlier pending ones were ended. Only the running reconcile touches it.
 	supersededBy string
 	// skip, if set, is why the cluster has no valid manifests. want then only says where it is.
-	skip    error
-	running bool
-	// again is the reason for another reconcile right after the one that runs.
-	again schedule.Reason
+	skip error
+	// running is set while a reconcile is queued or runs. next is the reason of the one that is queued, and priority its priority.
+	running  bool
+	next     schedule.Reason
+	priority queue.Priority
+	// started and startedAt are the same for a reconcile that got a worker at once, until its goroutine runs.
+	started   schedule.Reason
+	startedAt queue.Priority
+	// turn has a value while a reconcile runs, or a quick check reports.
+	turn chan struct{}
+	// retry is the priority of its next retry. unreachable counts the reconciles in a row that could not reach it.
+	retry       queue.Priority
+	unreachable int
+	// fleet is nil unless it is checked through an inventory.
+	fleet  *inventory.Account
+	checks checkState
 	// wait is what its last reconcile waited for; only the reconcile that runs has it in hand.
 	wait wait
 	// memo is that of its last result. Only the running reconcile touches it.
 	memo *reconcile.Memo
-	// noDriftCommit is the commit at which it was said last, at noDriftAt, that there is no drift; empty if something
-	// else was said since. Only the reconcile at work touches the two.
+	// noDriftCommit is the commit whose last drift status is "no drift". Only the running reconcile touches it.
 	noDriftCommit string
-	noDriftAt     time.Time
 	// changes is what the audit log said last of the commit changesOf. Only the reconcile at work touches the two.
 	changesOf, changes string
 	// succeeded is the commit whose last status is a success. Only the running reconcile touches it.
@@ -166,8 +185,9 @@ type member struct {
 }
 
 func newController(cfg controllerConfig) *controller {
-	s := &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema}, clusters: map[string]*member{}, inventory: map[string]inventoryEntry{}, removing: map[string]bool{}}
-	s.manifests.Owner = s.ownerUnit
+	s := &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema, Parallel: runtime.GOMAXPROCS(0)}, clusters: map[string]*member{}, inventory: map[string]inventoryEntry{}, removing: map[string]bool{}}
+	s.manifests.Owner, s.checking = s.ownerUnit, map[*inventory.Account]bool{}
+	s.everything = &manifests.Reader{Repository: cfg.Repository, Expand: cfg.Expand, Owner: s.ownerUnit, Parallel: s.manifests.Parallel}
 	s.loadInventory()
 	return s
 }
@@ -190,8 +210,10 @@ func (s *controller) Run(ctx context.Context) {
 			default: // one is due already
 			}
 		default:
-			for _, name := range s.triggeredClusters(trigger) {
-				s.start(ctx, name, trigger.Reason)
+			if trigger.Cluster == "" {
+				s.checkAll(ctx)
+			} else {
+				s.start(ctx, trigger.Cluster, trigger.Reason)
 			}
 		}
 	}
@@ -205,14 +227,23 @@ func (s *controller) pollAndStart(ctx context.Context, reason schedule.Reason) {
 		return
 	}
 	s.flushAuditLog(ctx)
+	s.mu.Lock()
+	first := s.head.Hash == ""
+	s.mu.Unlock()
 	changed, err := s.poll(ctx)
 	if ctx.Err() != nil {
 		return
 	}
-	for _, name := range append(changed, s.withoutRepository(cmp.Or(err, errNoCommit))...) {
-		s.start(ctx, name, reason)
-	}
+	changed = append(changed, s.withoutRepository(cmp.Or(err, errNoCommit))...)
 	s.mu.Lock()
+	if len(changed) > 0 {
+		s.assignFleets()
+	}
+	for _, name := range changed {
+		if m := s.clusters[name]; m != nil {
+			s.enqueue(ctx, m, reason, s.pollPriority(name, m, first))
+		}
+	}
 	head := s.head.Hash
 	s.mu.Unlock()
 	s.cfg.OnPoll(head, err)
@@ -220,55 +251,87 @@ func (s *controller) pollAndStart(ctx context.Context, reason schedule.Reason) {
 
 var errNoCommit = errors.New("the head of the branch was not accepted; see its commit status")
 
-// triggeredClusters are the clusters that a trigger is about. Those that have a drift schedule of their own are not
-// checked with all others.
-func (s *controller) triggeredClusters(trigger schedule.Trigger) []string {
-	if trigger.Cluster != "" {
-		return []string{trigger.Cluster}
+// pollPriority is that of a push, except after a start: then every cluster is reconciled, and most have not changed. It needs the lock.
+func (s *controller) pollPriority(name string, m *member, first bool) queue.Priority {
+	switch entry, known := s.inventory[name]; {
+	case entry.InFlight:
+		return queue.Rollout
+	case first && (!known || entry.Files == m.files):
+		return queue.Check
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.clusters)), func(name string) bool {
-		return trigger.Reason == schedule.Drift && s.clusters[name].want.Policy.DriftSchedule != ""
-	})
+	return queue.Push
 }
 
-// start runs a reconcile for the cluster, or another one right after the one that runs.
+// priorityFor is for a retry or a scheduled check. It needs the lock.
+func (m *member) priorityFor(reason schedule.Reason) queue.Priority {
+	if reason == schedule.Drift {
+		return max(m.retry, queue.Check)
+	}
+	return m.retry
+}
+
+// start queues a retry or a check of the cluster.
 func (s *controller) start(ctx context.Context, name string, reason schedule.Reason) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m, known := s.clusters[name]
-	switch {
-	case !known:
-	case m.running:
-		m.again = reason
-	default:
+	if m, known := s.clusters[name]; known {
+		s.enqueue(ctx, m, reason, m.priorityFor(reason))
+	}
+}
+
+// enqueue merges a reconcile with one that is queued already. If one is running, this one follows it. It needs the lock.
+func (s *controller) enqueue(ctx context.Context, m *member, reason schedule.Reason, p queue.Priority) {
+	if m.turn == nil {
+		m.turn = make(chan struct{}, 1)
+	}
+	if !m.running {
 		m.running = true
-		s.tasks.Go(func() { s.work(ctx, m, reason) })
+		s.tasks.Add(1)
+	}
+	if m.next == "" || p < m.priority {
+		m.priority = p
+	}
+	// A retry may use cached responses, and a check does not report a new commit as pending, so neither replaces a stronger reason.
+	if weaker := []schedule.Reason{"", schedule.Retry}; slices.Contains(weaker, m.next) || reason != schedule.Retry && reason != schedule.Drift {
+		m.next = reason
+	}
+	m.checks.baseline = nil
+	if s.cfg.Queue.Add(ctx, m, p, func(ctx context.Context) { s.work(ctx, m) }) {
+		m.started, m.startedAt, m.next = m.next, m.priority, "" // or what comes next would be merged or not, by chance
 	}
 }
 
-// work reconciles one cluster until no further reconcile is due at once.
-func (s *controller) work(ctx context.Context, m *member, reason schedule.Reason) {
-	for reason != "" {
-		s.cfg.Slots <- struct{}{}
-		s.reconcile(ctx, m, reason)
-		<-s.cfg.Slots
-
-		s.mu.Lock()
-		reason, m.again = m.again, ""
-		if ctx.Err() != nil {
-			reason = ""
-		}
-		m.running = reason != ""
-		s.mu.Unlock()
+// work runs the reconcile that is queued for a cluster.
+func (s *controller) work(ctx context.Context, m *member) {
+	s.mu.Lock()
+	reason, priority := m.started, m.startedAt
+	if m.started = ""; reason == "" {
+		reason, priority, m.next = m.next, m.priority, ""
+	}
+	s.mu.Unlock()
+	if reason == "" {
+		return // the job before this one took it
+	}
+	if ctx.Err() == nil || priority == queue.Push && reason != schedule.Retry { // a commit that the shutdown leaves behind still gets a status
+		m.turn <- struct{}{}
+		s.reconcile(ctx, m, reason, priority)
+		<-m.turn
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if m.running = m.next != ""; !m.running {
+		s.tasks.Done()
 	}
 }
 
-func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.Reason) {
+func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.Reason, priority queue.Priority) {
 	s.mu.Lock()
 	entry, head, began := s.inventory[m.want.Name], s.head, time.Now()
 	t := task{cluster: m.want, commit: head.Hash, skip: m.skip, accepted: entry.Location, memo: m.memo, waited: reason == schedule.Retry, files: m.files, touches: m.status.touches}
+	if priority >= queue.Check && !m.checks.differs {
+		t.fleet = m.fleet
+	}
+	m.checks.recording = t.fleet != nil && !t.waited
 	gone := s.clusters[m.want.Name] != m
 	s.mu.Unlock()
 	if gone {
@@ -285,12 +348,12 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	s.recordAccepted(m, t, result)
 	state, text := s.reportResult(ctx, m, t, result)
 	if ctx.Err() == nil || state == commitstatus.Success {
-		s.postRollUp(ctx)
+		s.updateRollUp(ctx)
 	}
 	m.observed, m.final = true, state != commitstatus.Pending
 	head.Hash = cmp.Or(head.Hash, entry.Commit) // a repair is audited also without Git
 	s.audit(ctx, head, reason, want, result, began)
-	s.scheduleNext(want.Name, result)
+	s.scheduleNext(m, want.Name, result, began)
 	s.followMaintenance(m, want, result)
 	if t.skip == nil {
 		s.recordProgress(ctx, head, want, result)
@@ -326,8 +389,11 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	}
 	s.mu.Lock()
 	gone := s.clusters[want.Name] != m || errors.Is(m.skip, errManifestGone)
+	moved := s.movedTo(want.Name)
 	s.mu.Unlock()
-	if state == commitstatus.Pending && gone {
+	if state == commitstatus.Pending && moved != "" {
+		state, text = commitstatus.Success, describeMove(moved)
+	} else if state == commitstatus.Pending && gone {
 		state, text = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
 	}
 	if result.Hold.Code == condition.NewerCommit {
@@ -339,13 +405,16 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 		}
 		return state, text
 	}
-	if state != commitstatus.Success || m.changesOf != commit || m.changes == "" { // a success that stands costs no request
+	paused := result.Planned.Cluster.Policy.Paused != ""
+	if !s.claimApplyStatus(m, t, paused, state, text) {
+		m.changes = "" // the audit log is read only for a status
+	} else if state != commitstatus.Success || m.changesOf != commit || m.changes == "" { // a success that stands costs no request
 		m.changesOf, m.changes = commit, s.changes(ctx, want, state, commit)
 	}
 	if m.succeeded = ""; state == commitstatus.Success {
 		m.succeeded = commit
 	}
-	s.reportApply(ctx, m, t, result.Planned.Cluster.Policy.Paused != "", state, m.changes, text)
+	s.reportApply(ctx, m, t, paused, state, m.changes, text)
 	if state != commitstatus.Pending || m.supersededBy != commit {
 		m.supersededBy = commit
 		s.endPending(ctx, commit, want, state, text)
@@ -386,15 +455,31 @@ func (s *controller) runRecovering(ctx context.Context, t task) (result reconcil
 
 // scheduleNext says when the cluster is run next, by how this reconcile ended. What a person must
 // repair first is left to the next commit, or the next check for drift.
-func (s *controller) scheduleNext(cluster string, r reconcile.Result) {
+func (s *controller) scheduleNext(m *member, cluster string, r reconcile.Result, began time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m.checks.reconciled, m.checks.reread, m.checks.recording = began, began, false
+	if m.checks.differs = !r.Planned.Plan.Empty() || r.Planned.Drift != nil && len(r.Planned.Drift.Blocked) > 0; m.next == "" {
+		m.checks.baseline = r.Baseline
+	}
+	unreachable := m.unreachable
+	m.retry, m.unreachable = queue.Push, 0
 	switch {
 	case r.Idle():
 		s.cfg.Schedule.Settles(cluster)
 	case r.Memo.Rolls():
+		m.retry = queue.Rollout
 		s.cfg.Schedule.Rolls(cluster, r.Memo.Unchanged())
+	case r.Unreachable():
+		m.retry, m.unreachable, m.memo = queue.Unreachable, unreachable+1, nil
+		s.cfg.Schedule.Unreachable(cluster, unreachable)
 	case errors.Is(r.Err, lease.ErrHeld), r.InProgress():
+		m.retry = queue.Rollout
 		s.cfg.Schedule.Waits(cluster, r.Memo.Unchanged())
 	case r.Failed():
+		if !s.inventory[cluster].InFlight {
+			m.retry = queue.Check
+		}
 		s.cfg.Schedule.Fails(cluster)
 	case r.Decision == nil || r.Decision.Until.IsZero(): // the rules answer otherwise when another cluster's reconcile changes what they go by
 		s.cfg.Schedule.Settles(cluster)

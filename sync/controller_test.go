@@ -30,6 +30,7 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/schedule"
@@ -159,7 +160,7 @@ func (w *world) config(t *testing.T, stream *schedule.Schedule) controllerConfig
 
 // alone is for a service that always leads, shares no slots, and has no listener.
 func alone(cfg controllerConfig) controllerConfig {
-	cfg.Slots, cfg.Leads = NewSlots(4), func(context.Context) bool { return true }
+	cfg.Queue, cfg.Leads = queue.New(4), func(context.Context) bool { return true }
 	cfg.OnRemoved = func(string) {}
 	cfg.OnTurn, cfg.OnPoll = func() {}, func(string, error) {}
 	cfg.OnHead = func(gitrepo.Commit, map[string]manifests.Unit, []string) {}
@@ -182,8 +183,8 @@ func (d *memoryDocument) Load(value any) error {
 	return json.Unmarshal(d.data, value)
 }
 
-func (d *memoryDocument) Save(value any) (err error) {
-	d.data, err = json.Marshal(value)
+func (d *memoryDocument) SaveBatched(_ sync.Locker, get func() any) (err error) {
+	d.data, err = json.Marshal(get())
 	return err
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestThatThereIsNoDriftIsSaidAtMostEverySixHours(t *testing.T) {
+func TestNoDriftIsPostedOncePerCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		report := &drift.Report{Known: true}
 		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Planned: reconcile.Planned{Drift: report}} }}}
@@ -34,7 +34,7 @@ func TestThatThereIsNoDriftIsSaidAtMostEverySixHours(t *testing.T) {
 		}
 		time.Sleep(13 * time.Hour)
 		synctest.Wait()
-		if got := said(); len(got) != 3 || !strings.HasPrefix(got[2], "success: no drift, checked 2000-01-01 12:") {
+		if got := said(); len(got) != 1 || got[0] != "success: no drift" {
 			t.Errorf("said %q", got)
 		}
 		subnet := topology.Ref{Kind: topology.KindSubnet, Name: "a.one.example.com"}

@@ -1,6 +1,7 @@
 package sync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -83,21 +85,67 @@ func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler)
 	return func() { end(); tasks.Wait() }
 }
 
-// flushStatuses posts what could not be posted before, at the start and from time to time, until ctx ends. What
-// has to wait longer is not told again and again; what was given up is.
-func flushStatuses(ctx context.Context, spool *commitstatus.Spool, every time.Duration, log *slog.Logger) {
-	tick := time.Tick(every)
+// newStatusPoster posts in batches where statuses are Git notes. The APIs of Git hosts take one at a time.
+func (r *repository) newStatusPoster() commitstatus.Poster {
+	poster := leaderHost{r.host, r.service.elector}
+	if _, hasPullRequests := r.host.(promotion.Reviews); hasPullRequests {
+		return poster
+	}
+	return leaderNotes{poster, commitstatus.NewNotes(r.git)}
+}
+
+// leaderNotes are Git notes to which a deposed leader posts nothing.
+type leaderNotes struct {
+	leaderHost
+	notes *commitstatus.Notes
+}
+
+func (n leaderNotes) PostAll(ctx context.Context, statuses []commitstatus.Status) error {
+	if n.elector.Deposed(ctx) {
+		return nil
+	}
+	return n.notes.PostAll(ctx, statuses)
+}
+
+// flushOutputs writes each batch, and from time to time the statuses that could not be posted before, until ctx ends.
+func (r *repository) flushOutputs(ctx context.Context) {
+	tick := time.Tick(cmp.Or(r.service.cfg.Schedule.Poll, 30*time.Second))
 	for ctx.Err() == nil {
-		switch err := spool.Flush(ctx); {
-		case err == nil:
-		case errors.Is(err, commitstatus.ErrDeferred):
-			log.Debug("statuses still wait to be posted", "reason", err)
-		default:
-			log.Warn("a status could not be posted", "error", err)
-		}
+		r.flushStatuses(ctx)
 		select {
 		case <-tick:
+		case <-r.batches.Due():
+			r.flushAuditBatch(ctx)
 		case <-ctx.Done():
 		}
+	}
+}
+
+// flushLastBatch runs when the service stops. What it cannot write is left to the next leader.
+func (r *repository) flushLastBatch(ctx context.Context) {
+	if !r.batches.IsBusy() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
+	defer cancel()
+	r.flushAuditBatch(ctx)
+	r.flushStatuses(ctx)
+}
+
+// flushAuditBatch comes before the statuses, which should not announce a result that the audit log lacks.
+func (r *repository) flushAuditBatch(ctx context.Context) {
+	if !r.service.cfg.PlanOnly && !r.service.elector.Deposed(ctx) {
+		_ = r.auditLog.Flush(ctx) // the next poll tries again, and logs the error
+	}
+}
+
+// flushStatuses does not tell again and again what has to wait longer, but it tells what was given up.
+func (r *repository) flushStatuses(ctx context.Context) {
+	switch err := r.spool.Flush(ctx); {
+	case err == nil:
+	case errors.Is(err, commitstatus.ErrDeferred):
+		r.log.Debug("statuses still wait to be posted", "reason", err)
+	default:
+		r.log.Warn("a status could not be posted", "error", err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -17,7 +18,7 @@ import (
 // document is one JSON value of the service's state.
 type document interface {
 	Load(value any) error
-	Save(value any) error
+	SaveBatched(lock sync.Locker, get func() any) error
 }
 
 // An inventoryEntry says where a cluster of the ref was last accepted. With it the cluster is still checked and repaired
@@ -62,7 +63,7 @@ func (s *controller) ownerUnit(cluster string) string {
 
 // saveInventory needs the lock.
 func (s *controller) saveInventory() {
-	if err := s.cfg.Inventory.Save(s.inventory); err != nil {
+	if err := s.cfg.Inventory.SaveBatched(&s.mu, func() any { return s.inventory }); err != nil {
 		s.cfg.Log.Warn("cannot save the list of clusters", "error", err)
 	}
 }
@@ -71,12 +72,14 @@ func (s *controller) saveInventory() {
 func (s *controller) recordAccepted(m *member, t task, r reconcile.Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	_, listed := s.inventory[t.cluster.Name]
+	entry, listed := s.inventory[t.cluster.Name]
 	accepted := r.Mode != "" && r.Hold.Code == ""
 	if t.skip == nil && s.clusters[t.cluster.Name] == m && (accepted || !listed && (r.Err == nil || r.HealthKnown())) {
 		s.inventory[t.cluster.Name] = inventoryEntry{locationOf(t.cluster), t.commit, m.unit, t.cluster.Policy.DriftSchedule, r.InProgress(), t.files, t.cluster.Policy.VerifyBackups > 0 && !t.cluster.Policy.Deletion}
-		s.saveInventory()
-	} else if entry := s.inventory[t.cluster.Name]; listed && r.HealthKnown() && entry.InFlight != r.InProgress() {
+		if entry.Commit = t.commit; entry != s.inventory[t.cluster.Name] { // a commit that leaves the cluster alone is saved with the next change
+			s.saveInventory()
+		}
+	} else if listed && r.HealthKnown() && entry.InFlight != r.InProgress() {
 		entry.InFlight = r.InProgress()
 		s.inventory[t.cluster.Name] = entry
 		s.saveInventory()
@@ -136,7 +139,7 @@ func (s *controller) addRemoved(all map[string]member) {
 	for name, entry := range s.inventory {
 		_, described := all[name]
 		running := s.clusters[name] != nil && s.clusters[name].running
-		if !described && (entry.InFlight || running) && (s.cfg.Own == nil || s.cfg.Own(name)) {
+		if !described && s.movedTo(name) == "" && (entry.InFlight || running) && (s.cfg.Own == nil || s.cfg.Own(name)) {
 			all[name] = member{want: entry.cluster(), unit: entry.Unit, skip: errManifestGone}
 		}
 	}

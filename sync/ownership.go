@@ -70,23 +70,37 @@ func (r *claimRegistry) reserve(ref string, c desired.Cluster, survey identity.S
 	entry := r.clusters[c.Name]
 	entry.Cluster, entry.Ref, entry.Items = c.Name, ref, slices.Concat(entry.Items, c.Claims().Without(entry.Items))
 	r.clusters[c.Name] = entry
-	return r.doc.Save(r.clusters)
+	return r.save()
+}
+
+// save needs the lock.
+func (r *claimRegistry) save() error {
+	return r.doc.SaveBatched(&r.mu, func() any { return r.clusters })
 }
 
 // accept records manifests that were allowed to proceed, and so frees what they no longer claim.
 func (r *claimRegistry) accept(ref string, c desired.Cluster) error {
+	claims := c.Claims()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.clusters[c.Name] = registeredClaims{c.Claims(), ref}
-	return r.doc.Save(r.clusters)
+	old, next := r.clusters[c.Name], registeredClaims{claims, ref}
+	r.clusters[c.Name] = next
+	if old.Ref == ref && slices.Equal(old.Shares, next.Shares) && len(old.Without(next.Items))+len(next.Without(old.Items)) == 0 {
+		return nil
+	}
+	return r.save()
 }
 
 // retain frees the claims of the clusters that a ref no longer manages.
 func (r *claimRegistry) retain(ref string, managed []string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.clusters, func(name string, c registeredClaims) bool { return c.Ref == ref && !slices.Contains(managed, name) })
-	return r.doc.Save(r.clusters)
+	sorted := slices.Sorted(slices.Values(managed))
+	maps.DeleteFunc(r.clusters, func(name string, c registeredClaims) bool {
+		_, isManaged := slices.BinarySearch(sorted, name)
+		return c.Ref == ref && !isManaged
+	})
+	return r.save()
 }
 
 // reserveClaims runs before the lease is taken, because the lease is written to the store that the manifests name. It makes no

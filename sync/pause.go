@@ -1,6 +1,7 @@
 package sync
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -9,9 +10,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/topology"
 )
 
 const (
@@ -34,15 +37,20 @@ func (r *repository) watchPauses(ctx context.Context, c *controller) {
 		clusters, commit := c.snapshot()
 		var readers errgroup.Group
 		readers.SetLimit(pauseReaders)
-		next := map[string]*pauseVersion{}
+		next, listed := map[string]*pauseVersion{}, r.listPauses(ctx, clusters)
 		for name, cluster := range clusters {
 			version := seen[name]
 			if version == nil {
 				version = &pauseVersion{}
 			}
 			next[name] = version
+			if version.handled != "" && version.handled == listed[name] {
+				continue
+			}
 			readers.Go(func() error {
-				r.pollPause(ctx, c, cluster, commit, version)
+				if version.handled = ""; r.pollPause(ctx, c, cluster, commit, version) {
+					version.handled = listed[name]
+				}
 				return nil
 			})
 		}
@@ -57,10 +65,46 @@ func (r *repository) watchPauses(ctx context.Context, c *controller) {
 }
 
 // pauseVersion identifies what a poll found. The event reveals a pause that began and ended between two polls.
-type pauseVersion struct{ since, lastEvent string }
+type pauseVersion struct {
+	since, lastEvent string
+	// handled is the version that was listed when the pause was last read and left nothing to do.
+	handled string
+}
 
-// pollPause reads the pause of one cluster, and updates seen.
-func (r *repository) pollPause(ctx context.Context, c *controller, cluster desired.Cluster, commit string, seen *pauseVersion) {
+// listPauses returns the versions of the pauses by cluster, with one listing for each state store that many clusters share. It
+// leaves out the others, and those of a store that cannot be listed.
+func (r *repository) listPauses(ctx context.Context, clusters map[string]desired.Cluster) map[string]string {
+	type store struct {
+		account access.Account
+		url     string
+	}
+	byStore, versions := map[store][]desired.Cluster{}, map[string]string{}
+	for _, c := range clusters {
+		key := store{r.service.access.AccountOf(c), topology.Beside(c.ConfigBase)}
+		byStore[key] = append(byStore[key], desired.Cluster{Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase})
+	}
+	for _, sharing := range byStore {
+		if len(sharing) < minFleet {
+			continue
+		}
+		limited, cancel := context.WithTimeout(ctx, maxPausePoll)
+		var listed map[string]string
+		notes, err := r.service.access.Notes(limited, sharing[0])
+		if err == nil {
+			listed, err = state.ListPauses(limited, notes)
+		}
+		if cancel(); err != nil {
+			continue // each pause is read, and that reports the error
+		}
+		for _, c := range sharing {
+			versions[c.Name] = cmp.Or(listed[c.Name], "none")
+		}
+	}
+	return versions
+}
+
+// pollPause reads the pause of one cluster, and updates seen. It reports whether nothing is left to do until the pause changes.
+func (r *repository) pollPause(ctx context.Context, c *controller, cluster desired.Cluster, commit string, seen *pauseVersion) bool {
 	s := r.service
 	limited, cancel := context.WithTimeout(ctx, pauseTimeout)
 	defer cancel()
@@ -72,11 +116,11 @@ func (r *repository) pollPause(ctx context.Context, c *controller, cluster desir
 	if err != nil {
 		r.log.Debug("cannot read the pause", "cluster", cluster.Name, "error", err) // its reconciles report that
 		seen.since = "unknown"                                                      // so that they are retried as soon as it can be read
-		return
+		return false
 	}
 	s.board.SetPause(cluster.Name, doc.Pause)
 	if _, err := s.elector.Lease(); err != nil { // plan-only, or the leader is unknown
-		return
+		return s.cfg.PlanOnly
 	}
 	var since, lastEvent string
 	if doc.Pause != nil {
@@ -88,15 +132,16 @@ func (r *repository) pollPause(ctx context.Context, c *controller, cluster desir
 	if since != seen.since || lastEvent != "" && lastEvent != seen.lastEvent {
 		c.start(ctx, cluster.Name, schedule.Retry)
 	}
-	*seen = pauseVersion{since, lastEvent}
+	*seen = pauseVersion{since: since, lastEvent: lastEvent}
 	if len(doc.Unaudited) == 0 || commit == "" { // a record belongs to a commit
-		return
+		return len(doc.Unaudited) == 0
 	}
 	if err := r.auditPauses(limited, store, cluster.Name, commit, doc.Unaudited); err != nil {
 		r.log.Warn("a pause or resume is not audited yet", "cluster", cluster.Name, "error", err)
-		return
+		return false
 	}
 	c.flushAuditLog(ctx)
+	return false
 }
 
 // auditPauses moves events to the audit log. If it is interrupted it can be repeated, for a record has its event's ID.

@@ -26,6 +26,9 @@ func (s *controller) poll(ctx context.Context) ([]string, error) {
 		}
 		return nil, err
 	}
+	if err := s.exchangeReports(ctx); err != nil {
+		return nil, err
+	}
 	return s.advance(ctx, commit), nil
 }
 
@@ -60,7 +63,10 @@ func (s *controller) advance(ctx context.Context, commit gitrepo.Commit) []strin
 func (s *controller) rereadIfNeeded(ctx context.Context) []string {
 	s.mu.Lock()
 	head := s.head
-	retry := slices.ContainsFunc(slices.Collect(maps.Values(s.units)), func(u manifests.Unit) bool { return u.Retry })
+	retry := false
+	for _, u := range s.units {
+		retry = retry || u.Retry
+	}
 	s.mu.Unlock()
 	if !s.cfg.Claimant.disputed() && !retry || head.Hash == "" {
 		return nil
@@ -70,13 +76,21 @@ func (s *controller) rereadIfNeeded(ctx context.Context) []string {
 
 // acceptCommit makes the manifests of a commit those that count.
 func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook) []string {
+	var foreign map[string]promotion.Cluster
 	units, err := s.manifests.At(commit.Hash, book.Rules.StateStore)
+	if err == nil {
+		foreign, err = s.readForeignClusters(commit.Hash, book, units)
+	}
 	if ctx.Err() != nil {
 		return nil // templates whose expansion was interrupted are not invalid
 	}
 	if err != nil {
 		s.cfg.Log.Error("cannot read the manifests", "commit", commit.Hash, "error", err)
-		s.postFailure(ctx, commit.Hash, "quorate/manifests", commitstatus.Error, condition.Of(condition.CommitUnreadable, "why", err))
+		if errors.Is(err, gitrepo.ErrPathMissing) { // the roll-up names the shard, and is replaced once --path is corrected
+			s.postFailure(ctx, commit.Hash, s.rollUpContext(), commitstatus.Error, condition.Of(condition.FolderMissing, "path", s.cfg.Path))
+		} else {
+			s.postFailure(ctx, commit.Hash, "quorate/manifests", commitstatus.Error, condition.Of(condition.CommitUnreadable, "why", err))
+		}
 		return nil
 	}
 	s.mu.Lock()
@@ -93,6 +107,7 @@ func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, bo
 		return nil
 	}
 	s.mu.Lock()
+	s.foreign = foreign
 	members := s.members(units)
 	s.mu.Unlock()
 	s.reportManifests(ctx, commit.Hash, old, units, members)
@@ -141,11 +156,16 @@ func (s *controller) refuseDuplicateClusters(units map[string]manifests.Unit) er
 	return nil
 }
 
+const manifestsPrefix = "quorate/manifests/"
+
+// manifestsContext is the context of the status for the manifests at a path.
+func manifestsContext(path string) string { return manifestsPrefix + statusContext(path) }
+
 // reportManifests posts what is wrong with the manifests of the commit: problems, and
 // clusters whose manifest is gone.
 func (s *controller) reportManifests(ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]member) {
 	for _, path := range slices.Sorted(maps.Keys(units)) {
-		status := commitstatus.Status{Commit: commit, Context: "quorate/manifests/" + statusContext(path), State: commitstatus.Success, Description: "the manifests are valid"}
+		status := commitstatus.Status{Commit: commit, Context: manifestsContext(path), State: commitstatus.Success, Description: "the manifests are valid"}
 		if refused := units[path].Errors(); len(refused) > 0 {
 			status.State, status.Description = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestInvalid, "why", desired.Brief(refused)))
 			for _, p := range refused {
@@ -161,6 +181,12 @@ func (s *controller) reportManifests(ctx context.Context, commit string, old, un
 	for name, m := range s.clusters {
 		if _, described := before[name]; !described {
 			before[name] = m.want // its manifests were invalid, or could not be read
+		}
+	}
+	for name, c := range before {
+		if folder := s.movedTo(name); folder != "" {
+			s.startMoveReport(ctx, commit, c, folder)
+			delete(before, name)
 		}
 	}
 	s.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -35,6 +36,9 @@ func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
 		// The commit points to another region or state store, perhaps by a typo. The cluster is still where it was.
 		result.Report = r.reconcileUnderLease(ctx, reconcile.Request{Cluster: clusterAt(t.accepted), Skip: condition.Fail(result.Hold)}).Report
 	}
+	if !result.InProgress() {
+		s.access.Disconnect(c.Name)
+	}
 	if result.Err == nil {
 		r.blocked.Store(c.Name, blockedPlan{c.Digest, result.Blockers()})
 	}
@@ -53,10 +57,22 @@ func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
 	return result
 }
 
+// quickCheck is [reconcile.Reconciler.QuickCheck].
+func (r *repository) quickCheck(ctx context.Context, c desired.Cluster, b *reconcile.Baseline) (reconcile.Result, error) {
+	defer r.service.access.Disconnect(c.Name)
+	return r.service.reconciler.QuickCheck(access.WithCachedKeys(ctx), reconcile.Request{Cluster: c, Source: rolloutSource{r, c}}, b)
+}
+
+// publishQuickCheck updates the UI and the metrics.
+func (r *repository) publishQuickCheck(c desired.Cluster, commit string, result reconcile.Result, took time.Duration) {
+	r.service.metrics.Reconciler(c.Name, result, took, time.Now(), r.schedule.Due(c.Name))
+	r.service.board.Checked(c.Name, r.describeCommit(commit), result)
+}
+
 // reconcileClaimed applies nothing of manifests that claim what belongs to another cluster. The cluster is then only checked and
 // repaired where it was last accepted.
 func (r *repository) reconcileClaimed(ctx context.Context, t task) reconcile.Result {
-	req := reconcile.Request{Cluster: r.approvals.WithRollouts(t.cluster), Commit: t.commit, Skip: t.skip, Memo: t.memo, Waited: t.waited, EtcdCompacted: t.etcdCompacted}
+	req := reconcile.Request{Cluster: r.approvals.WithRollouts(t.cluster), Commit: t.commit, Skip: t.skip, Memo: t.memo, Waited: t.waited, EtcdCompacted: t.etcdCompacted, Inventory: t.fleet}
 	if t.skip != nil {
 		return r.reconcileUnderLease(ctx, req)
 	}
@@ -83,7 +99,9 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 			req.Skip = err
 		} else {
 			req.Lease = held
-			defer func() { s.releaseLease(ctx, req.Cluster, req.Commit, held, result.InProgress()) }()
+			defer func() {
+				s.releaseLease(ctx, req.Cluster, req.Commit, held, result.InProgress() && !result.Unreachable())
+			}()
 		}
 	}
 	return s.reconciler.Run(ctx, req)

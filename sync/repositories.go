@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/sync/git/repositories"
+	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/state"
 )
 
@@ -21,9 +22,9 @@ func (s *Service) openRepositories(session *state.Session) ([]*repository, error
 		}
 	}
 	var repos []*repository
-	slots := NewSlots(s.cfg.Parallel)
+	work, probes := queue.New(s.cfg.Parallel), queue.New(probesPerWorker*s.cfg.Parallel)
 	for _, r := range all {
-		repo, err := s.openRepository(r, slots, session)
+		repo, err := s.openRepository(r, work, probes, session)
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", prefix(r.Name), err)
 		}

@@ -183,7 +183,7 @@ func TestAPinnedCommitNeedsNoTrustedCommit(t *testing.T) {
 	pin := repositories.Pin{Commit: strings.Repeat("a", 40), Clusters: []string{"x.example.com"}}
 	r := repositories.Repository{Name: "blue", TrustedCommit: strings.Repeat("b", 40), Pins: []repositories.Pin{pin}}
 	r.Git.URL = "/srv/git/blue"
-	w, err := s.openRepository(r, nil, statetest.Session(t, s.cfg.StateDir))
+	w, err := s.openRepository(r, nil, nil, statetest.Session(t, s.cfg.StateDir))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
@@ -25,6 +26,7 @@ import (
 	"github.com/quorate/quorate/sync/git/signature"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
@@ -40,11 +42,13 @@ type repository struct {
 	// dir holds its mirrors and caches.
 	dir     string
 	log     *slog.Logger
-	slots   Slots
 	session *state.Session
+	// work runs the reconciles of all repositories, and probes their quick checks.
+	work, probes *queue.Queue
 
 	git        *gitrepo.Repo
 	host       host.Host
+	batches    *batch.Window
 	spool      *commitstatus.Spool
 	auditLog   *audit.Log
 	rollouts   *rollouts.Tracker
@@ -72,12 +76,12 @@ type repository struct {
 }
 
 // openRepository opens a repository and its documents, without contacting Git.
-func (s *Service) openRepository(of repositories.Repository, slots Slots, session *state.Session) (*repository, error) {
-	r := &repository{Repository: of, service: s, dir: s.cfg.StateDir, log: s.log, slots: slots, session: session, blocked: &sync.Map{}, observed: &sync.Map{}, leased: &sync.Map{}}
+func (s *Service) openRepository(of repositories.Repository, work, probes *queue.Queue, session *state.Session) (*repository, error) {
+	r := &repository{Repository: of, service: s, dir: s.cfg.StateDir, log: s.log, work: work, probes: probes, session: session, blocked: &sync.Map{}, observed: &sync.Map{}, leased: &sync.Map{}}
 	if r.Name != "" {
 		r.dir, r.log = filepath.Join(r.dir, "repositories", r.Name), s.log.With("repository", r.Name)
 	}
-	r.Git.Dir = filepath.Join(r.dir, "git")
+	r.Git.Dir, r.Path = filepath.Join(r.dir, "git"), normalizePath(r.Path)
 	if err := configureGitAuth(&r.Repository); err != nil {
 		return nil, err
 	}
@@ -166,9 +170,11 @@ func (r *repository) openOutputs() (err error) {
 	if err != nil {
 		return err
 	}
-	if r.spool, err = commitstatus.NewSpool(doc, leaderHost{r.host, r.service.elector}); err != nil {
+	if r.spool, err = commitstatus.NewSpool(doc, r.newStatusPoster()); err != nil {
 		return err
 	}
+	r.batches = batch.NewWindow()
+	r.spool.Window = r.batches
 	if r.auditLog, err = r.openAuditLog(); err != nil {
 		return err
 	}
@@ -186,7 +192,7 @@ func (r *repository) openAuditLog() (*audit.Log, error) {
 		return nil, err
 	}
 	return audit.Open(audit.Config{
-		State: doc, Log: r.log, Version: r.service.cfg.Version, Holder: fmt.Sprintf("%s/%d", by.Host, by.Process),
+		State: doc, Window: r.batches, Log: r.log, Version: r.service.cfg.Version, Holder: fmt.Sprintf("%s/%d", by.Host, by.Process),
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return r.git.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
@@ -224,7 +230,7 @@ func (r *repository) openPromotion(name string) error {
 	if err != nil {
 		return err
 	}
-	cfg := promotion.Config{History: r.git, Branch: cmp.Or(r.Git.Branch, "main"), State: doc, Log: r.log}
+	cfg := promotion.Config{History: r.git, Branch: cmp.Or(r.Git.Branch, "main"), State: doc, Shard: r.shard(), Log: r.log}
 	cfg.Reviews, _ = r.host.(promotion.Reviews) // plain Git has none
 	cfg.Approvals = func(cluster, digest string) (given []promotion.Approval) {
 		for _, a := range r.approvals.ForManifest(cluster, digest) {
@@ -254,23 +260,28 @@ func (r *repository) run(ctx context.Context) {
 		r.resumeRollouts()
 	}
 	var tasks sync.WaitGroup
-	tasks.Go(func() { flushStatuses(ctx, r.spool, cmp.Or(r.service.cfg.Schedule.Poll, 30*time.Second), r.log) })
+	tasks.Go(func() { r.flushOutputs(ctx) })
 	tasks.Go(func() { r.reviews.Run(ctx) })
 	tasks.Go(func() { r.proposeUpgrades(ctx) })
 	for _, ref := range r.refs() {
 		tasks.Go(func() { ref.runController(ctx) })
 	}
 	tasks.Wait()
+	r.flushLastBatch(ctx)
 }
 
 func (r *repository) runController(ctx context.Context) {
 	r.log.Info("watching", "host", r.host.String(), "repository", r.git.String(), "follows", r.Git.Follows(), "path", r.Path)
 	s := r.service
 	c := newController(controllerConfig{
-		Repository: r.git, Path: r.Path, Own: r.owns, Claimant: r.claimant, Pending: r.spool.Pending, Statuses: r.spool.Statuses, Title: r.title(), Auditor: r.auditor(), Signatures: r.signatures, Promotion: r.promotion,
+		Repository: r.git, Path: r.Path, Shard: r.shard(), Own: r.owns, Claimant: r.claimant, Pending: r.spool.Pending, Statuses: r.spool.Statuses, Title: strings.TrimSpace(s.cfg.Shard + " " + r.title()), Auditor: r.auditor(), Signatures: r.signatures, Promotion: r.promotion,
 		Poster:   notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
 		Schedule: r.schedule, Judge: r.validateWithKops, Expand: access.ExpandTemplates(ctx), Schema: s.access.KopsSchema(ctx),
-		Run: r.reconcile, Inventory: r.inventory, Plan: r.plan, Slots: r.slots, Log: r.log,
+		Run: r.reconcile, Inventory: r.inventory, Plan: r.plan, Queue: r.work, Log: r.log,
+		Fleet: fleetConfig{
+			Inventory: s.access.Inventory, QuickCheck: r.quickCheck, OnQuickCheck: r.publishQuickCheck, Probes: r.probes,
+			Rotation: cmp.Or(s.cfg.RotationInterval, time.Hour), FullCheck: cmp.Or(s.cfg.FullCheckInterval, 24*time.Hour),
+		},
 		OnResult: r.resultHandler(), //nolint:contextcheck // it has its own timeout
 		OnTurn:   func() { s.health.Turn(r.title()) },
 		OnPoll: func(commit string, err error) {
@@ -284,7 +295,11 @@ func (r *repository) runController(ctx context.Context) {
 			}
 			r.endRemovedRollouts(commit.Hash, clusters)
 		},
-		Leads: s.active, OnRemoved: s.metrics.Forget,
+		Leads: s.active, OnRemoved: func(cluster string) {
+			s.metrics.Forget(cluster)
+			s.health.Forget(cluster)
+			r.reviews.Forget(cluster)
+		},
 	})
 	r.controller.Store(c)
 	c.tasks.Go(func() { r.watchPauses(ctx, c) })

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"path/filepath"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -35,7 +34,7 @@ type PullRequestConfig struct {
 	// Role and Roles replace those of [Config.Access] for these plans.
 	Role  string
 	Roles map[string]string
-	// MaxAge is how old a plan may get while nothing is known to have changed.
+	// MaxAge is how old a plan may get while nothing is known to have changed; zero for no limit.
 	MaxAge time.Duration
 	// MaxClusters is how many clusters one pull request may touch.
 	MaxClusters int
@@ -63,7 +62,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 	}
 	provider, cfg := s.pullRequestAccess(), s.cfg.PullRequests
 	return review.New(review.Config{
-		Host: leaderHost{r.host, s.elector}, Repository: mirror, Path: r.Path, Branch: cmp.Or(r.Git.Branch, "main"), Poster: r.spool,
+		Host: withShard(leaderHost{r.host, s.elector}, s.cfg.Shard), Shard: s.cfg.Shard, Repository: mirror, Path: r.Path, Branch: cmp.Or(r.Git.Branch, "main"), Poster: r.spool,
 		Kops: func(ctx context.Context) manifests.Kops {
 			return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: provider.KopsSchema(ctx)}
 		},
@@ -121,7 +120,7 @@ func (s *Service) pullRequestAccess() *access.Provider {
 	own := s.cfg.Access
 	roles := maps.Collect(maps.All(own.Roles))
 	maps.Copy(roles, s.cfg.PullRequests.Roles)
-	return access.New(access.Config{Role: cmp.Or(s.cfg.PullRequests.Role, own.Role), Roles: roles, Proxy: own.Proxy, Environment: own.Environment, ReadOnly: true})
+	return s.access.Derive(access.Config{Role: cmp.Or(s.cfg.PullRequests.Role, own.Role), Roles: roles, Proxy: own.Proxy, Environment: own.Environment, ReadOnly: true})
 }
 
 // liveFacts are those of the merged cluster with the name of a proposed one.
@@ -218,23 +217,18 @@ func (r *repository) explain(ctx context.Context, c desired.Cluster) (string, er
 	return text.String(), err
 }
 
-// resultHandler has open pull requests planned again when a cluster has settled after a change.
+// resultHandler has open pull requests planned again when a reconcile finds their cluster changed.
 func (r *repository) resultHandler() func(schedule.Reason, desired.Cluster, reconcile.Result) {
-	var mu sync.Mutex
-	changed := map[string]bool{}
 	return func(reason schedule.Reason, c desired.Cluster, result reconcile.Result) {
-		mu.Lock()
-		changed[c.Name] = changed[c.Name] || result.Report.Acted()
-		settled := changed[c.Name] && (result.Converged() || result.Report.Stopped())
-		if settled {
-			delete(changed, c.Name)
+		var live reconcile.LiveFacts
+		if status := result.Report.Status; status != nil {
+			live.ControlPlane = new(status.Compact())
 		}
-		mu.Unlock()
-		r.observed.Store(c.Name, reconcile.LiveFacts{ControlPlane: result.Report.Status})
-		if settled {
-			r.reviews.Moved(c.Name)
+		r.observed.Store(c.Name, live)
+		if !result.Unchanged {
+			r.reviews.Observe(c.Name, result)
 		}
-		if reason == schedule.Drift && result.Err == nil && r.service.cfg.Web.Address != "" {
+		if reason == schedule.Drift && result.Err == nil && (!result.Unchanged || result.Reread) && r.service.cfg.Web.Address != "" {
 			r.service.collectExpiryMetrics(c, result.Planned)
 		}
 		r.service.cfg.Listeners.OnResult(reason, c, result)

@@ -33,7 +33,7 @@ func TestTheServiceExplainsWhatBlockedItsLastReconcile(t *testing.T) {
 	}
 	kops := rendertest.New(t)
 	s := newService(t, Config{PlanOnly: true, Access: access.Config{Environment: access.Environment{Renderer: kops}}})
-	w, err := s.openRepository(repositories.Repository{Git: gitrepo.Config{URL: t.TempDir()}}, nil, statetest.Session(t, s.cfg.StateDir))
+	w, err := s.openRepository(repositories.Repository{Git: gitrepo.Config{URL: t.TempDir()}}, nil, nil, statetest.Session(t, s.cfg.StateDir))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -85,7 +85,7 @@ func (r *repository) updateRollout(ctx context.Context, t task, result reconcile
 		r.findPullRequest(ctx, record)
 	}
 	if r.publishRollouts(t.cluster.Name) {
-		_ = r.auditLog.Flush(ctx) // the next poll tries again, and logs the error
+		_ = r.auditLog.Push(ctx, t.cluster.Name) // the next poll tries again, and logs the error
 	}
 }
 

@@ -66,17 +66,25 @@ func (s *controller) claimStatus(m *member, name, commit string, noteworthy bool
 
 // reportApply posts the result of a reconcile, unless the commit did not touch the cluster and nothing about it has changed.
 func (s *controller) reportApply(ctx context.Context, m *member, t task, paused bool, state commitstatus.State, prefix, text string) {
-	s.mu.Lock()
-	changed := m.status.text != "" && m.status.text != text
-	s.mu.Unlock()
-	if s.claimStatus(m, t.cluster.Name, t.commit, state != commitstatus.Success || changed || paused) {
+	if s.claimApplyStatus(m, t, paused, state, text) {
 		s.postApplyStatus(ctx, t.commit, t.cluster.Name, state, prefix+text)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if m.status.apply != state || m.status.touches != t.touches {
+		s.rollUpStale.Store(true)
+	}
 	if m.status.touches == t.touches {
 		m.status.apply, m.status.text, m.status.due = state, text, state != commitstatus.Success
 	}
+}
+
+// claimApplyStatus is [controller.claimStatus] for the result of a reconcile.
+func (s *controller) claimApplyStatus(m *member, t task, paused bool, state commitstatus.State, text string) bool {
+	s.mu.Lock()
+	changed := m.status.text != "" && m.status.text != text
+	s.mu.Unlock()
+	return s.claimStatus(m, t.cluster.Name, t.commit, state != commitstatus.Success || changed || paused)
 }
 
 // rollUpContext is the context of the status for all clusters. Each repository and pinned ref of a service has its own, because
@@ -94,18 +102,26 @@ func worseState(a, b commitstatus.State) commitstatus.State {
 	return order[max(0, slices.Index(order, a), slices.Index(order, b))]
 }
 
+// updateRollUp is [controller.postRollUp] after a reconcile. It reads the other clusters only if a state has changed.
+func (s *controller) updateRollUp(ctx context.Context) {
+	if s.rollUpStale.Swap(false) {
+		s.postRollUp(ctx)
+	}
+}
+
 // postRollUp posts the state of all clusters on the head, and ends the roll-ups of earlier commits.
 func (s *controller) postRollUp(ctx context.Context) {
 	s.rollUpMu.Lock()
 	defer s.rollUpMu.Unlock()
 	s.mu.Lock()
 	status := commitstatus.Status{Commit: s.head.Hash, Context: s.rollUpContext()}
-	states := map[string]commitstatus.State{}
+	states, invalid := map[string]commitstatus.State{}, map[string]bool{}
 	for name, m := range s.clusters {
 		if errors.Is(m.skip, errManifestGone) {
 			continue // the removal has its own status
 		}
 		states[name] = worseState(cmp.Or(m.status.apply, commitstatus.Pending), m.status.drift)
+		invalid[manifestsContext(m.unit)] = m.skip != nil   // then the cluster stands for its manifests
 		status.First = status.First || m.status.apply == "" // a restart must not take back a result
 	}
 	for name := range s.removing {
@@ -118,10 +134,10 @@ func (s *controller) postRollUp(ctx context.Context) {
 	for _, posted := range s.cfg.Statuses(status.Commit) {
 		name, isCluster := strings.CutPrefix(posted.Context, applyContext(""))
 		switch {
-		case posted.State == commitstatus.Success:
+		case posted.State == commitstatus.Success, invalid[posted.Context]:
 		case isCluster && states[name] == "" && (s.cfg.Own == nil || s.cfg.Own(name)): // its manifests were removed
 			states[name] = posted.State
-		case posted.Context == rulesContext || strings.HasPrefix(posted.Context, "quorate/manifests/"):
+		case posted.Context == rulesContext || strings.HasPrefix(posted.Context, manifestsPrefix):
 			states[posted.Context] = posted.State
 		}
 	}

@@ -37,6 +37,8 @@ type Config struct {
 	Repository       repositories.Repository
 	RepositoriesFile string
 	Schedule         schedule.Config
+	// Shard names this service among several that manage different folders of a repository; empty if there are no others.
+	Shard string
 	// StateDir is the local directory for Git mirrors and caches; empty for quorate in the user's cache directory.
 	StateDir string
 	// StateStore, if set, is the URL of a state store of the clusters. A service that starts with an empty StateDir while
@@ -44,6 +46,10 @@ type Config struct {
 	StateStore string
 	// Parallel is how many clusters are reconciled at once; zero means 4.
 	Parallel int
+	// RotationInterval is how often a quick check reads what AWS cannot list for a whole account; zero means an hour.
+	RotationInterval time.Duration
+	// FullCheckInterval is how often a cluster of a fleet is reconciled although nothing has changed; zero means a day.
+	FullCheckInterval time.Duration
 	// PlanOnly posts what would be done. No client of such a service can write to AWS.
 	PlanOnly bool
 	// Access says how AWS and the clusters are reached.
@@ -125,6 +131,9 @@ func New(cfg Config) (*Service, error) {
 	if cfg.Log == nil {
 		return nil, errors.New("sync.Config.Log is required")
 	}
+	if err := checkShardName(cfg.Shard); err != nil {
+		return nil, err
+	}
 	if cache, err := os.UserCacheDir(); cfg.StateDir == "" && err == nil { // without either, only Run fails
 		cfg.StateDir = filepath.Join(cache, "quorate")
 	}
@@ -140,6 +149,9 @@ func New(cfg Config) (*Service, error) {
 	onAnswer := cfg.Access.OnAnswer
 	cfg.Access.OnAnswer = func(a awsapi.Answer) {
 		s.metrics.Called(a.Service, a.Operation, a.Throttled)
+		for _, l := range a.Limits {
+			s.metrics.RecordRateLimit(l.Account, l.Region, l.Family, l.PerSecond, l.Waited)
+		}
 		if onAnswer != nil {
 			onAnswer(a)
 		}

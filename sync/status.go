@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/apply"
@@ -55,16 +56,18 @@ func (w wait) after(r reconcile.Result, now time.Time) wait {
 // endPending ends the pending statuses of earlier commits. Those with the same manifests share the result of this commit. The
 // others are superseded at once, as a success: their authors did nothing wrong, and no Git host has a state for it.
 func (s *controller) endPending(ctx context.Context, commit string, want desired.Cluster, state commitstatus.State, text string) {
-	commits := []string{commit}
+	commits, name := []string{commit}, applyContext(want.Name)
 	for _, old := range slices.Backward(s.cfg.Pending()) {
 		switch {
-		case old.Context != applyContext(want.Name) || old.Commit == commit:
+		case old.Context != name || old.Commit == commit:
+			continue
 		case s.digestAt(old.Commit, want.Name) != want.Digest:
 			s.postApplyStatus(ctx, old.Commit, want.Name, commitstatus.Success, fmt.Sprintf("superseded by commit %.10s before it was applied", commit))
 		case state != commitstatus.Pending:
 			commits = append(commits, old.Commit) // its change may have been applied while later commits counted
 			s.postApplyStatus(ctx, old.Commit, want.Name, state, s.changes(ctx, want, state, commits...)+text)
 		}
+		s.rollUpStale.Store(true) // that of the earlier commit may end now
 	}
 }
 
@@ -86,10 +89,36 @@ func (s *controller) changes(ctx context.Context, want desired.Cluster, state co
 	return "no changes; "
 }
 
+// commitDigests are the digests of all clusters by commit: a commit can supersede another for the whole fleet.
+type commitDigests struct {
+	mu sync.Mutex
+	of map[[2]string]map[string]string // by commit and state store
+}
+
+const maxDigestCommits = 8
+
 // digestAt stands for what a commit says of a cluster; empty if that cannot be read any more.
 func (s *controller) digestAt(commit, cluster string) string {
-	units, _ := s.manifests.At(commit, s.cfg.Promotion.Current().Rules.StateStore)
-	return manifests.Clusters(units)[cluster].Digest
+	store, known := s.cfg.Promotion.Current().Rules.StateStore, &s.digests
+	key := [2]string{commit, store}
+	known.mu.Lock()
+	digest := known.of[key][cluster]
+	known.mu.Unlock()
+	if digest != "" {
+		return digest
+	}
+	units, _ := s.manifests.At(commit, store)
+	digests := map[string]string{}
+	for name, c := range manifests.Clusters(units) {
+		digests[name] = c.Digest
+	}
+	known.mu.Lock()
+	defer known.mu.Unlock()
+	if known.of == nil || len(known.of) == maxDigestCommits {
+		known.of = map[[2]string]map[string]string{}
+	}
+	known.of[key] = digests
+	return digests[cluster]
 }
 
 // postFailure posts why a commit is not applied.

@@ -14,6 +14,7 @@ repository:
   tag: "" # rather than the branch
   commit: "" # all 40 digits, rather than either
   path: ""
+  shard: "" # the name of this release among several with different paths: see docs/shards.md
 
 # The Git host, where it cannot be told by the URL, such as github or git: see docs/git-hosts.md.
 host:

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -54,6 +56,12 @@ func repositoryFlags(c *cobra.Command, r *repositories.Repository) {
 	f.StringVar(&r.Git.Tag, "tag", "", "tag to follow instead of a branch")
 	f.StringVar(&r.Git.Commit, "commit", "", "full commit SHA to pin to instead of following a branch")
 	f.StringVar(&r.Path, "path", "", "folder in the repository that contains the clusters (default the whole repository)")
+	cli.AddCheck(c, func() error {
+		if slices.Contains(strings.Split(r.Path, "/"), "..") {
+			return fmt.Errorf("--path %s: write the folder without .., from the root of the repository", r.Path)
+		}
+		return nil
+	})
 	f.StringVar(&r.Git.Auth.SSHKeyFile, "ssh-key", "", "private key for ssh URLs")
 	f.StringVar(&r.Git.Auth.SSHPassphraseFile, "ssh-passphrase-file", "", "file with the passphrase of --ssh-key")
 	f.StringSliceVar(&r.Git.Auth.KnownHosts, "ssh-known-hosts", nil, "files with the host keys of ssh hosts (default $SSH_KNOWN_HOSTS, then OpenSSH's known_hosts files)")
@@ -79,7 +87,7 @@ func pullRequestFlags(c *cobra.Command, r *sync.PullRequestConfig) {
 	f.BoolVar(&r.PlanForks, "plan-forks", false, "plan pull requests from forks automatically; otherwise they are only validated until a user with write access comments /quorate plan")
 	f.StringVar(&r.Role, "plan-role-arn", "", "IAM role to assume when planning pull requests, such as a read-only one (default --role-arn)")
 	f.StringToStringVar(&r.Roles, "plan-cluster-role-arn", nil, "like --plan-role-arn, for one cluster, as `CLUSTER=ARN`; may be repeated (default --cluster-role-arn)")
-	f.DurationVar(&r.MaxAge, "plan-age", 15*time.Minute, "maximum age of an open pull request's plan before it is refreshed, even if nothing changed")
+	f.DurationVar(&r.MaxAge, "plan-age", 0, "maximum age of an open pull request's plan before it is refreshed, even if nothing changed; 0 for no limit")
 	f.IntVar(&r.MaxClusters, "plan-clusters", 20, "maximum number of clusters that one pull request may change")
 }
 

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
+	"sync"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/access"
@@ -27,7 +29,7 @@ func readManifests(ctx context.Context, store string, judge desired.Judge, paths
 	if err != nil {
 		return localManifests{}, fmt.Errorf("read manifests: %w", err)
 	}
-	m := localManifests{units: (&manifests.Reader{Judge: judge, Expand: access.ExpandTemplates(ctx), Schema: access.KopsSchema(ctx)}).Read(listing, store), rules: rules}
+	m := localManifests{units: (&manifests.Reader{Judge: judge, Expand: access.ExpandTemplates(ctx), Schema: access.KopsSchema(ctx), Parallel: runtime.GOMAXPROCS(0)}).Read(listing, store), rules: rules}
 	m.clusters, m.problems = manifests.Valid(m.units)
 	for _, r := range listing.Refused {
 		if gitrepo.IsYAML(r.Path) {
@@ -45,7 +47,8 @@ func withKops(ctx context.Context, all bool, build func(desired.Judge) error) er
 		return err
 	}
 	var failure error
-	err = build(bootfiles.Judge(ctx, kops, all, func(err error) { failure = err }))
+	var once sync.Once // clusters are judged in parallel
+	err = build(bootfiles.Judge(ctx, kops, all, func(err error) { once.Do(func() { failure = err }) }))
 	return errors.Join(err, failure)
 }
 

@@ -3,7 +3,9 @@ package main
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,18 +40,8 @@ repositories, each with its own credentials, use --repositories.`,
 	serviceFlags(c, &cfg)
 	ui.register(c)
 	accessConfig := accessFlags(c, true)
-	cli.AddCheck(c, func() error {
-		if (cfg.Repository.Git.URL == "") == (cfg.RepositoriesFile == "") {
-			return errors.New("give either --repo or --repositories")
-		}
-		return nil
-	})
-	cli.AddCheck(c, func() error {
-		if cfg.WebhookAddress != "" && cfg.RepositoriesFile == "" && cfg.Repository.WebhookSecretFile == "" {
-			return errors.New("--webhook-listen needs --webhook-secret-file: unsigned webhooks are rejected")
-		}
-		return nil
-	})
+	rateLimit := rateLimitFlag(c)
+	addServiceChecks(c, &cfg)
 	cli.AddCheck(c, func() error { return checkPlanRoles(accessConfig().Roles, cfg.PullRequests) })
 	c.RunE = func(c *cobra.Command, _ []string) (err error) {
 		if cfg.Log, err = cli.NewLogger(c); err != nil {
@@ -58,6 +50,7 @@ repositories, each with its own credentials, use --repositories.`,
 		cfg.Schedule.Rollout = rolloutInterval(c, "soon", cfg.Schedule.Soon)
 		cfg.Repository.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
 		cfg.Access, cfg.Web, cfg.Version = accessConfig(), ui.config(), versionText()
+		cfg.Access.RateLimit = *rateLimit
 		if cfg.Prices, err = priceTable(); err != nil {
 			return err
 		}
@@ -70,20 +63,63 @@ repositories, each with its own credentials, use --repositories.`,
 	return c
 }
 
+func addServiceChecks(c *cobra.Command, cfg *sync.Config) {
+	cli.AddCheck(c, func() error {
+		if (cfg.Repository.Git.URL == "") == (cfg.RepositoriesFile == "") {
+			return errors.New("give either --repo or --repositories")
+		}
+		return nil
+	})
+	cli.AddCheck(c, func() error {
+		if cfg.WebhookAddress != "" && cfg.RepositoriesFile == "" && cfg.Repository.WebhookSecretFile == "" {
+			return errors.New("--webhook-listen needs --webhook-secret-file: unsigned webhooks are rejected")
+		}
+		return nil
+	})
+	cli.AddCheck(c, func() error {
+		if cfg.Shard != "" && cfg.RepositoriesFile == "" && cfg.Repository.Path == "" {
+			return errors.New("--shard needs --path: each shard manages one folder")
+		}
+		return nil
+	})
+}
+
 func serviceFlags(c *cobra.Command, cfg *sync.Config) {
 	repositoryFlags(c, &cfg.Repository)
 	pullRequestFlags(c, &cfg.PullRequests)
 	f := c.Flags()
 	f.StringVar(&cfg.RepositoriesFile, "repositories", "", "file that lists several repositories, instead of --repo; see docs/watching.md")
+	f.StringVar(&cfg.Shard, "shard", "", "name of this service among several that each manage one --path of the repository; see docs/shards.md")
 	f.StringVar(&cfg.StateDir, "state", "", "cache folder for Git mirrors and the UI; safe to delete at any time (default in the user's cache folder)")
 	f.StringVar(&cfg.StateStore, "state-store", "", "state store of the clusters, s3://BUCKET; used to find the service's state if Git is down and the --state folder is empty")
 	f.DurationVar(&cfg.Schedule.Poll, "poll", 30*time.Second, "interval between polls of the repository")
 	f.StringVar(&cfg.Schedule.Drift, "drift", "*/10 * * * *", "cron schedule for drift checks")
 	f.DurationVar(&cfg.Schedule.Soon, "soon", 5*time.Second, "interval between reconciles of a waiting cluster; if not set, doubled during a rollout")
 	f.IntVar(&cfg.Parallel, "parallel", 4, "number of clusters to reconcile at once")
+	f.DurationVar(&cfg.RotationInterval, "rotation-interval", time.Hour, "with five or more clusters in an account and region, how often to read what AWS cannot list for all at once; see docs/fleet.md")
+	f.DurationVar(&cfg.FullCheckInterval, "full-check-interval", 24*time.Hour, "with five or more clusters in an account and region, how often to reconcile one in which nothing has changed")
 	f.BoolVar(&cfg.PlanOnly, "plan-only", false, "report planned changes and drift, but change nothing")
 	f.StringVar(&cfg.NotifyFile, "notify-file", "", "file of notification targets, one per line: slack, teams, webhook or email, then a space and the address (default the lines in $QUORATE_NOTIFY)")
 	f.StringVar(&cfg.WebhookAddress, "webhook-listen", "", "address to listen on for the Git host's webhooks, such as :8080 (default none)")
+}
+
+// rateLimitFlag registers --aws-rate-limit. Load balancer controllers and external-dns use the same quotas, so it leaves them half.
+func rateLimitFlag(c *cobra.Command) *float64 {
+	const name, variable = "aws-rate-limit", "QUORATE_AWS_RATE_LIMIT"
+	share := c.Flags().Float64(name, 0.5, "share of AWS's default request rates to use in each account and region, also read from $"+variable+"; 0 for no limit")
+	cli.AddCheck(c, func() (err error) {
+		if text := os.Getenv(variable); text != "" && !c.Flags().Changed(name) {
+			if *share, err = strconv.ParseFloat(text, 64); err != nil || *share < 0 {
+				return fmt.Errorf("$%s is %q: write a share such as 0.5, or 0 for no limit", variable, text)
+			}
+		}
+		// 50 was meant as a percentage, and would turn the limit off. Under 0.01, one reconcile takes minutes.
+		if math.IsNaN(*share) || *share > 10 || 0 < *share && *share < 0.01 {
+			return fmt.Errorf("--%s is %v: write a share from 0.01 to 10, such as 0.5 for half, or 0 for no limit", name, *share)
+		}
+		return nil
+	})
+	return share
 }
 
 // checkPlanRoles keeps pull requests from a role that can write, if the operator has asked for a separate one.

@@ -176,6 +176,7 @@ func setup(env *testscript.Env) error {
 		"HOME": home, "XDG_CACHE_HOME": filepath.Join(home, "cache"), "XDG_CONFIG_HOME": filepath.Join(home, "config"),
 		"AWS_CONFIG_FILE": filepath.Join(home, "aws"), "AWS_SHARED_CREDENTIALS_FILE": filepath.Join(home, "aws-credentials"),
 		"AWS_EC2_METADATA_DISABLED": "true", // 169.254.169.254 is not on this computer
+		"QUORATE_AWS_RATE_LIMIT":    "0",    // scripts reconcile fifty times as often as a real service
 		"AWS_ACCESS_KEY_ID":         "script", "AWS_SECRET_ACCESS_KEY": "script",
 		"AWS_ENDPOINT_URL":  "http://127.0.0.1:1", // nobody, until there is a region
 		"GOGC":              os.Getenv("GOGC"),

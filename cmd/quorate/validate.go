@@ -2,11 +2,13 @@ package main
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 )
@@ -21,9 +23,14 @@ func validateCommand() *cobra.Command {
 		Long: `Check manifests (by default those under the current folder) and quorate.yaml,
 without calling AWS. All problems, including those that kops finds, are printed
 with file, line, column and YAML path. Exits 1 on an error, and 0 if there are
-only warnings.`,
+only warnings.
+
+Clusters are checked in parallel, with at most one kops process for each
+processor. What kops says is cached in the user's cache directory, by the
+content of the manifests and the kops binary, so kops runs again only for
+clusters that have changed.`,
 		RunE: func(c *cobra.Command, _ []string) error {
-			m, err := chosen.read(c.Context())
+			m, err := chosen.read(kopsbin.WithProcesses(c.Context(), runtime.GOMAXPROCS(0)))
 			if err != nil {
 				return err
 			}

@@ -32,6 +32,11 @@ func ForPullRequest(ctx context.Context, fork bool) context.Context {
 	return context.WithValue(ctx, tenantKey{}, tenant{[]chan struct{}{make(chan struct{}, 1), pullRequestSlots}, fork})
 }
 
+// WithProcesses returns a context with n slots of its own. It is for a command, which has no memory limit to share with others.
+func WithProcesses(ctx context.Context, n int) context.Context {
+	return context.WithValue(ctx, tenantKey{}, tenant{slots: []chan struct{}{make(chan struct{}, n)}})
+}
+
 func tenantOf(ctx context.Context) tenant {
 	if t, set := ctx.Value(tenantKey{}).(tenant); set {
 		return t

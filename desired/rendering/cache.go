@@ -37,6 +37,7 @@ type cache struct {
 
 	mu       sync.Mutex
 	inMemory map[string][]byte
+	pruned   time.Time
 }
 
 func hashOf(values ...any) string {
@@ -112,9 +113,15 @@ func (c *cache) lock(cluster, name string) (unlock func()) {
 	}
 }
 
-// prune removes the entries that have not been used lately.
+// prune removes the entries that have not been used lately. It lists those of all clusters, so it does that once an hour.
 func (c *cache) prune() {
-	if c.dir == "" {
+	c.mu.Lock()
+	due := c.dir != "" && time.Since(c.pruned) > time.Hour
+	if due {
+		c.pruned = time.Now()
+	}
+	c.mu.Unlock()
+	if !due {
 		return
 	}
 	paths, _ := filepath.Glob(filepath.Join(c.dir, "*.json*"))

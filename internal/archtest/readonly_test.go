@@ -17,7 +17,7 @@ import (
 
 // isRead is how AWS names calls that change nothing.
 func isRead(call string) bool {
-	return slices.ContainsFunc([]string{"Describe", "Get", "List", "Lookup", "Simulate"}, func(verb string) bool {
+	return slices.ContainsFunc([]string{"Describe", "Get", "Head", "List", "Lookup", "Simulate"}, func(verb string) bool {
 		return strings.HasPrefix(call, verb)
 	})
 }
@@ -66,7 +66,7 @@ func sources(t *testing.T, pkg string) map[string]*ast.File {
 
 func TestDiscoveryCannotWrite(t *testing.T) {
 	all := 0
-	for _, pkg := range []string{"actual", "actual/vitals", "actual/history"} {
+	for _, pkg := range []string{"actual", "actual/vitals", "actual/history", "actual/inventory"} {
 		for name, file := range sources(t, pkg) {
 			reads, found := writes(file)
 			all += reads

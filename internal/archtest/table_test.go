@@ -28,9 +28,10 @@ var table = map[string]row{
 	"desired/rendering":    {[]string{"desired/channel", "desired/instancetype", "desired/kopsbin", "desired/terraform", "topology"}, "it runs kops on a request, and knows neither Git nor AWS"},
 	"desired/terraform":    {[]string{"topology"}, "it converts text to values"},
 
-	"actual":         {[]string{"condition", "desired/instancetype", "internal/awsapi", "internal/kopsstore", "topology"}, noSibling},
-	"actual/history": {[]string{"internal/awsapi"}, "it tells who did something, and knows neither kinds nor plans"},
-	"actual/vitals":  {[]string{"internal/awsapi", "topology"}, "it reads what no plan asks for, so no plan can come to depend on it"},
+	"actual":           {[]string{"condition", "desired/instancetype", "internal/awsapi", "internal/durable", "internal/kopsstore", "topology"}, noSibling},
+	"actual/history":   {[]string{"internal/awsapi"}, "it tells who did something, and knows neither kinds nor plans"},
+	"actual/inventory": {[]string{"condition", "internal/awsapi", "topology"}, "it says that something has changed, and no plan can be made from it"},
+	"actual/vitals":    {[]string{"internal/awsapi", "topology"}, "it reads what no plan asks for, so no plan can come to depend on it"},
 
 	"diff":   {[]string{"condition", "internal/printable", "topology"}, pureStage},
 	"render": {[]string{"condition", "diff", "internal/prices", "internal/printable", "topology"}, "it shows a plan and must not be able to change or run one"},
@@ -60,13 +61,13 @@ var table = map[string]row{
 	"apply/controlplane/quorum":  {[]string{"condition"}, "the one door that matters is small enough to be checked exhaustively, and stays so"},
 
 	"sync": {
-		[]string{"apply", "checkup", "condition", "desired", "desired/kopsbin", "desired/templates", "explain", "internal/awsapi", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
+		[]string{"actual/inventory", "apply", "checkup", "condition", "desired", "desired/kopsbin", "desired/templates", "explain", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
 		"it builds the service from its parts; AWS, etcd and Kubernetes are reached through sync/access",
 	},
 	"sync/access": {
 		[]string{
 			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "explain", "internal/durable",
-			"internal/awsapi", "internal/etcdbackup", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/reconcile/...", "sync/state", "topology",
+			"internal/awsapi", "internal/etcdbackup", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/queue", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
 	},
@@ -74,6 +75,7 @@ var table = map[string]row{
 		[]string{"apply", "condition", "internal/awsapi", "internal/durable", "internal/kopsstore", "sync/reconcile/lease", "sync/state", "topology"},
 		"it elects a leader without knowing what the work is",
 	},
+	"sync/queue":    {nil, "it runs jobs without knowing what they do"},
 	"sync/schedule": {nil, "when is decided without knowing what"},
 
 	"sync/state":    {[]string{"internal/durable", "internal/kopsstore", "internal/printable"}, "it stores documents for everyone, so it imports none of their owners"},
@@ -81,13 +83,13 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/restore", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/prices", "internal/printable",
-			"internal/awsapi", "internal/etcdbackup", "internal/zoneloss", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
+			"actual", "actual/inventory", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/restore", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/prices", "internal/printable",
+			"internal/awsapi", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/zoneloss", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
 	},
 	"sync/reconcile/bootfiles": {
-		[]string{"actual", "desired", "desired/kopsbin", "desired/kopsfields", "desired/rendering", "internal/kopskeys", "internal/kopsstore", "topology"},
+		[]string{"actual", "desired", "desired/kopsbin", "desired/kopsfields", "desired/rendering", "internal/awsapi", "internal/kopskeys", "internal/kopsstore", "topology"},
 		"it joins what kops says of a cluster with what is there; planning and applying take both as any other topology",
 	},
 	"sync/reconcile/drift":    {[]string{"condition", "desired", "diff", "internal/durable", "sync/hosts/commitstatus", "sync/state", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
@@ -103,7 +105,7 @@ var table = map[string]row{
 		"it judges commits as sync/git/gitrepo has read them, and knows no Git itself",
 	},
 
-	"sync/hosts/commitstatus": {[]string{"condition", "internal/printable", "sync/state"}, "a poster says what it is told; what it needs of a repository is an interface beside it"},
+	"sync/hosts/commitstatus": {[]string{"condition", "internal/batch", "internal/printable", "sync/state"}, "a poster says what it is told; what it needs of a repository is an interface beside it"},
 	"sync/hosts/host":         {[]string{"internal/printable", "sync/hosts/commitstatus"}, "it knows Git hosts and what a status is, and nothing of what is said with either"},
 	"sync/hosts/webhook":      {[]string{"sync/hosts/host"}, "it hears what a host says, whose make it must know, and does not know who acts on it"},
 
@@ -118,7 +120,7 @@ var table = map[string]row{
 		"it knows how far a change has come and who agreed to it; what a reconcile is stays unknown to it",
 	},
 
-	"sync/view/audit": {[]string{"apply", "internal/printable", "sync/state"}, "it writes down what it is told; what it needs of a repository is an interface beside it"},
+	"sync/view/audit": {[]string{"apply", "internal/batch", "internal/printable", "sync/state"}, "it writes down what it is told; what it needs of a repository is an interface beside it"},
 	"sync/view/rollouts": {
 		[]string{"apply/controlplane/quorum", "condition", "diff", "internal/printable", "render", "sync/hosts/commitstatus", "sync/reconcile", "sync/reconcile/lease", "sync/state"},
 		"it summarizes the results of reconciles, and knows none of the places where that is shown",
@@ -191,15 +193,22 @@ var table = map[string]row{
 		[]string{"sim/awssim", "sim/kopsnode", "sim/simnet"},
 		"what is judged may not judge itself: it asks etcd and AWS with code that the product does not have",
 	},
-	"sim/chaos/member":        {[]string{"sim/etcdmanager"}, "it is a member of etcd and nothing else"},
-	"sim/chaos/mutate":        {nil, "it changes the text of the program and looks whether its judge notices"},
-	"sim/contract":            {nil, "it holds tests only, and these may import what they like"},
-	"sim/randomuser":          {nil, "it holds tests only, and these may import what they like"},
-	"sim/resizing":            {nil, "it holds tests only, and these may import what they like"},
-	"sim/realmachines":        {nil, "it holds tests only, and these may import what they like"},
-	"internal/instancetypes":  {[]string{"actual", "desired/instancetype", "internal/awsapi"}, "it asks AWS and writes down the answer"},
-	"sim/kopsfiles":           {[]string{"sim/keyset"}, "it writes kops's formats by hand, for tests of those who read them"},
-	"sim/kopstest":            {[]string{"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/testprocess"}, "it is somebody else's kops and knows nothing of ours"},
+	"sim/chaos/member":       {[]string{"sim/etcdmanager"}, "it is a member of etcd and nothing else"},
+	"sim/chaos/mutate":       {nil, "it changes the text of the program and looks whether its judge notices"},
+	"sim/contract":           {nil, "it holds tests only, and these may import what they like"},
+	"sim/randomuser":         {nil, "it holds tests only, and these may import what they like"},
+	"sim/resizing":           {nil, "it holds tests only, and these may import what they like"},
+	"sim/realmachines":       {nil, "it holds tests only, and these may import what they like"},
+	"internal/instancetypes": {[]string{"actual", "desired/instancetype", "internal/awsapi"}, "it asks AWS and writes down the answer"},
+	"sim/kopsfiles":          {[]string{"sim/keyset"}, "it writes kops's formats by hand, for tests of those who read them"},
+	"sim/kopstest":           {[]string{"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/testprocess"}, "it is somebody else's kops and knows nothing of ours"},
+	"sim/fleet": {
+		[]string{
+			"desired", "desired/rendering", "sync", "sync/...", "topology",
+			"sim/awssim", "sim/keyset", "sim/kopsnode", "sim/kopstest", "sim/rendertest",
+		},
+		"it generates many clusters, and runs the service that ships on them",
+	},
 	"sim/doctest":             {nil, "it only knows Markdown"},
 	"sim/giteatest":           {[]string{"sim/testprocess"}, "it is somebody else's Git host and knows nothing of ours"},
 	"sim/kubetest":            {[]string{"sim/testprocess"}, "it is somebody else's Kubernetes and knows nothing of ours"},
@@ -208,11 +217,12 @@ var table = map[string]row{
 	"sim/testprocess":         {nil, "it runs whatever program it is given"},
 	"sim/mototest":            {nil, "it is somebody else's AWS and knows nothing of ours"},
 	"sim/browsertest":         {nil, "it is somebody else's browser and knows nothing of ours"},
-	"internal/kopsstore":      {[]string{"internal/awsapi", "topology"}, "it reads documents, keeps ours beside them, and does not know what they mean"},
+	"internal/kopsstore":      {[]string{"internal/awsapi", "internal/durable", "topology"}, "it reads documents, keeps ours beside them, and does not know what they mean"},
 	"internal/launchtemplate": {[]string{"internal/awsapi", "topology"}, "apply and the dry runs of preflight must send the same template"},
 	"internal/kopskeys":       {[]string{"internal/kopsstore", "topology"}, "it opens private keys, so it is small, and knows no AWS"},
 	"internal/permissions":    {[]string{"topology"}, "it writes down what the code calls, and calls nothing"},
 	"internal/pricelist":      {[]string{"internal/prices"}, "it asks AWS and writes down the answer"},
+	"internal/batch":          {nil, "it decides when to write, without knowing what"},
 	"internal/pathpattern":    {nil, "it compares a pattern with a path and knows what neither is for"},
 	"internal/zoneloss":       {[]string{"internal/printable", "topology"}, "it is a function of a topology"},
 	"internal/etcdbackup":     {[]string{"internal/durable", "internal/kopsstore", "internal/sandbox"}, "it opens backups, which hold every Secret, so it is small, and knows no AWS"},
@@ -256,13 +266,13 @@ var outsiders = []struct {
 }{
 	{
 		"github.com/aws/",
-		[]string{"actual", "actual/history", "actual/vitals", "apply", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/chaos", "sim/demo", "internal/instancetypes", "internal/kopsstore", "internal/launchtemplate", "sim/kopstest", "internal/pricelist", "preflight"},
+		[]string{"actual/...", "apply", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/chaos", "sim/demo", "internal/instancetypes", "internal/kopsstore", "internal/launchtemplate", "sim/kopstest", "internal/pricelist", "preflight"},
 		"AWS types stay at the edges: in between, everything is a topology value",
 	},
 	{
 		"github.com/go-git/",
-		[]string{"sim/demo", "sync/git/gitrepo"},
-		"only one package talks Git; the demo stands for the people who commit",
+		[]string{"sim/demo", "sim/fleet", "sync/git/gitrepo"},
+		"only one package talks Git; the demo and the fleet stand for the people who commit",
 	},
 	{
 		"github.com/google/go-github/",
@@ -291,8 +301,8 @@ var outsiders = []struct {
 	},
 	{
 		"k8s.io/",
-		[]string{"apply/kube", "internal/cli", "sync/access", "sim/kopsnode", "sim/standalone", "internal/kopskeys", "sim/kubetest", "desired/terraform"},
-		"Kubernetes types stay at the edge: an instance is ready or not, empty or not, with a sentence",
+		[]string{"apply/kube", "internal/awsapi", "internal/cli", "sync/access", "sync/queue", "sim/fleet", "sim/kopsnode", "sim/standalone", "internal/kopskeys", "sim/kubetest", "desired/terraform"},
+		"Kubernetes types stay at the edge: an instance is ready or not, empty or not, with a sentence. awsapi and queue use only its cache and its work queue",
 	},
 	{
 		"go.etcd.io/etcd/server",

@@ -8,9 +8,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
-	"github.com/aws/aws-sdk-go-v2/config"
-	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/acm"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/cloudtrail"
@@ -56,7 +55,9 @@ type Options struct {
 	// attempts and 20 s, which rides out the usual throttling of a minute.
 	MaxAttempts int
 	MaxBackoff  time.Duration
-	// HTTP replaces the SDK's HTTP client; for tests.
+	// Pool is shared with other clients; nil for one of their own, without a rate limit.
+	Pool *Pool
+	// HTTP replaces the SDK's HTTP client; for tests. It must be the same for all clients of a pool.
 	HTTP *http.Client
 	// External clients stand for someone other than Quorate, such as a user at the console in a test. Their disruptive calls
 	// need no [Permit], unless the context has one or is [WithoutPermit]. internal/archtest keeps them out of the product.
@@ -98,23 +99,17 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 		return Clients{}, fmt.Errorf("no AWS region")
 	}
 	o.clients = new(Clients)
-	load := []func(*config.LoadOptions) error{
-		config.WithRegion(o.Region),
-		config.WithRetryer(o.retryer),
-		config.WithAPIOptions([]func(*middleware.Stack) error{useCache, o.watch, punctual, completeAnswers}),
+	if o.Pool == nil {
+		o.Pool = NewPool(0)
 	}
-	if o.HTTP != nil {
-		load = append(load, config.WithHTTPClient(o.HTTP))
-	}
-	cfg, err := config.LoadDefaultConfig(ctx, load...)
+	cfg, err := o.Pool.loadConfig(ctx, o)
 	if err != nil {
-		return Clients{}, fmt.Errorf("load AWS configuration: %w", err)
+		return Clients{}, err
 	}
+	cfg.Retryer = o.retryer
+	cfg.APIOptions = []func(*middleware.Stack) error{recordReads, useCache, o.watch, punctual, completeAnswers}
 	if o.RoleARN != "" {
-		provider := stscreds.NewAssumeRoleProvider(sts.NewFromConfig(cfg), o.RoleARN, func(p *stscreds.AssumeRoleOptions) {
-			p.RoleSessionName, p.ExternalID = o.SessionName, Present(o.ExternalID)
-		})
-		cfg.Credentials = aws.NewCredentialsCache(provider)
+		cfg.Credentials = o.Pool.assumeRole(cfg, o)
 	}
 	*o.clients = Clients{
 		EC2:         ec2.NewFromConfig(cfg),
@@ -145,5 +140,6 @@ func pathStyle(o *s3.Options) { o.UsePathStyle = o.BaseEndpoint != nil }
 func (o Options) retryer() aws.Retryer {
 	return retry.NewStandard(func(s *retry.StandardOptions) {
 		s.MaxAttempts, s.MaxBackoff = cmp.Or(o.MaxAttempts, 6), cmp.Or(o.MaxBackoff, 20*time.Second)
+		s.RateLimiter = ratelimit.None // clients are shared, and one cluster's errors must not use up the retries of the others
 	})
 }

@@ -84,31 +84,48 @@ func (o Options) watch(stack *middleware.Stack) error {
 		return next.HandleInitialize(ctx, in)
 	})
 	attempt := middleware.FinalizeMiddlewareFunc("quorate/attempt", func(ctx context.Context, in middleware.FinalizeInput, next middleware.FinalizeHandler) (middleware.FinalizeOutput, middleware.Metadata, error) {
-		if Classify(operation) != Harmless && overdue(ctx) {
-			return middleware.FinalizeOutput{}, middleware.Metadata{}, &ExpiredPermitError{operation}
-		}
-		ctx, cancel, err := o.inTime(ctx, operation)
-		if err != nil {
-			return middleware.FinalizeOutput{}, middleware.Metadata{}, err
-		}
-		defer cancel()
-		o.Calls.add(operation)
-		out, metadata, err := next.HandleFinalize(ctx, in)
-		hear(metadata)
-		collect(ctx, operation, metadata, err)
-		o.tell(ctx, err)
-		switch {
-		case err != nil && (onceOnly(operation) && unanswered(err) || errors.Is(context.Cause(ctx), errLate)):
-			err = &LostAnswerError{Operation: operation, Err: err}
-		case err != nil && Classify(operation) != Harmless:
-			err = onceError{err}
-		}
-		return out, metadata, err
+		return o.send(ctx, operation, in, next)
 	})
 	return errors.Join(
 		stack.Initialize.Add(guard, middleware.After),
 		stack.Finalize.Insert(attempt, "Retry", middleware.After),
 	)
+}
+
+// send makes one attempt of a call.
+func (o Options) send(ctx context.Context, operation string, in middleware.FinalizeInput, next middleware.FinalizeHandler) (out middleware.FinalizeOutput, metadata middleware.Metadata, err error) {
+	answer := Answer{Service: awsmiddleware.GetServiceID(ctx), Operation: awsmiddleware.GetOperationName(ctx)}
+	needsPermit := Classify(operation) != Harmless
+	if needsPermit && overdue(ctx) {
+		return out, metadata, &ExpiredPermitError{operation}
+	}
+	turn, err := o.awaitTurn(ctx, answer.Service, answer.Operation, needsPermit)
+	if err == nil && Mutating(operation) && slices.ContainsFunc(turn.limits, func(l RateLimit) bool { return l.Waited > 0 }) {
+		err = o.allow(ctx, operation) // the lease may be lost by now, and it notes the time of the call
+	}
+	if err != nil {
+		return out, metadata, onceError{err}
+	}
+	ctx, cancel, err := o.inTime(ctx, operation)
+	if err != nil {
+		return out, metadata, err
+	}
+	defer cancel()
+	o.Calls.add(operation)
+	out, metadata, err = next.HandleFinalize(ctx, in)
+	hear(metadata)
+	collect(ctx, operation, metadata, err)
+	answer.Throttled = err != nil && Throttled(err)
+	if answer.Limits = turn.finish(answer.Throttled); o.OnAnswer != nil {
+		o.OnAnswer(answer)
+	}
+	switch {
+	case err != nil && (onceOnly(operation) && unanswered(err) || errors.Is(context.Cause(ctx), errLate)):
+		err = &LostAnswerError{Operation: operation, Err: err}
+	case err != nil && needsPermit:
+		err = onceError{err}
+	}
+	return out, metadata, err
 }
 
 // permit checks the lease and the permit of a mutating call. The context that it returns ends with the permit.
@@ -147,12 +164,8 @@ type Answer struct {
 	Operation string // also of a dry run
 	// Throttled says that AWS refused the request because there were too many.
 	Throttled bool
-}
-
-func (o Options) tell(ctx context.Context, err error) {
-	if o.OnAnswer != nil {
-		o.OnAnswer(Answer{Service: awsmiddleware.GetServiceID(ctx), Operation: awsmiddleware.GetOperationName(ctx), Throttled: err != nil && Throttled(err)})
-	}
+	// Limits are the rate limiters that it went through.
+	Limits []RateLimit
 }
 
 func (o Options) allow(ctx context.Context, operation string) error {

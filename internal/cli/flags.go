@@ -79,12 +79,13 @@ func addCommonChecks(c *cobra.Command) {
 	}
 }
 
-// checkMinimum rejects negative durations and numbers, and zero where the default is positive.
+// checkMinimum rejects negative durations and numbers, and zero where the default is positive and the usage gives it no meaning.
 func checkMinimum(f *pflag.Flag) error {
+	allowsZero := strings.Contains(f.Usage, "; 0 ")
 	switch given := parseAmount(f, f.Value.String()); {
-	case given < 0 && parseAmount(f, f.DefValue) == 0:
+	case given < 0 && (parseAmount(f, f.DefValue) == 0 || allowsZero):
 		return fmt.Errorf("--%s %s: it cannot be less than 0", f.Name, f.Value)
-	case given <= 0 && parseAmount(f, f.DefValue) > 0:
+	case given <= 0 && parseAmount(f, f.DefValue) > 0 && !allowsZero:
 		return fmt.Errorf("--%s %s: it must be more than 0", f.Name, f.Value)
 	}
 	return nil

@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"cmp"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -13,10 +14,14 @@ import (
 type Cache struct {
 	// Dir may be empty, for a cache in memory only.
 	Dir string
+	// MaxBytes bounds the directory; zero means 64 MiB.
+	MaxBytes int64
 
 	mu     sync.Mutex
 	memory map[string][]byte
 	bytes  int
+	// allowance is how many bytes may be written before the directory is measured again.
+	allowance int64
 }
 
 // Bounds of a [Cache]. Its keys may come from hostile input.
@@ -51,7 +56,10 @@ func (c *Cache) Store(key string, value any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.remember(key, data)
-	if c.Dir != "" && WriteCache(c.Dir, filepath.Join(c.Dir, key), data) == nil {
+	if c.Dir == "" || WriteCache(c.Dir, filepath.Join(c.Dir, key), data) != nil {
+		return
+	}
+	if c.allowance -= max(int64(len(data)), blockBytes); c.allowance < 0 {
 		c.prune()
 	}
 }
@@ -63,7 +71,10 @@ func (c *Cache) remember(key string, data []byte) {
 	c.memory[key] = data
 }
 
+// prune leaves room for a sixteenth of the limit, so that a full directory is not listed for every write.
 func (c *Cache) prune() {
+	limit := cmp.Or(c.MaxBytes, maxDiskBytes)
+	c.allowance = limit / 16
 	entries, _ := os.ReadDir(c.Dir) // what cannot be listed stays
 	var files []os.FileInfo
 	for _, e := range entries {
@@ -74,7 +85,7 @@ func (c *Cache) prune() {
 	slices.SortFunc(files, func(a, b os.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
 	var total int64
 	for _, f := range files {
-		if total += max(f.Size(), blockBytes); total > maxDiskBytes {
+		if total += max(f.Size(), blockBytes); total > limit-c.allowance {
 			_ = os.Remove(filepath.Join(c.Dir, f.Name())) // the next call tries again
 		}
 	}

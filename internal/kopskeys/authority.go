@@ -163,17 +163,20 @@ func TLS(now func() time.Time, authorities ...Authority) *tls.Config {
 	}
 }
 
-// PEM is a fresh certificate with its key, and the certificates to believe, for a library that takes nothing else.
-func (a Authority) PEM() (trusted, certificate, key []byte, err error) {
-	mine, err := a.client(time.Now())
-	if err != nil {
-		return nil, nil, nil, err
+// PEM returns a source of client certificates with their keys, and of the certificates to trust, for a library that takes nothing else.
+func (a Authority) PEM(now func() time.Time) func() (trusted, certificate, key []byte, err error) {
+	h := &holder{Authority: a}
+	return func() (trusted, certificate, key []byte, err error) {
+		mine, err := h.certificate(now())
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		der, err := x509.MarshalPKCS8PrivateKey(mine.PrivateKey)
+		for _, c := range a.trusted {
+			trusted = append(trusted, encode("CERTIFICATE", c.Raw)...)
+		}
+		return trusted, encode("CERTIFICATE", mine.Certificate[0]), encode("PRIVATE KEY", der), err
 	}
-	der, err := x509.MarshalPKCS8PrivateKey(mine.PrivateKey)
-	for _, c := range a.trusted {
-		trusted = append(trusted, encode("CERTIFICATE", c.Raw)...)
-	}
-	return trusted, encode("CERTIFICATE", mine.Certificate[0]), encode("PRIVATE KEY", der), err
 }
 
 func encode(kind string, der []byte) []byte {

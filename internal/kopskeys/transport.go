@@ -34,6 +34,9 @@ func (r *renewing) RoundTrip(request *http.Request) (*http.Response, error) {
 	return r.transport().RoundTrip(request)
 }
 
+// CloseIdleConnections is that of [http.Transport].
+func (r *renewing) CloseIdleConnections() { r.transport().CloseIdleConnections() }
+
 // transport is one whose connections have certificates that are young enough.
 func (r *renewing) transport() *http.Transport {
 	r.mu.Lock()

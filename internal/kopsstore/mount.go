@@ -2,9 +2,9 @@ package kopsstore
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
-	"sync"
 )
 
 // An Opener opens a folder of a state store by its URL; [Buckets] does.
@@ -35,12 +35,7 @@ func (m Mounts) Open(ctx context.Context, url string) (Store, error) {
 		}
 		all.folders[name] = opened(store)
 	}
-	guard, is := home.(closed)
-	if !is {
-		guard = closed{digests: &sync.Map{}, texts: &sync.Map{}}
-	}
-	guard.Store = all
-	return guard, nil
+	return closed{all, fmt.Sprintf("%s (with %v)/", url, m.Elsewhere)}, nil // it has other keys than the folder itself
 }
 
 // mounted is a store with other stores in the place of some folders. List shows only its own keys.

@@ -66,26 +66,10 @@ var secretFolders = []string{"/pki/private/", "/secrets/", "/backups/"}
 // to be, and of which version.
 const ClusterSpec = "/control/etcd-cluster-spec"
 
-// closed is a store that does not open secrets, nor again what it listed with the digest of the last time: a service
-// checks the same files every few minutes, and they hardly ever change.
+// closed is a store that does not open secrets. It uses the snapshot of a context; see [WithSnapshot].
 type closed struct {
 	Store
-	url     string
-	digests *sync.Map // of what was listed, by key
-	texts   *sync.Map // of what was read, by URL; each is a text
-}
-
-type text struct {
-	digest string
-	data   []byte
-}
-
-func (c closed) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
-	objects, err := c.Store.Objects(ctx, prefix, after)
-	for _, o := range objects {
-		c.digests.Store(o.Key, o.Digest)
-	}
-	return objects, err
+	url string
 }
 
 func (c closed) Read(ctx context.Context, key string) ([]byte, error) {
@@ -94,15 +78,7 @@ func (c closed) Read(ctx context.Context, key string) ([]byte, error) {
 			return nil, fmt.Errorf("read %s: %w", key, ErrSecret)
 		}
 	}
-	listed, _ := c.digests.Load(key)
-	if kept, known := c.texts.Load(c.url + key); known && listed == kept.(text).digest {
-		return kept.(text).data, nil
-	}
-	data, err := c.Store.Read(ctx, key)
-	if sum := DigestOf(data); err == nil && listed == sum { // else it has changed since, or its digest tells nothing of the content
-		c.texts.Store(c.url+key, text{sum, data})
-	}
-	return data, err
+	return askOnce(ctx, "read "+c.url+key, func() ([]byte, error) { return c.readListed(ctx, key) })
 }
 
 // DigestOf is the [Object.Digest] of a content: S3's entity tag of an object that was written at once.
@@ -134,27 +110,32 @@ type Buckets struct {
 	load   Load
 
 	mu    sync.Mutex
-	homes map[string]*s3.Client
-	texts sync.Map
+	homes map[string]*location
+}
+
+// A location has a lock of its own, so that a bucket which does not answer delays no other.
+type location struct {
+	lock   chan struct{}
+	client *s3.Client
 }
 
 // NewBuckets makes no call. The region is that of the cluster, where its bucket most likely is.
 func NewBuckets(region string, load Load) *Buckets {
-	return &Buckets{region: region, load: load, homes: map[string]*s3.Client{}}
+	return &Buckets{region: region, load: load, homes: map[string]*location{}}
 }
 
 // Open opens s3://bucket/prefix, file:///folder or a path. The bucket may be in any region.
 func (b *Buckets) Open(ctx context.Context, url string) (Store, error) {
 	rest, isS3 := strings.CutPrefix(url, "s3://")
 	if !isS3 {
-		return b.closed(url, folder{os.DirFS(strings.TrimPrefix(url, "file://"))}), nil
+		return closed{folder{os.DirFS(strings.TrimPrefix(url, "file://"))}, folderURL(url)}, nil
 	}
 	name, prefix, _ := strings.Cut(rest, "/")
 	client, err := b.client(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	return b.closed(url, bucket{client, name, strings.Trim(prefix, "/")}), nil
+	return closed{bucket{client, name, strings.Trim(prefix, "/")}, folderURL(url)}, nil
 }
 
 // Place is the store and the key of a path of the topology. Backups of etcd can be outside of home, the folder of the cluster.
@@ -168,21 +149,31 @@ func Place(ctx context.Context, stores Opener, home Store, path string) (Store, 
 	return store, key, err
 }
 
-func (b *Buckets) closed(url string, s Store) Store {
-	return closed{s, strings.TrimRight(url, "/") + "/", &sync.Map{}, &b.texts}
-}
-
 func (b *Buckets) client(ctx context.Context, name string) (*s3.Client, error) {
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	if known := b.homes[name]; known != nil {
-		return known, nil
+	if b.homes[name] == nil {
+		b.homes[name] = &location{lock: make(chan struct{}, 1)}
+	}
+	at := b.homes[name]
+	b.mu.Unlock()
+	select {
+	case at.lock <- struct{}{}:
+	default:
+		select { // a known bucket is opened also after ctx has ended
+		case at.lock <- struct{}{}:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	defer func() { <-at.lock }()
+	if at.client != nil {
+		return at.client, nil
 	}
 	clients, err := b.load(ctx, b.region)
 	if err != nil {
 		return nil, err
 	}
-	home, err := awsapi.BucketRegion(ctx, clients.S3, name)
+	home, err := askOnce(ctx, "locate "+name, func() (string, error) { return awsapi.BucketRegion(ctx, clients.S3, name) })
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +182,7 @@ func (b *Buckets) client(ctx context.Context, name string) (*s3.Client, error) {
 			return nil, err
 		}
 	}
-	b.homes[name] = clients.S3
+	at.client = clients.S3
 	return clients.S3, nil
 }
 

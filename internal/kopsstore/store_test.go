@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sim/awssim"
 )
@@ -229,21 +230,26 @@ func TestSecretsAreOpenedByOneFunctionAndNoOther(t *testing.T) {
 func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
 	url, region := inBucket(t)
 	buckets := kopsstore.NewBuckets("eu-west-1", readOnly)
-	look := func() (reads int) {
+	dir, want := t.TempDir(), maps.Clone(objects)
+	look := func() (reads int) { // as a new process would
 		t.Helper()
 		region.ResetCalls()
+		ctx := kopsstore.WithSnapshot(t.Context(), durable.SealedCache{Cache: &durable.Cache{Dir: dir}}, url+"a.example.com")
 		store, err := buckets.Open(t.Context(), url)
 		if err != nil {
 			t.Fatal(err)
 		}
-		listed, err := store.Objects(t.Context(), "a.example.com/", "")
+		listed, err := store.Objects(ctx, "a.example.com/", "")
 		if err != nil || len(listed) != 7 {
 			t.Fatalf("%d objects, %v", len(listed), err)
 		}
 		for _, key := range []string{"a.example.com/config", "a.example.com/instancegroup/nodes"} {
-			if _, err := store.Read(t.Context(), key); err != nil {
-				t.Fatal(err)
+			if data, err := store.Read(ctx, key); err != nil || string(data) != want[key] {
+				t.Fatalf("%s is %q, %v", key, data, err)
 			}
+		}
+		if _, err := store.Read(ctx, "a.example.com/kops-version.txt"); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("an object that was not listed: %v", err)
 		}
 		for _, call := range region.Calls() {
 			if call.Operation == "GetObject" {
@@ -260,8 +266,18 @@ func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = clients.S3.PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String("state-store"), Key: aws.String("kops/a.example.com/config"), Body: strings.NewReader("other")})
+	want["a.example.com/config"] = "other"
 	if reads := look(); reads != 1 || err != nil {
 		t.Errorf("read %d objects after one changed (%v)", reads, err)
+	}
+	files, _ := filepath.Glob(filepath.Join(dir, "*"))
+	for _, file := range files {
+		if err := os.WriteFile(file, []byte(`"AAAA"`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if reads := look(); reads != 2 {
+		t.Errorf("read %d objects with a damaged cache", reads)
 	}
 }
 

@@ -111,7 +111,7 @@ var observing = []grant{
 		servicequotas:GetAWSDefaultServiceQuota servicequotas:GetServiceQuota
 		sqs:GetQueueAttributes sqs:GetQueueUrl sqs:ListQueueTags`},
 	{id: "ReadGlobal", actions: `
-		iam:GetInstanceProfile iam:GetOpenIDConnectProvider iam:GetRole iam:GetRolePolicy iam:ListAttachedRolePolicies
+		iam:GetAccountAuthorizationDetails iam:GetInstanceProfile iam:GetOpenIDConnectProvider iam:GetRole iam:GetRolePolicy iam:ListAttachedRolePolicies
 		iam:ListOpenIDConnectProviders iam:ListRolePolicies iam:ListRoles iam:SimulatePrincipalPolicy
 		route53:GetHostedZone route53:ListHostedZonesByName route53:ListResourceRecordSets`},
 	{id: "FindImages", actions: "ssm:GetParameter", on: within("ssm", Cluster.images)},

@@ -121,6 +121,35 @@ func TestThePolicyForPlanningIsOneDocumentAndOpensNoSecrets(t *testing.T) {
 	}
 }
 
+func TestAStatementThatOutgrowsAPolicyIsSplitByResource(t *testing.T) {
+	var fleet Scope
+	for i := range 10 {
+		name := fmt.Sprintf("cluster-%d.example.com", i)
+		fleet.Clusters = append(fleet.Clusters, Cluster{Name: name, Region: "us-east-1", Folder: "s3://state.example.com/" + name})
+	}
+	documents, err := Apply(fleet)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var readable []string
+	for _, d := range documents {
+		if size(d) > MaxSize {
+			t.Errorf("a policy has %d characters", size(d))
+		}
+		for _, s := range d.Statement {
+			if strings.HasPrefix(s.Sid, "ReadState") {
+				readable = append(readable, s.Resource...)
+			}
+		}
+	}
+	for _, c := range fleet.Clusters {
+		if !strings.Contains(strings.Join(readable, " "), c.Name+"/config") {
+			t.Errorf("the state of %s cannot be read: %v", c.Name, readable)
+		}
+	}
+	t.Logf("%d policies", len(documents))
+}
+
 func TestMoreClustersThanAPolicyHasRoomForAreRefused(t *testing.T) {
 	var many Scope
 	for i := range 300 {

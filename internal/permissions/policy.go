@@ -67,12 +67,14 @@ func Write(w io.Writer, documents ...Document) error {
 
 // pack writes the statements into as few documents as hold them in this order.
 func pack(s Scope, grants []grant) ([]Document, error) {
-	var documents []Document
+	var statements []Statement
 	for _, g := range grants {
-		statement, applies := g.statement(s)
-		if !applies {
-			continue
+		if statement, applies := g.statement(s); applies {
+			statements = append(statements, splitStatement(statement)...)
 		}
+	}
+	var documents []Document
+	for _, statement := range statements {
 		if last := len(documents) - 1; last >= 0 {
 			with := documents[last]
 			with.Statement = append(slices.Clip(with.Statement), statement)
@@ -83,11 +85,22 @@ func pack(s Scope, grants []grant) ([]Document, error) {
 		}
 		alone := Document{"2012-10-17", []Statement{statement}}
 		if n := size(alone); n > MaxSize {
-			return nil, fmt.Errorf("the statement %s has %d characters for that many clusters, and IAM takes %d in a policy; make roles for fewer of them", g.id, n, MaxSize)
+			return nil, fmt.Errorf("the statement %s has %d characters for that many clusters, and IAM takes %d in a policy; make roles for fewer of them", statement.Sid, n, MaxSize)
 		}
 		documents = append(documents, alone)
 	}
 	return documents, nil
+}
+
+// splitStatement divides the resources of a statement that does not fit into one policy. It cannot divide conditions.
+func splitStatement(s Statement) []Statement {
+	if len(s.Resource) == 1 || size(Document{"2012-10-17", []Statement{s}}) <= MaxSize {
+		return []Statement{s}
+	}
+	first, second, half := s, s, len(s.Resource)/2
+	first.Sid, first.Resource = s.Sid+"1", s.Resource[:half]
+	second.Sid, second.Resource = s.Sid+"2", s.Resource[half:]
+	return append(splitStatement(first), splitStatement(second)...)
 }
 
 func size(d Document) int {

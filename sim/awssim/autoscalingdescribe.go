@@ -22,7 +22,7 @@ type describeScalingGroupsOutput struct {
 // describeScalingGroups leaves out names of nothing, as AWS does.
 func (w *world) describeScalingGroups(in describeScalingGroupsInput) (describeScalingGroupsOutput, error) {
 	var found []*scalingGroup
-	for _, g := range sortedRows(w.ScalingGroups) {
+	for _, g := range w.ScalingGroups {
 		if len(in.AutoScalingGroupNames) > 0 && !slices.Contains(in.AutoScalingGroupNames, g.Name) {
 			continue
 		}
@@ -34,6 +34,7 @@ func (w *world) describeScalingGroups(in describeScalingGroupsInput) (describeSc
 			found = append(found, g)
 		}
 	}
+	slices.SortFunc(found, func(a, b *scalingGroup) int { return strings.Compare(a.Name, b.Name) })
 	cut, next, err := scalingList(found, func(g *scalingGroup) string { return g.Name }, in.scalingPage)
 	out := describeScalingGroupsOutput{NextToken: next}
 	for _, g := range cut {

@@ -53,12 +53,12 @@ func (w *world) groupsOf(i *instance) []string {
 
 // volumesOf lists the volumes attached to an instance by device.
 func (w *world) volumesOf(instanceID string) []*volume {
-	var list []*volume
-	for _, v := range w.Volumes {
-		if v.Attachment != nil && v.Attachment.InstanceID == instanceID {
-			list = append(list, v)
+	list := rowsWith(w, "volumes by instance", w.Volumes, instanceID, func(v *volume) string {
+		if v.Attachment == nil {
+			return ""
 		}
-	}
+		return v.Attachment.InstanceID
+	})
 	slices.SortFunc(list, func(a, b *volume) int { return cmp.Compare(a.Attachment.Device, b.Attachment.Device) })
 	return list
 }

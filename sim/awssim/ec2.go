@@ -143,25 +143,23 @@ func describe[T any](w *world, rows map[string]T, ids []string, q query, table f
 	if err := table.check(q.Filters); err != nil {
 		return nil, "", err
 	}
+	slices.Sort(ids)
 	if len(ids) == 0 {
 		ids = slices.Collect(maps.Keys(rows))
 	}
-	slices.Sort(ids)
 	var found []string
-	for _, id := range slices.Compact(ids) {
+	matches := table.compile(w, q.Filters)
+	for _, id := range ids {
 		object, exists := rows[id]
 		if !exists {
 			return nil, "", refuse(notFound, "The ID '%s' does not exist", id)
 		}
-		matched, err := table.matches(w, id, object, q.Filters)
-		if err != nil {
-			return nil, "", err
-		}
-		if matched {
+		if matches(id, object) {
 			found = append(found, id)
 		}
 	}
-	found, next, err := page(found, func(id string) string { return id }, q.paging, 1000)
+	slices.Sort(found)
+	found, next, err := page(slices.Compact(found), func(id string) string { return id }, q.paging, 1000)
 	if err != nil {
 		return nil, "", err
 	}

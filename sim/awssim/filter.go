@@ -17,20 +17,33 @@ type filter struct {
 // (tag:KEY, tag-key, tag-value) need no row.
 type filterTable[T any] map[string]func(*world, T) []string
 
-// matches says whether an object with an id passes all filters. A filter without a row is refused.
-func (t filterTable[T]) matches(w *world, id string, object T, filters []filter) (bool, error) {
-	all := true
-	for _, f := range filters {
-		values, err := t.values(w, id, object, f.Name)
-		if err != nil {
-			return false, err
+// compile returns whether an object matches all filters, which check must have accepted. A filter may have 200 values.
+func (t filterTable[T]) compile(w *world, filters []filter) func(id string, object T) bool {
+	accepts := make([]func(string) bool, len(filters))
+	for i, f := range filters {
+		exact, patterns := map[string]bool{}, []string{}
+		for _, v := range f.Values {
+			if isPattern(v) {
+				patterns = append(patterns, v)
+			} else {
+				exact[v] = true
+			}
 		}
-		all = all && slices.ContainsFunc(f.Values, func(pattern string) bool {
-			return slices.ContainsFunc(values, func(v string) bool { return like(pattern, v) })
-		})
+		accepts[i] = func(v string) bool {
+			return exact[v] || slices.ContainsFunc(patterns, func(pattern string) bool { return like(pattern, v) })
+		}
 	}
-	return all, nil
+	return func(id string, object T) bool {
+		for i, f := range filters {
+			if values, _ := t.values(w, id, object, f.Name); !slices.ContainsFunc(values, accepts[i]) {
+				return false
+			}
+		}
+		return true
+	}
 }
+
+func isPattern(value string) bool { return strings.ContainsAny(value, `*?\`) }
 
 func (t filterTable[T]) values(w *world, id string, object T, name string) ([]string, error) {
 	if key, isTag := strings.CutPrefix(name, "tag:"); isTag {
@@ -65,7 +78,7 @@ func (t filterTable[T]) check(filters []filter) error {
 
 // like matches AWS's filter patterns: * for any run of characters, ? for any one.
 func like(pattern, value string) bool {
-	if !strings.ContainsAny(pattern, `*?\`) {
+	if !isPattern(pattern) {
 		return pattern == value
 	}
 	// path.Match stops * at slashes and reads [ as a class; neither is so in AWS.

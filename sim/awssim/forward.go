@@ -54,7 +54,7 @@ func (c *relay) close() {
 // forward opens and closes doors and connections until they are as the world says. The caller holds
 // the region's lock.
 func (r *Region) forward() {
-	if r.cfg.Boot == nil {
+	if r.cfg.Boot == nil || r.cfg.NoForwarding {
 		return
 	}
 	wanted := r.world.doorsWanted()

@@ -88,11 +88,8 @@ func (r *Region) attachable(instanceID string, tags map[string]string) []Attacha
 		return nil
 	}
 	var list []AttachableVolume
-	for _, id := range slices.Sorted(maps.Keys(w.Volumes)) {
+	for _, id := range sortedKeys(w.Volumes, func(id string) bool { return w.Volumes[id].Zone == i.Zone && carries(w.Tags[id], tags) }) {
 		v := w.Volumes[id]
-		if v.Zone != i.Zone || !carries(w.Tags[id], tags) {
-			continue
-		}
 		a := AttachableVolume{ID: id, State: v.State, Tags: maps.Clone(w.Tags[id])}
 		if v.Attachment != nil {
 			a.AttachedTo, a.Device = v.Attachment.InstanceID, v.Attachment.Device

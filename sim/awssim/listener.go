@@ -201,9 +201,9 @@ func (w *world) listener(arn string) (*listener, error) {
 
 // listenersOf lists the listeners of a load balancer by ARN.
 func (w *world) listenersOf(loadBalancerARN string) []*listener {
-	return slices.DeleteFunc(sortedRows(w.Listeners), func(l *listener) bool {
-		return l.LoadBalancerARN != loadBalancerARN
-	})
+	list := rowsWith(w, "listeners by load balancer", w.Listeners, loadBalancerARN, func(l *listener) string { return l.LoadBalancerARN })
+	slices.SortFunc(list, func(a, b *listener) int { return cmp.Compare(a.ARN, b.ARN) })
+	return list
 }
 
 type describeListenersInput struct {

@@ -1,6 +1,7 @@
 package awssim
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -151,12 +152,7 @@ func (w *world) deleteInterface(id string) {
 
 // interfaceOf is the interface of an instance, or nil once it is terminated.
 func (w *world) interfaceOf(instanceID string) *networkInterface {
-	for _, n := range w.Interfaces {
-		if n.InstanceID == instanceID {
-			return n
-		}
-	}
-	return nil
+	return cmp.Or(rowsWith(w, "interfaces by instance", w.Interfaces, instanceID, func(n *networkInterface) string { return n.InstanceID })...)
 }
 
 // implied says that AWS made the interface and will delete it; that is so for all of them here.

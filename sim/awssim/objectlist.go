@@ -3,9 +3,7 @@ package awssim
 import (
 	"encoding/base64"
 	"encoding/xml"
-	"maps"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -77,11 +75,8 @@ func (w *world) listObjects(in s3Request) (s3Answer, error) {
 // fill takes what comes behind a key or a common prefix, up to the page's size.
 func (out *listObjectsXML) fill(b *bucket, after string) {
 	last := ""
-	for _, key := range slices.Sorted(maps.Keys(b.Objects)) {
-		rest, below := strings.CutPrefix(key, out.Prefix)
-		if !below {
-			continue
-		}
+	for _, key := range sortedKeys(b.Objects, func(key string) bool { return strings.HasPrefix(key, out.Prefix) }) {
+		rest := key[len(out.Prefix):]
 		name, folder := key, false
 		if first, _, found := strings.Cut(rest, out.Delimiter); out.Delimiter != "" && found {
 			name, folder = out.Prefix+first+out.Delimiter, true

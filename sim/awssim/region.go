@@ -38,6 +38,9 @@ type Config struct {
 	// Listens, if set, answers the TCP health checks of target groups, which then open no connection. It is called without
 	// the region's lock.
 	Listens func(netip.AddrPort) bool
+	// NoForwarding keeps load balancers from opening sockets, for regions with thousands of them. Listens then answers
+	// the health checks of every protocol.
+	NoForwarding bool
 	// Prices are AWS's list prices; default those that the prices package carries.
 	Prices prices.Table
 	// Seed makes ids repeatable; 0 gives other ids each time.
@@ -50,6 +53,7 @@ type Region struct {
 	cfg      Config
 	ids      *idSource
 	accounts accounts
+	limits   rateLimits
 
 	mu         sync.Mutex // guards all below, and serialises operations
 	world      *world
@@ -215,6 +219,9 @@ func (r *Region) serve(req *http.Request, body []byte) (response, error) {
 	op.mutating = op.mutating && !isDryRun(name, body)
 	call := r.accounts.arrive(Call{Service: name, Operation: opName, Mutating: op.mutating, KeyID: keyID(req), Body: body})
 	fate := r.fate(call)
+	if fate == Proceed && !r.limits.admit(call, r.Now()) {
+		fate = Throttle
+	}
 	if fate == DropRequest {
 		return response{}, errNoAnswer
 	}
@@ -257,7 +264,7 @@ func (r *Region) run(svc service, op operation, call Call, id string, decode fun
 	defer r.mu.Unlock()
 	w := r.world
 	if !op.mutating && !op.strong {
-		w = r.readable()
+		w = &world{state: r.readable().state, region: r, indexes: map[string]any{}}
 	}
 	r.calling = call
 	out, err := op.run(w, decode)

@@ -13,6 +13,8 @@ type securityGroup struct {
 	VPCID       string
 	Name        string
 	Description string
+	// RuleIDs spares a search of all rules in the account.
+	RuleIDs []string
 }
 
 // defaultGroup is the name of the group every VPC comes with.

@@ -2,7 +2,6 @@ package awssim
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 )
 
@@ -130,19 +129,22 @@ func (r *securityGroupRule) peer() string {
 func (w *world) addRule(r securityGroupRule) *securityGroupRule {
 	r.ID = w.newID("sgr")
 	w.SecurityGroupRules[r.ID] = &r
+	group := w.SecurityGroups[r.GroupID]
+	group.RuleIDs = append(group.RuleIDs, r.ID)
 	return &r
 }
 
 func (w *world) removeRule(id string) {
+	group := w.SecurityGroups[w.SecurityGroupRules[id].GroupID]
+	group.RuleIDs = slices.DeleteFunc(group.RuleIDs, func(other string) bool { return other == id })
 	delete(w.SecurityGroupRules, id)
 	delete(w.Tags, id)
 }
 
 // rulesOf lists the rules of a group in one direction, by id.
-func (w *world) rulesOf(groupID string, egress bool) []*securityGroupRule {
-	var list []*securityGroupRule
-	for _, id := range slices.Sorted(maps.Keys(w.SecurityGroupRules)) {
-		if r := w.SecurityGroupRules[id]; r.GroupID == groupID && r.Egress == egress {
+func (w *world) rulesOf(groupID string, egress bool) (list []*securityGroupRule) {
+	for _, id := range slices.Sorted(slices.Values(w.SecurityGroups[groupID].RuleIDs)) {
+		if r := w.SecurityGroupRules[id]; r.Egress == egress {
 			list = append(list, r)
 		}
 	}

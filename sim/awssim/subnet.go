@@ -254,11 +254,6 @@ func (w *world) freeAddresses(s *subnet) int {
 	if !s.CIDR.IsValid() {
 		return 0
 	}
-	free := 1<<(32-s.CIDR.Bits()) - reservedAddresses
-	for _, n := range w.Interfaces {
-		if n.SubnetID == s.ID {
-			free--
-		}
-	}
-	return free
+	taken := rowsWith(w, "interfaces by subnet", w.Interfaces, s.ID, func(n *networkInterface) string { return n.SubnetID })
+	return 1<<(32-s.CIDR.Bits()) - reservedAddresses - len(taken)
 }

@@ -366,10 +366,8 @@ func (w *world) targetGroupXML(g *targetGroup) targetGroupXML {
 // load balancer, one.
 func (w *world) loadBalancersOf(targetGroupARN string) []string {
 	found := map[string]bool{}
-	for _, l := range w.Listeners {
-		if l.TargetGroupARN == targetGroupARN {
-			found[l.LoadBalancerARN] = true
-		}
+	for _, l := range rowsWith(w, "listeners by target group", w.Listeners, targetGroupARN, func(l *listener) string { return l.TargetGroupARN }) {
+		found[l.LoadBalancerARN] = true
 	}
 	return slices.Sorted(maps.Keys(found))
 }

@@ -136,7 +136,7 @@ type prober struct {
 const probePatience = 2 * time.Second
 
 func (p prober) ask(ctx context.Context) probeResult {
-	if listens := p.region.cfg.Listens; listens != nil && p.check.Protocol == "TCP" {
+	if listens := p.region.cfg.Listens; listens != nil && (p.check.Protocol == "TCP" || p.region.cfg.NoForwarding) {
 		if listens(p.at) {
 			return probePassed
 		}

@@ -110,6 +110,8 @@ func newState() *state {
 type world struct {
 	*state
 	region *Region
+	// indexes last for one read, and are nil for operations that change the state; see rowsWith.
+	indexes map[string]any
 }
 
 // now is the simulated time.

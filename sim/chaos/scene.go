@@ -133,14 +133,13 @@ var Scenes = []Scene{
 	}},
 	{"a member is to have another name", 0, func(ctx context.Context, t *table) error {
 		t.text = strings.ReplaceAll(t.text, "{name: b, instanceGroup", "{name: x, instanceGroup")
-		calls := t.region.MutatingCalls()
-		if err := t.lasts(ctx, 10*time.Minute); err != nil {
-			return err
+		t.call = func(call awssim.Call) awssim.Fate { // unlike the region's count, it leaves out the renewals of the lease
+			if call.Mutating {
+				t.watch.Tell(observer.NoSteps, "a change that cannot finish was started with %s", call.Operation)
+			}
+			return awssim.Proceed
 		}
-		if made := t.region.MutatingCalls() - calls; made > 0 {
-			t.watch.Tell(observer.NoSteps, "what cannot finish was begun, with %d calls", made)
-		}
-		return nil
+		return t.lasts(ctx, 10*time.Minute)
 	}},
 }
 

@@ -28,23 +28,33 @@ func (n *node) forwardPort(w http.ResponseWriter, r *http.Request) {
 		refuse(w, notFound("pods", r.PathValue("name")))
 		return
 	}
-	f := &forwarding{to: on, pairs: map[string]httpstream.Stream{}}
+	ctx, cancel := context.WithCancel(on.ctx)
+	defer cancel()
+	defer context.AfterFunc(n.ctx, cancel)() // this API server is gone
+	if err := ForwardPorts(ctx, w, r, on.connectPort); err != nil {
+		n.log.Info("no port was forwarded", "error", err)
+	}
+}
+
+// ForwardPorts serves a request for pods/portforward until the client closes it or ctx ends. connect moves the bytes of
+// one connection.
+func ForwardPorts(ctx context.Context, w http.ResponseWriter, r *http.Request, connect func(client io.ReadWriter, port uint16) error) error {
+	f := &forwarding{connect: connect, pairs: map[string]httpstream.Stream{}}
 	conn, err := f.accept(w, r)
 	if err != nil {
-		n.log.Info("no port was forwarded", "error", err)
-		return
+		return err
 	}
 	defer conn.Close()
 	select {
 	case <-conn.CloseChan():
-	case <-n.ctx.Done(): // this API server is gone
-	case <-on.ctx.Done():
+	case <-ctx.Done():
 	}
+	return nil
 }
 
 // forwarding is one client's connection, in which each connection to a port is a pair of streams.
 type forwarding struct {
-	to *node
+	connect func(client io.ReadWriter, port uint16) error
 
 	mu    sync.Mutex
 	pairs map[string]httpstream.Stream // those for errors, which come first, by request
@@ -97,16 +107,16 @@ func (f *forwarding) stream(s httpstream.Stream, replied <-chan struct{}) error 
 	return nil
 }
 
-// connect moves bytes between a client and a port of the node until one of them has had enough. The pods that
+// connectPort moves bytes between a client and a port of the node until one of them has had enough. The pods that
 // matter here use their node's network, so the port is that of 127.0.0.1 there.
-func (f *forwarding) connect(client io.ReadWriter, port uint16) error {
-	at := netip.AddrPortFrom(f.to.host.PrivateIP, port)
-	conn, err := f.to.config.Network.DialContext(f.to.ctx, "tcp", at.String())
+func (n *node) connectPort(client io.ReadWriter, port uint16) error {
+	at := netip.AddrPortFrom(n.host.PrivateIP, port)
+	conn, err := n.config.Network.DialContext(n.ctx, "tcp", at.String())
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	defer context.AfterFunc(f.to.ctx, func() { conn.Close() })()
+	defer context.AfterFunc(n.ctx, func() { conn.Close() })()
 	ended := make(chan struct{}, 2)
 	go func() { _, _ = io.Copy(conn, client); _ = conn.(*net.TCPConn).CloseWrite(); ended <- struct{}{} }()
 	go func() { _, _ = io.Copy(client, conn); ended <- struct{}{} }()

@@ -86,7 +86,7 @@ func (w *world) create(owner *testing.T) {
 	w.aws = aws.Config{Region: "us-east-1", BaseEndpoint: &w.URL, Credentials: credentials.NewStaticCredentialsProvider(userKey, "x", "")}
 	downloads := kopstest.Downloads()
 	w.env = []string{
-		"PATH=" + os.Getenv("PATH"), "HOME=" + w.dir, "GOGC=400", "QUORATE_LEASE_TIME=4s", "QUORATE_PROXY=" + w.Proxy, "QUORATE_MUTANT=" + os.Getenv("QUORATE_MUTANT"),
+		"PATH=" + os.Getenv("PATH"), "HOME=" + w.dir, "GOGC=400", "QUORATE_LEASE_TIME=4s", "QUORATE_AWS_RATE_LIMIT=0", "QUORATE_PROXY=" + w.Proxy, "QUORATE_MUTANT=" + os.Getenv("QUORATE_MUTANT"),
 		"AWS_ENDPOINT_URL=" + w.URL, "AWS_REGION=us-east-1", "AWS_EC2_METADATA_DISABLED=true", "AWS_ACCESS_KEY_ID=" + userKey, "AWS_SECRET_ACCESS_KEY=x",
 		"S3_ENDPOINT=" + w.URL, "S3_REGION=us-east-1", "S3_ACCESS_KEY_ID=kops", "S3_SECRET_ACCESS_KEY=x",
 		"KOPS_STATE_STORE=s3://" + bucket, "KOPS_BASE_URL=http://" + downloads + "/1.36.2", "QUORATE_CHECKSUM_HOSTS=" + downloads,

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
@@ -50,6 +51,8 @@ type Config struct {
 	UseKeys, RequireKeys bool
 	// ReadOnly makes every client reject mutating calls.
 	ReadOnly bool
+	// RateLimit is the share of AWS's documented request rates that may be used, such as 0.5; zero for no limit.
+	RateLimit float64
 	// OnAnswer, if set, is called after every AWS request, from many goroutines.
 	OnAnswer func(awsapi.Answer)
 	// Environment is the outside world. Its zero value is the real one.
@@ -85,9 +88,15 @@ type Environment struct {
 type Provider struct {
 	cfg   Config
 	calls *awsapi.Calls
+	pool  *awsapi.Pool
 	cache sync.Map // values read from state stores; see cached
+	// immutable is what AWS never changes; see cacheOf.
+	immutable *durable.Cache
+	// inventories are by Account. transports lead to the Kubernetes APIs that were used last, by cluster name.
+	inventories, transports sync.Map
 
 	mu       sync.Mutex
+	accounts map[Account]*accountClients
 	clusters map[string]*clients
 	// renderer and registries are nil until kops is first needed.
 	renderer   *rendering.Renderer
@@ -99,7 +108,14 @@ func New(cfg Config) *Provider {
 	if cfg.Environment.Now == nil {
 		cfg.Environment.Now = awsapi.Now
 	}
-	return &Provider{cfg: cfg, calls: &awsapi.Calls{}, clusters: map[string]*clients{}}
+	return &Provider{cfg: cfg, immutable: newAWSCache(cfg.Environment), calls: &awsapi.Calls{}, pool: awsapi.NewPool(cfg.RateLimit), accounts: map[Account]*accountClients{}, clusters: map[string]*clients{}}
+}
+
+// Derive makes a Provider with other roles or rights, which shares this one's connections and rate limits.
+func (p *Provider) Derive(cfg Config) *Provider {
+	derived := New(cfg)
+	derived.pool = p.pool
+	return derived
 }
 
 // Now is the time by AWS's clock.
@@ -114,26 +130,41 @@ func (p *Provider) Trim(limit int) {
 	defer p.mu.Unlock()
 	if len(p.clusters) >= limit {
 		clear(p.clusters)
+		clear(p.accounts)
 		p.cache.Clear()
 	}
 }
 
+// An Account is a region as one role sees it. Its clusters share their clients and their inventory.
+type Account struct {
+	Region string
+	// Role and ExternalID are empty for the default credentials.
+	Role, ExternalID string
+}
+
+// AccountOf needs only the cluster's Name and Region.
+func (p *Provider) AccountOf(c desired.Cluster) Account {
+	return Account{c.Region, cmp.Or(p.cfg.Roles[c.Name], p.cfg.Role), cmp.Or(p.cfg.ExternalIDs[c.Name], p.cfg.ExternalID)}
+}
+
 func (p *Provider) options(cluster, region string) awsapi.Options {
+	a := p.AccountOf(desired.Cluster{Name: cluster, Region: region})
 	return awsapi.Options{
-		Region: region, RoleARN: cmp.Or(p.cfg.Roles[cluster], p.cfg.Role), ExternalID: cmp.Or(p.cfg.ExternalIDs[cluster], p.cfg.ExternalID),
-		SessionName: sessionName(""), Calls: p.calls, OnAnswer: p.cfg.OnAnswer, HTTP: p.cfg.Environment.HTTP, MaxBackoff: p.cfg.Environment.MaxBackoff,
+		Region: region, RoleARN: a.Role, ExternalID: a.ExternalID, SessionName: sessionName(""),
+		Pool: p.pool, Calls: p.calls, OnAnswer: p.cfg.OnAnswer, HTTP: p.cfg.Environment.HTTP, MaxBackoff: p.cfg.Environment.MaxBackoff,
 	}
 }
 
-// clients are the SDK clients of one cluster. They are reused with their credentials, because a waiting cluster is
-// reconciled every few seconds.
-type clients struct {
+// accountClients are shared by the clusters of an [Account].
+type accountClients struct {
 	reader awsapi.Clients
-	// writer is nil before the first change, and session is the name of its role session. The provider's mutex guards both.
-	writer  *awsapi.Clients
-	session string
-	// stores reads the kops state store; notes also writes Quorate's own objects beside it.
+	// stores reads kops state stores; notes also writes Quorate's own objects beside them.
 	stores, notes *kopsstore.Buckets
+}
+
+// clients are those of one cluster.
+type clients struct {
+	*accountClients
 	// lease is that of the running reconcile; nil before the first.
 	lease atomic.Pointer[lease.Lease]
 }
@@ -164,40 +195,42 @@ func (c *clients) deadline() time.Time {
 }
 
 func (p *Provider) clients(ctx context.Context, cluster desired.Cluster) (*clients, error) {
+	shared, err := p.accountClients(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	key := cluster.Region + "/" + cluster.Name
-	if c := p.clusters[key]; c != nil {
-		return c, nil
+	if p.clusters[key] == nil {
+		p.clusters[key] = &clients{accountClients: shared}
 	}
-	c, o := &clients{stores: p.Buckets(cluster), notes: p.WritableBuckets(cluster)}, p.options(cluster.Name, cluster.Region)
-	var err error
-	if c.reader, err = awsapi.Load(ctx, o); err != nil {
-		return nil, err
-	}
-	p.clusters[key] = c
-	return c, nil
+	return p.clusters[key], nil
 }
 
-// writer returns the clients that change the cluster. An assumed role gets a new session for each commit.
-func (p *Provider) writer(ctx context.Context, c *clients, cluster desired.Cluster, commit string) (awsapi.Clients, error) {
+func (p *Provider) accountClients(ctx context.Context, cluster desired.Cluster) (*accountClients, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	key := p.AccountOf(cluster)
+	if p.accounts[key] == nil {
+		reader, err := awsapi.Load(ctx, p.options(cluster.Name, cluster.Region))
+		if err != nil {
+			return nil, err
+		}
+		location := desired.Cluster{Name: cluster.Name, Region: cluster.Region}
+		p.accounts[key] = &accountClients{reader: reader, stores: p.Buckets(location), notes: p.WritableBuckets(location)}
+	}
+	return p.accounts[key], nil
+}
+
+// writer returns clients that change the cluster under its lease. An assumed role gets a new session for each commit.
+func (p *Provider) writer(ctx context.Context, c *clients, cluster desired.Cluster, commit string) (awsapi.Clients, error) {
 	o := p.options(cluster.Name, cluster.Region)
-	if o.RoleARN != "" {
-		o.SessionName = sessionName(commit)
-	}
-	if c.writer != nil && c.session == o.SessionName {
-		return *c.writer, nil
-	}
+	o.SessionName = sessionName(commit)
 	if !p.cfg.ReadOnly {
 		o.Guard, o.Until = c.guard, c.deadline
 	}
-	writer, err := awsapi.Load(ctx, o)
-	if err == nil {
-		c.writer, c.session = &writer, o.SessionName
-	}
-	return writer, err
+	return awsapi.Load(ctx, o)
 }
 
 // sessionName leads from CloudTrail back to Git. STS allows 64 characters.
@@ -280,21 +313,26 @@ func (p *Provider) dialer() (Dialer, error) {
 }
 
 type cacheEntry struct {
-	value   any
+	value any
+	// denied is the error of a role that may not read the value.
+	denied  error
 	expires time.Time
 }
 
 // cacheTTL is shorter than the rollout between two steps of a key rotation.
 const cacheTTL = 5 * time.Minute
 
-// cached returns the value under the key, and reads it if it is missing or expired. Errors are not cached.
-func cached[T any](p *Provider, key string, read func() (T, error)) (T, error) {
-	if entry, ok := p.cache.Load(key); ok && time.Now().Before(entry.(cacheEntry).expires) {
-		return entry.(cacheEntry).value.(T), nil
+// cached returns the value under the key, and reads it if it is missing or expired. Nothing expires under [WithCachedKeys], and only
+// there is a denial not tried again.
+func cached[T any](ctx context.Context, p *Provider, key string, read func() (T, error)) (T, error) {
+	if found, ok := p.cache.Load(key); ok {
+		if entry := found.(cacheEntry); ctx.Value(cachedKeysKey{}) != nil || entry.denied == nil && time.Now().Before(entry.expires) {
+			return entry.value.(T), entry.denied
+		}
 	}
 	value, err := read()
-	if err == nil {
-		p.cache.Store(key, cacheEntry{value, time.Now().Add(cacheTTL)})
+	if _, denied := awsapi.Denied(err); err == nil || denied {
+		p.cache.Store(key, cacheEntry{value, err, time.Now().Add(cacheTTL)})
 	}
 	return value, err
 }

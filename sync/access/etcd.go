@@ -22,7 +22,7 @@ const forwardTimeout = 5 * time.Second
 // prober probes the etcd members of a cluster: through the Kubernetes API if there is access to it, else directly.
 func (p *Provider) prober(ctx context.Context, cluster desired.Cluster, nodes *kube.Cluster) (health.Prober, error) {
 	dial, err := p.dialer()
-	prober := health.Prober{Dial: dial, Pause: p.cfg.Environment.ProbeInterval, Timeout: p.cfg.Environment.ProbeTimeout}
+	prober := health.Prober{Dial: blockingDialer(dial), Pause: p.cfg.Environment.ProbeInterval, Timeout: p.cfg.Environment.ProbeTimeout}
 	if err != nil || !p.cfg.UseKeys {
 		return prober, err
 	}
@@ -40,7 +40,7 @@ func (p *Provider) prober(ctx context.Context, cluster desired.Cluster, nodes *k
 
 // etcdTLS has a certificate for every etcd cluster; Cilium's has an authority of its own.
 func (p *Provider) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.Config, error) {
-	return cached(p, "etcd/"+cluster.ConfigBase+"/"+cluster.Name, func() (*tls.Config, error) {
+	return cached(ctx, p, "etcd/"+cluster.ConfigBase+"/"+cluster.Name, func() (*tls.Config, error) {
 		purposes := []kopskeys.Purpose{kopskeys.Etcd("main")}
 		if cluster.HasEtcd("cilium") {
 			purposes = append(purposes, kopskeys.Etcd("cilium"))
@@ -59,7 +59,11 @@ func (p *Provider) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.C
 
 // openCA reads a CA with its private key.
 func (p *Provider) openCA(ctx context.Context, cluster desired.Cluster, purpose kopskeys.Purpose) (kopskeys.Authority, error) {
-	stores := kopsstore.Mounts{Stores: p.Buckets(cluster), Base: cluster.ConfigBase, Elsewhere: cluster.Elsewhere()}
+	c, err := p.clients(ctx, cluster)
+	if err != nil {
+		return kopskeys.Authority{}, err
+	}
+	stores := kopsstore.Mounts{Stores: c.stores, Base: cluster.ConfigBase, Elsewhere: cluster.Elsewhere()}
 	store, err := stores.Open(ctx, cluster.ConfigBase)
 	if err != nil {
 		return kopskeys.Authority{}, err

@@ -88,7 +88,7 @@ func (p *Provider) kops(ctx context.Context, cluster desired.Cluster) (reconcile
 
 // account is the AWS account of the cluster's credentials.
 func (p *Provider) account(ctx context.Context, api *sts.Client, cluster string) (bootfiles.Account, error) {
-	return cached(p, "account/"+cluster, func() (bootfiles.Account, error) {
+	return cached(ctx, p, "account/"+cluster, func() (bootfiles.Account, error) {
 		out, err := api.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 		if err != nil {
 			return bootfiles.Account{}, err

@@ -51,7 +51,10 @@ func (p *Provider) kubernetes(ctx context.Context, cluster desired.Cluster) (*ku
 	}
 	config.UserAgent = "quorate"
 	config.QPS = -1 // the API server says itself when it has too much to do
-	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return quickRetries{next} })
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
+		p.transports.Store(cluster.Name, next)
+		return blockingTransport{quickRetries{next}}
+	})
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("open the Kubernetes API of %s: %w", cluster.Name, err)
@@ -109,12 +112,13 @@ func configOf(file *clientcmdapi.Config, context string) (*rest.Config, error) {
 // administrator is access by an authority that was read from a state store. The config has no certificate and no
 // key in it: these are made in memory, for an hour at a time.
 type administrator struct {
-	authority kopskeys.Authority
-	config    rest.Config
+	// pem returns the trusted certificates, a client certificate and its key.
+	pem    func() (trusted, certificate, key []byte, err error)
+	config rest.Config
 }
 
 func (p *Provider) administrator(ctx context.Context, cluster desired.Cluster) (administrator, error) {
-	return cached(p, fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer()), func() (administrator, error) {
+	return cached(ctx, p, fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer()), func() (administrator, error) {
 		authority, err := p.openCA(ctx, cluster, kopskeys.Kubernetes)
 		if err != nil {
 			return administrator{}, err
@@ -124,7 +128,7 @@ func (p *Provider) administrator(ctx context.Context, cluster desired.Cluster) (
 			return administrator{}, err
 		}
 		dial, err := p.dialer()
-		return administrator{authority, rest.Config{Host: server, Transport: authority.Transport(dial, time.Now)}}, err
+		return administrator{authority.PEM(time.Now), rest.Config{Host: server, Transport: authority.Transport(dial, time.Now)}}, err
 	})
 }
 
@@ -145,7 +149,7 @@ func (p *Provider) streamConfig(ctx context.Context, cluster desired.Cluster) (*
 		}
 		config.Proxy = http.ProxyURL(through)
 	}
-	config.CAData, config.CertData, config.KeyData, err = known.authority.PEM()
+	config.CAData, config.CertData, config.KeyData, err = known.pem()
 	return config, err
 }
 

@@ -4,11 +4,12 @@ import (
 	"errors"
 	"net/http"
 
+	"k8s.io/apimachinery/pkg/types"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 )
 
-// readAttempts is how often a read is sent: once for each API server of a three-zone cluster.
-const readAttempts = 3
+// maxAttempts is how often an idempotent request is sent: once for each API server of a three-zone cluster.
+const maxAttempts = 3
 
 var errAPIUnavailable = errors.New("the API server closed the connection")
 
@@ -23,10 +24,21 @@ func (q quickRetries) RoundTrip(request *http.Request) (*http.Response, error) {
 		case err == nil && response.StatusCode >= http.StatusInternalServerError:
 			response.Header.Del("Retry-After")
 			return response, nil
-		case request.Method != http.MethodGet, !utilnet.IsProbableEOF(err) && !utilnet.IsConnectionReset(err):
+		case !isIdempotent(request), !utilnet.IsProbableEOF(err) && !utilnet.IsConnectionReset(err):
 			return response, err
-		case attempt == readAttempts:
+		case attempt == maxAttempts:
 			return nil, errAPIUnavailable // client-go would retry the original error
+		case request.GetBody != nil:
+			request = request.Clone(request.Context())
+			if request.Body, err = request.GetBody(); err != nil {
+				return nil, err
+			}
 		}
 	}
+}
+
+// isIdempotent includes merge patches, such as a cordon: in a rollout, the load balancer closes connections to old API servers.
+func isIdempotent(request *http.Request) bool {
+	isMergePatch := request.Method == http.MethodPatch && request.Header.Get("Content-Type") == string(types.MergePatchType)
+	return request.Method == http.MethodGet || isMergePatch && request.GetBody != nil
 }

@@ -36,9 +36,10 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		return reconcile.Planner{}, err
 	}
 	planner := reconcile.Planner{
-		Now: p.cfg.Environment.Now, Store: p.ClusterStore, Channel: p.Channels(), Backups: p.loadBackups,
+		Now: p.cfg.Environment.Now, Store: p.ClusterStore, Channel: p.Channels(), Backups: p.loadBackups, Cache: p.cacheOf(cluster.Name),
 		OpenUpgradeAPI: func(ctx context.Context) (reconcile.UpgradeAPI, error) { return p.OpenUpgradeAPI(ctx, cluster) },
 		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
+			scope.Cache = p.cacheOf(cluster.Name)
 			return actual.Observe(ctx, c.reader, scope)
 		},
 		StoredImage: func(ctx context.Context, cluster desired.Cluster, group string) (string, bool, error) {
@@ -62,11 +63,13 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		OpenBackups: func(ctx context.Context, url string) (etcdbackup.Store, error) {
 			return etcdbackup.Open(ctx, c.stores, url)
 		},
+		Watcher:      p.watcher(c, cluster),
 		CanProbeEtcd: c.prober.TLS != nil || p.cfg.Environment.Etcd != nil,
 	}
 	planner.Kubernetes, _ = c.nodes.(reconcile.Kubernetes)
 	planner.Kops, err = p.kops(ctx, cluster)
 	if furnisher, is := planner.Kops.(*bootfiles.Furnisher); is {
+		planner.Prefetch = furnisher.Prefetch
 		planner.RenderCache, _ = furnisher.Renderer.(reconcile.RenderCache)
 	}
 	return planner, err

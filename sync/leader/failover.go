@@ -145,6 +145,9 @@ func (m *monitor) evaluate(ctx context.Context) error {
 		return saveErr
 	}
 	if err = cmp.Or(err, saveErr); err != nil {
+		if m.withoutStore == 0 && ctx.Err() == nil {
+			m.term.elector.cfg.Log.Warn("cannot use the state store", "error", err)
+		}
 		// A lease that is still renewed would block a standby for ever. One that is not has nothing to hand over.
 		renewed := time.Now().Before(m.term.lease.Until())
 		if m.withoutStore++; m.withoutStore >= roundsWithoutStore && (renewed || m.hasStandby()) {

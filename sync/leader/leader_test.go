@@ -41,6 +41,16 @@ type service struct {
 	term atomic.Pointer[Term]
 	// broken has the needs that fail for this service: "git", "aws", "s3", or "state" for S3 apart from the lease.
 	broken sync.Map
+	// storeWarnings counts the log lines about an unusable state store.
+	storeWarnings atomic.Int32
+}
+
+// Write receives the service's log.
+func (s *service) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), "cannot use the state store") {
+		s.storeWarnings.Add(1)
+	}
+	return len(line), nil
 }
 
 func (s *service) failure(need string) error {
@@ -81,7 +91,7 @@ func (e *election) start(name, dir string, broken ...string) *service {
 		s.broken.Store(need, true)
 	}
 	s.Elector = New(Config{
-		Identity: lease.Holder{Host: name}, LeaseTime: lease.Time, Now: time.Now, StateDir: dir, OnStandby: func(string) {}, Log: slog.New(slog.DiscardHandler),
+		Identity: lease.Holder{Host: name}, LeaseTime: lease.Time, Now: time.Now, StateDir: dir, OnStandby: func(string) {}, Log: slog.New(slog.NewTextHandler(s, nil)),
 		Open: func(context.Context, Location) (kopsstore.Notes, error) { return s, nil },
 	})
 	candidacy := Candidacy{Source: "repo", Check: s.check, Locations: func(context.Context) (map[string]Location, error) {
@@ -233,6 +243,18 @@ func TestShortOutageOfTheLeaderMovesNothing(t *testing.T) {
 			time.Sleep(25 * time.Second)
 		}
 		e.expect("a")
+	})
+}
+
+func TestALeaderWarnsOnceOfAnOutageOfS3(t *testing.T) {
+	elect(t, func(t *testing.T, e *election) {
+		a := e.start("a", t.TempDir())
+		e.expect("a")
+		a.broken.Store("s3", true)
+		e.expect("a")
+		if n := a.storeWarnings.Load(); n != 1 {
+			t.Errorf("got %d warnings, want 1", n)
+		}
 	})
 }
 

@@ -39,7 +39,8 @@ func TestAPlanWithNothingToChangeCostsFewCalls(t *testing.T) {
 			sim := newSim(t)
 			never.commit(t, sim, c.manifest, "calls")
 			looking := &life{region: sim.region}
-			planned, err := looking.planner(t, clusterOf(t, c.manifest)).Plan(t.Context(), clusterOf(t, c.manifest))
+			planner := looking.planner(t, clusterOf(t, c.manifest))
+			planned, err := planner.Plan(t.Context(), clusterOf(t, c.manifest))
 			if err != nil || !planned.Plan.Empty() {
 				t.Fatalf("plan: %v, %v", planned.Plan.Changes, err)
 			}
@@ -47,6 +48,14 @@ func TestAPlanWithNothingToChangeCostsFewCalls(t *testing.T) {
 				t.Errorf("it cost %d calls, more than %d: %v", n, c.most, looking.calls.ByOperation())
 			} else {
 				t.Logf("%d calls", n)
+			}
+			cold := looking.calls.Total()
+			if planned, err = planner.Plan(t.Context(), clusterOf(t, c.manifest)); err != nil || !planned.Plan.Empty() {
+				t.Fatalf("plan with a warm cache: %v, %v", planned.Plan.Changes, err)
+			}
+			// The cache has the versions of six launch templates, the account and the region of the bucket.
+			if n, most := looking.calls.Total()-cold, c.most-8; n > most {
+				t.Errorf("with a warm cache it cost %d calls, more than %d: %v", n, most, looking.calls.ByOperation())
 			}
 		})
 	}

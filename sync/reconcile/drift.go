@@ -40,6 +40,7 @@ func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planne
 		return err
 	}
 	plan, report, err := p.drift.Evaluate(ctx, c, planned.applied, planned.State.Bindings, planned.Plan, planned.At)
+	report.Paused = planned.Cluster.Policy.Paused != ""
 	planned.Plan, planned.Drift = plan, &report
 	planned.Cluster.Topology = asFound(planned.Cluster.Topology, report)
 	return err

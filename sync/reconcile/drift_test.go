@@ -34,7 +34,7 @@ func (n *scenario) found() []string {
 }
 
 func (n *scenario) word() commitstatus.State {
-	word, _ := n.last.Planned.Drift.Status(its, n.clock.Now())
+	word, _ := n.last.Planned.Drift.Status(its)
 	return word
 }
 

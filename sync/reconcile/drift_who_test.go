@@ -50,7 +50,7 @@ func TestTheAuthorOfDriftIsNamed(t *testing.T) {
 			t.Errorf("%s: by %q", field, got)
 		}
 	}
-	if _, text := n.last.Planned.Drift.Status(its, n.clock.Now()); !strings.Contains(text, " by user/alice: ") {
+	if _, text := n.last.Planned.Drift.Status(its); !strings.Contains(text, " by user/alice: ") {
 		t.Error(text)
 	}
 }

@@ -107,7 +107,7 @@ func (d *day) wantCalm(after string) {
 	})
 	d.reconcile()
 	d.sim.region.SetIntercept(nil)
-	if _, text := d.last.Planned.Drift.Status(its, d.clock.Now()); !d.known() || d.word() != commitstatus.Success {
+	if _, text := d.last.Planned.Drift.Status(its); !d.known() || d.word() != commitstatus.Success {
 		d.Fatalf("at %s after %s: %t, %s", d.clock.Now().Format("15:04"), after, d.known(), text)
 	}
 	if len(made) > 0 {

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/order"
@@ -17,7 +19,9 @@ import (
 	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/etcdbackup"
+	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/reconcile/backups"
@@ -36,6 +40,10 @@ type Planner struct {
 	Observe Observe
 	// Kops is asked what the cluster is.
 	Kops Kops
+	// Prefetch is [bootfiles.Furnisher.Prefetch]; nil if Kops is replaced.
+	Prefetch func(context.Context, desired.Cluster)
+	// Cache holds the objects of state stores by ETag. It may be zero.
+	Cache durable.SealedCache
 	// RenderCache is nil if Kops is replaced by one without a cache.
 	RenderCache RenderCache
 	// StoredImage is [bootfiles.StoredImage] for the cluster's state store.
@@ -62,6 +70,8 @@ type Planner struct {
 	// CanProbeEtcd reports whether there is a client certificate for that.
 	Status       Status
 	CanProbeEtcd bool
+	// Watcher compares a cluster's health with a [Baseline].
+	Watcher apply.Watcher
 	// Now is the clock by which the plan is carried out.
 	Now func() time.Time
 
@@ -71,6 +81,8 @@ type Planner struct {
 	checked *planChecks
 	// imageWait, if the reconciler sets it, is why no group follows a newer image now.
 	imageWait condition.Condition
+	// findBalancers, if the reconciler sets it, saves listing those of the whole account.
+	findBalancers func(context.Context) ([]string, error)
 }
 
 // Planned is one comparison with both its sides.
@@ -120,6 +132,7 @@ type Planned struct {
 	compared     bool                           // kops took the manifests, so that State has the state store, too
 	incomplete   bool                           // AWS did not show something at first, or Kubernetes did not answer, so no response is reused
 	imageWait    condition.Condition            // see [Planner]
+	nodesUnknown bool                           // Kubernetes did not answer
 	restore      restoreState
 }
 
@@ -135,8 +148,11 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 
 // plan returns, with an error, the state of AWS if that was observed and is of the right cluster.
 func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
-	at := p.Now()
-	c, err := p.sketch(ctx, c)
+	at, manifests, outer := p.Now(), c, ctx
+	ctx = kopsstore.WithSnapshot(ctx, p.Cache, c.ConfigBase)
+	awaitPrefetch := p.startPrefetch(ctx, c)
+	defer awaitPrefetch()
+	c, err := p.sketch(awsapi.WithConfiguration(ctx), c)
 	if refusal, is := errors.AsType[bootfiles.RefusalError](err); is {
 		return Planned{Cluster: c, At: at, Plan: refused(c, refusal)}, nil
 	}
@@ -147,14 +163,12 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	if err != nil {
 		return Planned{}, fmt.Errorf("observe %s: %w", c.Name, err)
 	}
-	seen, err := p.Identity.Check(awsapi.WithConfiguration(ctx), c, state)
-	if err != nil {
+	read := awaitPrefetch()
+	seen, err := read.identity.Check(awsapi.WithConfiguration(ctx), c, state)
+	if err = cmp.Or(err, read.err); err != nil {
 		return Planned{}, err
 	}
-	stored, err := p.loadStored(ctx, c)
-	if err != nil {
-		return Planned{}, err
-	}
+	stored := read.stored
 	restores := newRestoreState(c, stored)
 	if seen, err = p.acceptLosses(awsapi.WithConfiguration(ctx), c, state, seen, &restores); err != nil {
 		return Planned{}, err
@@ -175,6 +189,11 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	if err != nil {
 		return planned, err
 	}
+	if p.findBalancers != nil && !planned.Plan.Empty() { // no change is planned from a list that can be a minute old
+		p.findBalancers = nil
+		return p.plan(outer, manifests) // without the snapshot of the state store
+	}
+	planned.nodesUnknown = known.err != nil
 	err = p.refine(ctx, c, &planned, known)
 	return planned, err
 }
@@ -237,7 +256,7 @@ func (p Planner) check(ctx context.Context, c desired.Cluster, planned *Planned,
 // observe asks AWS a second time if a cluster that has etcd volumes lacks something. One list that is wrongly empty would
 // take the API servers out of their load balancer, or roll every instance.
 func (p Planner) observe(ctx context.Context, c desired.Cluster) (state actual.State, incomplete bool, err error) {
-	first, err := p.Observe(ctx, ScopeOf(c))
+	first, err := p.Observe(ctx, p.addBalancers(ctx, ScopeOf(c)))
 	if err != nil || c.Policy.Deletion || len(topology.EtcdVolumes(first.Topology)) == 0 || gaps(c, first) == 0 {
 		return first, false, err
 	}
@@ -246,6 +265,15 @@ func (p Planner) observe(ctx context.Context, c desired.Cluster) (state actual.S
 		return first, true, nil
 	}
 	return second, true, err
+}
+
+// addBalancers leaves the scope as it is if the cluster's load balancers cannot be found: the observation then reports why.
+func (p Planner) addBalancers(ctx context.Context, scope actual.Scope) actual.Scope {
+	if p.findBalancers != nil {
+		arns, err := p.findBalancers(ctx)
+		scope.Balancers, scope.OnlyBalancers = arns, err == nil
+	}
+	return scope
 }
 
 // gaps counts what AWS did not show: wanted resources, the template versions in use, and any instance at all.

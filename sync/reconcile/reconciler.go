@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/actual/inventory"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/creation"
@@ -88,6 +89,10 @@ type Request struct {
 	Waited bool
 	// EtcdCompacted is [controlplane.MaintenancePolicy.Compacted]. It is only a cache, and may be nil.
 	EtcdCompacted map[string]int64
+	// Inventory is that of the cluster's account, if a reconcile that finds nothing to do is to leave a [Baseline].
+	Inventory *inventory.Account
+
+	findBalancers func(context.Context) ([]string, error)
 }
 
 // reconcile observes and plans, decides the mode, and does what that allows. If there is no plan, the cluster is still
@@ -176,6 +181,7 @@ func (r *Reconciler) connect(ctx context.Context, req Request) (w work, err erro
 		return w, err
 	}
 	w.planner.Identity.Audited, w.planner.checked = req.Source.AuditedIdentity, req.Memo.checked
+	w.planner.findBalancers = req.findBalancers
 	if req.Source.TracksDrift() {
 		if w.tracker, err = r.driftTracker(ctx, req.Cluster); err != nil {
 			return w, err

@@ -26,6 +26,11 @@ type Result struct {
 	Err error
 	// Cached says that some of AWS was not observed again, so that the result proves nothing about drift.
 	Cached bool
+	// Baseline is for the next checks of the cluster; nil unless there was nothing to do.
+	Baseline *Baseline
+	// Unchanged marks the result of [Reconciler.QuickCheck]. It has the cluster's health, its drift and its images. Of its resources
+	// it has only the etcd volumes and the instances. Reread is set if the reads that rotate were sent, too.
+	Unchanged, Reread bool
 	// Memo is for the next [Request] of the cluster; nil unless a plan is being carried out.
 	Memo *Memo
 }

@@ -30,7 +30,7 @@ type stored struct {
 	restores restore.Log
 }
 
-// loadStored fails for manifests that claim what belongs to another cluster, before anything else of their stores is read.
+// loadStored fails for manifests that claim what belongs to another cluster, and then nothing else of their stores may be read.
 func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s stored, err error) {
 	if c.ConfigBase == "" {
 		return s, nil // the plan reports that
@@ -39,20 +39,27 @@ func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s stored, e
 	if err != nil {
 		return s, err
 	}
-	if s.accepted, _, err = AcceptedSettings(awsapi.WithConfiguration(ctx), store); err != nil {
-		return s, err
-	}
-	// Accepted manifests have passed the check. Repairs without a plan have no checker: they use only the accepted settings.
-	if p.Identity != nil && s.accepted.Digest != c.Digest {
-		if err := p.Identity.CheckClaims(awsapi.WithConfiguration(ctx), c); err != nil {
-			return s, err
+	var failed [3]error // the first one counts: they mostly have one cause
+	crash := awsapi.Together(func() error {
+		s.accepted, _, failed[0] = AcceptedSettings(awsapi.WithConfiguration(ctx), store)
+		// Accepted manifests have passed the check. Repairs without a plan have no checker: they use only the accepted settings.
+		if failed[0] == nil && p.Identity != nil && s.accepted.Digest != c.Digest {
+			failed[0] = p.Identity.CheckClaims(awsapi.WithConfiguration(ctx), c)
+		}
+		return nil
+	}, func() error {
+		s.restores, _, failed[1] = state.Get[restore.Log](ctx, store, restoreDocument)
+		return nil
+	}, func() error {
+		s.pause, failed[2] = store.Pause(awsapi.WithAwaited(ctx))
+		return nil
+	})
+	for _, err := range failed {
+		if err != nil {
+			return stored{accepted: s.accepted}, err
 		}
 	}
-	if s.restores, _, err = state.Get[restore.Log](ctx, store, restoreDocument); err != nil {
-		return s, err
-	}
-	s.pause, err = store.Pause(awsapi.WithAwaited(ctx))
-	return s, err
+	return s, crash
 }
 
 // paused joins the reason of the annotation with that of quorate pause; empty if there is neither.

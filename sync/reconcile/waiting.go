@@ -83,6 +83,13 @@ func (m *Memo) firstFreshness(req Request, now time.Time) awsapi.Freshness {
 // Run takes the cluster one step further. While a rollout waits, it first tries to do so with cached responses, and
 // observes more whenever those do not suffice.
 func (r *Reconciler) Run(ctx context.Context, req Request) Result {
+	if req.Inventory != nil && req.Memo == nil && req.Skip == nil && !req.Cluster.Policy.Deletion {
+		return r.runRecording(ctx, req)
+	}
+	return r.run(ctx, req)
+}
+
+func (r *Reconciler) run(ctx context.Context, req Request) Result {
 	began := r.cfg.Now()
 	req.Memo = memoFor(req)
 	for freshness := req.Memo.firstFreshness(req, began); ; {

@@ -100,7 +100,7 @@ func New(cfg Config) (*Schedule, error) {
 func parse(text, zoned string) (line, error) {
 	times, err := cron.ParseStandard(zoned)
 	if err != nil {
-		return line{}, fmt.Errorf("drift schedule %q: %w", text, err)
+		return line{}, fmt.Errorf("drift schedule %q: %w; write a cron expression such as \"*/10 * * * *\", or \"@every 10m\"", text, err)
 	}
 	if times.Next(time.Now()).IsZero() { // which would always be due
 		return line{}, fmt.Errorf("drift schedule %q names a day that never comes", text)
@@ -142,6 +142,23 @@ func (s *Schedule) Waits(cluster string, unchanged int) time.Duration {
 // Rolls is [Schedule.Waits] for a cluster whose instances are being replaced.
 func (s *Schedule) Rolls(cluster string, unchanged int) time.Duration {
 	return s.waitFor(cluster, Backoff(s.cfg.Rollout, unchanged))
+}
+
+// maxUnreachableDoublings stretches the default of [Config.Soon] to a little over five minutes.
+const maxUnreachableDoublings = 6
+
+// Unreachable is [Schedule.Waits] for a cluster that has not answered so many times before. The delay doubles each time.
+func (s *Schedule) Unreachable(cluster string, before int) time.Duration {
+	return s.waitFor(cluster, max(s.cfg.Soon, min(s.cfg.Soon<<min(before, maxUnreachableDoublings), s.cfg.MaxRetry)))
+}
+
+// DriftInterval is the time from now until the next check of all clusters, or from that to the one after if that is shorter.
+func (s *Schedule) DriftInterval() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	times := s.drift[""].times
+	next := times.Next(time.Now())
+	return min(times.Next(next).Sub(next), time.Until(next)+time.Second)
 }
 
 func (s *Schedule) waitFor(cluster string, delay time.Duration) time.Duration {

@@ -5,8 +5,10 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -68,6 +70,19 @@ func (s *Store) Pause(ctx context.Context) (*Pause, error) {
 func (s *Store) PauseState(ctx context.Context) (PauseState, error) {
 	doc, _, err := Get[PauseState](ctx, s, pauseFile)
 	return doc, err
+}
+
+// ListPauses returns the ETag of each cluster's pause document, by cluster name. It takes one request for each 1,000 documents of
+// any kind.
+func ListPauses(ctx context.Context, notes kopsstore.Notes) (map[string]string, error) {
+	objects, err := notes.List(ctx, "")
+	etags := map[string]string{}
+	for _, o := range objects {
+		if cluster, is := strings.CutSuffix(o.Key, "/"+pauseFile); is {
+			etags[cluster] = o.Digest
+		}
+	}
+	return etags, err
 }
 
 // SetPause pauses the cluster, and returns the pause that it replaced, if any. Repeating a request changes nothing.

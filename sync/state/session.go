@@ -54,20 +54,24 @@ type Session struct {
 	wake       chan struct{}
 	stop, done chan struct{}
 
+	// encoding is taken before the locks of [Document.SaveBatched].
+	encoding  sync.Mutex
 	uploading sync.Mutex
 
 	mu        sync.Mutex
 	documents map[string]*Document
+	unsaved   map[*Document]unsavedValue
+	saveTimer *time.Timer
 	err       error
 }
 
 // NewSession makes no request. The caller must call [Session.Close].
 func NewSession(ctx context.Context, cfg SessionConfig) *Session {
 	s := &Session{
-		cfg: cfg, ctx: context.WithoutCancel(ctx), documents: map[string]*Document{},
+		cfg: cfg, ctx: context.WithoutCancel(ctx), documents: map[string]*Document{}, unsaved: map[*Document]unsavedValue{},
 		wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 	}
-	go s.run()
+	go s.run() //nolint:contextcheck // uploads outlive the context of the caller
 	return s
 }
 
@@ -116,6 +120,11 @@ func (s *Session) Open(name string) (*Document, error) {
 // Flush returns once S3 has every change that was saved before the call. After an error the upload is retried in the
 // background.
 func (s *Session) Flush() error {
+	s.saveBatch()
+	return s.upload()
+}
+
+func (s *Session) upload() error {
 	if s.cfg.Store == nil {
 		return s.cfg.Unavailable
 	}
@@ -164,7 +173,7 @@ func (s *Session) run() {
 		case <-retry:
 		}
 		wake, retry = s.wake, nil
-		if s.Flush() != nil {
+		if s.upload() != nil {
 			wake, retry = nil, time.After(retryInterval)
 		}
 	}

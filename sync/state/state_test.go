@@ -203,3 +203,29 @@ func TestDamagedCacheIsIgnored(t *testing.T) {
 		})
 	}
 }
+
+func TestALargeDocumentIsEncodedOnceForManyChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "large.json")
+		doc, value, encoded := statetest.Document(t, file), strings.Repeat("x", 100_000), 0
+		must(t, doc.Save(value))
+		var mu sync.Mutex
+		for name, wait := range map[string]func(){"a flush": func() { must(t, doc.Flush()) }, "a second": func() { time.Sleep(time.Second) }} {
+			mu.Lock()
+			encoded = 0
+			for range 100 {
+				value += "y"
+				must(t, doc.SaveBatched(&mu, func() any { encoded++; return value }))
+			}
+			mu.Unlock()
+			wait()
+			var saved string
+			must(t, statetest.Document(t, file).Load(&saved))
+			mu.Lock()
+			if saved != value || encoded != 1 {
+				t.Errorf("after %s: saved %d of %d bytes, encoded %d times", name, len(saved), len(value), encoded)
+			}
+			mu.Unlock()
+		}
+	})
+}

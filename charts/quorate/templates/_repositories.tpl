@@ -10,6 +10,9 @@
 {{- else }}
 - {{ printf "--branch=%s" .Values.repository.branch | quote }}
 {{- end }}
+{{- with .Values.repository.shard }}
+- {{ printf "--shard=%s" . | quote }}
+{{- end }}
 {{- with .Values.repository.path }}
 - {{ printf "--path=%s" . | quote }}
 {{- end }}

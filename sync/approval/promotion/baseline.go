@@ -46,13 +46,20 @@ func (b baseline) owners(cluster string) []string {
 
 // affected are the clusters that have other rules or other owners in next, or that no longer wait for another cluster, sorted.
 func (b baseline) affected(next baseline) []string {
+	if b.Rules == next.Rules && b.Owners == next.Owners && maps.Equal(b.Paths, next.Paths) {
+		return nil
+	}
 	before, _ := b.parse()
 	after, _ := next.parse()
+	keepsOrder := map[[2]string]bool{} // by the environments before and after
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.Paths)), func(cluster string) bool {
 		from, to := b.Paths[cluster], cmp.Or(next.Paths[cluster], b.Paths[cluster])
-		ahead := after.Ahead(to, next.Paths)
-		return before.Alike(from, after, to) &&
-			!slices.ContainsFunc(before.Ahead(from, b.Paths), func(other string) bool { return !slices.Contains(ahead, other) }) &&
+		environments := [2]string{before.Of(from).Name, after.Of(to).Name}
+		if _, known := keepsOrder[environments]; !known {
+			ahead := after.Ahead(to, next.Paths)
+			keepsOrder[environments] = !slices.ContainsFunc(before.Ahead(from, b.Paths), func(other string) bool { return !slices.Contains(ahead, other) })
+		}
+		return before.Alike(from, after, to) && keepsOrder[environments] &&
 			(!before.AskOwners(from) || slices.Equal(b.owners(cluster), next.owners(cluster)) && slices.Equal(b.ownerLines(from), next.ownerLines(to)))
 	})
 }
@@ -171,11 +178,13 @@ func (p *Promotion) rulebookBefore(base, head string, touches func(path string) 
 // advanceBaseline moves the baseline as far as it is approved, and reports whether it is still behind the head.
 func (p *Promotion) advanceBaseline(ctx context.Context) (b baseline, behind bool, err error) {
 	p.mu.Lock()
-	before, head, book, paths := p.state.Baseline, p.head, p.book, p.paths()
-	p.mu.Unlock()
-	if before.Commit == head.Hash || len(book.Problems) > 0 {
+	before, head, book := p.state.Baseline, p.head, p.book
+	if before.Commit == head.Hash || head.Hash == "" || len(book.Problems) > 0 {
+		p.mu.Unlock()
 		return before, before.Commit != head.Hash, nil
 	}
+	paths := p.paths()
+	p.mu.Unlock()
 	b, err = p.replay(ctx, before, head, paths)
 	if err != nil && !errors.Is(err, errUndecided) {
 		return before, true, err

@@ -66,7 +66,7 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 		Override: override, OverriddenBy: cmp.Or(origin.mergedBy, head.Author), Vouched: origin.mergedBy != "",
 		Destroys: r.Destroys, Resources: r.Resources, Ends: r.Ends,
 	}
-	d := Decision{Verdict: p.admit(q, r.Digest, r.Commit, earlier, original), PullRequest: origin.pullRequest, Approvers: origin.approvers()}
+	d := Decision{Verdict: p.admitAmongShards(ctx, q, r.Digest, r.Commit, earlier, original), PullRequest: origin.pullRequest, Approvers: origin.approvers()}
 	if d.Answer == rules.Proceed && r.Risk > diff.RiskNothing && override != "" {
 		d.Override = fmt.Sprintf("%s (%s)", override, q.OverriddenBy)
 	}
@@ -84,7 +84,10 @@ func (p *Promotion) admit(q rules.Question, digest, commit string, earlier ...ju
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	progress := p.state.Progress[q.Cluster]
-	q.Begun, q.Place, q.Others = progress.Busy != "" && progress.Busy == digest, progress.Risk, p.others(q.Cluster)
+	q.Begun, q.Place = progress.Busy != "" && progress.Busy == digest, progress.Risk
+	if q.Risk > diff.RiskNothing { // else no rule is asked
+		q.Others = p.others(q.Cluster)
+	}
 	verdict := p.book.Rules.Decide(q)
 	for _, judge := range earlier {
 		if verdict.Answer == rules.Proceed && judge != nil && q.Risk > diff.RiskNothing {
@@ -129,6 +132,7 @@ func (p *Promotion) others(except string) []rules.Other {
 		if o.Current && progress.Trouble == "" {
 			o.Healthy = progress.Healthy
 		}
+		p.discountStale(c, &o)
 		others = append(others, o)
 	}
 	// A change is still in progress when a later commit breaks the manifests of its cluster.

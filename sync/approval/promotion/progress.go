@@ -16,6 +16,8 @@ type progress struct {
 	// Applied is the last commit at which nothing was left to change, and Path was its Cluster's file then.
 	Applied string `json:"appliedCommit,omitempty"`
 	Path    string `json:"path,omitempty"`
+	// Files was the hash of its unit then.
+	Files string `json:"filesHash,omitempty"`
 	// Allowed is the last commit that the rules let the cluster begin to apply.
 	Allowed string `json:"allowedCommit,omitempty"`
 	// Healthy is when its soak began.
@@ -56,7 +58,7 @@ func (p *Promotion) Record(o Outcome) []string {
 		now.Unit = p.cluster(o.Cluster).Unit
 	}
 	if o.Applied {
-		now.Applied, now.Path = o.Commit, p.cluster(o.Cluster).Path
+		now.Applied, now.Path, now.Files = o.Commit, p.cluster(o.Cluster).Path, p.cluster(o.Cluster).Files
 	}
 	p.setProgress(o.Cluster, now)
 	if now.sameForOthers(before) {

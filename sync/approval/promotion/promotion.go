@@ -26,6 +26,8 @@ type Config struct {
 	Branch string
 	// State holds the progress of the clusters and the agreed rules over restarts.
 	State *state.Document
+	// Shard is nil for a service that manages the whole repository.
+	Shard *Shard
 	Log   *slog.Logger
 }
 
@@ -33,6 +35,8 @@ type Config struct {
 type Promotion struct {
 	cfg     Config
 	origins *origins
+	// exchangeMu serializes the exchanges of reports with other shards. It is taken before mu.
+	exchangeMu sync.Mutex
 
 	mu       sync.Mutex
 	head     gitrepo.Commit
@@ -40,6 +44,7 @@ type Promotion struct {
 	clusters []Cluster       // of the head, sorted by name
 	blocked  map[string]bool // the clusters that the rules keep waiting
 	state    savedState
+	shards   shardState
 }
 
 // savedState is what [Config.State] holds.
@@ -55,8 +60,12 @@ type Cluster struct {
 	Unit, Path string
 	// Inputs are [gitrepo.Unit.Inputs]. A change of one is a change of the cluster.
 	Inputs []string
+	// Files is the hash of its unit.
+	Files string
 	// Digest is of its manifests. It is empty if they cannot be read, and Trouble says why.
 	Digest, Trouble string
+	// Foreign says that it is outside of the folder of this shard.
+	Foreign bool
 }
 
 // New makes a promotion, with what an earlier process knew of the clusters.
@@ -94,6 +103,8 @@ func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Clu
 	if !slices.ContainsFunc(p.clusters, func(c Cluster) bool { return c.Digest == "" }) {
 		maps.DeleteFunc(p.state.Progress, func(name string, _ progress) bool { return p.cluster(name).Digest == "" })
 	}
+	p.adoptBaseline()
+	p.adoptReports()
 	p.noteHead()
 	p.save()
 	return p.unblock("")
@@ -101,9 +112,10 @@ func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Clu
 
 // cluster is zero if the head has no readable manifests of that name. The caller holds p.mu.
 func (p *Promotion) cluster(name string) Cluster {
-	for _, c := range p.clusters {
-		if c.Name == name && c.Digest != "" {
-			return c
+	i, _ := slices.BinarySearchFunc(p.clusters, name, func(c Cluster, name string) int { return strings.Compare(c.Name, name) })
+	for ; i < len(p.clusters) && p.clusters[i].Name == name; i++ {
+		if p.clusters[i].Digest != "" {
+			return p.clusters[i]
 		}
 	}
 	return Cluster{}
@@ -116,16 +128,21 @@ func (p *Promotion) unblock(except string) []string {
 	return names
 }
 
-// setProgress also saves it. The caller holds p.mu.
+// setProgress also saves it. A commit that left the cluster's files alone is only saved with the next change: the commits
+// between it and the saved one have nothing to approve. The caller holds p.mu.
 func (p *Promotion) setProgress(cluster string, now progress) {
-	if p.state.Progress[cluster] != now {
-		p.state.Progress[cluster] = now
+	before := p.state.Progress[cluster]
+	p.state.Progress[cluster] = now
+	if before.Commit == before.Applied && now.Commit == now.Applied && before.Files != "" {
+		before.Commit, before.Applied = now.Commit, now.Applied
+	}
+	if before != now {
 		p.save()
 	}
 }
 
 func (p *Promotion) save() {
-	if err := p.cfg.State.Save(p.state); err != nil {
+	if err := p.cfg.State.SaveBatched(&p.mu, func() any { return p.state }); err != nil {
 		p.cfg.Log.Warn("what is known of the clusters is not kept over a restart", "error", err)
 	}
 }

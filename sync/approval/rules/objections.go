@@ -130,7 +130,9 @@ func (a Approval) approvers(owners []string) []string {
 
 // order lets a change into an environment when every cluster of those before has it, and
 // has been healthy with it for the time of the soak.
+// A soak is reported only if nothing else blocks the change, and then the one that ends last.
 func (h hearing) order() Verdict {
+	soak := proceed
 	for _, name := range h.env.After {
 		for _, o := range h.in(name) {
 			switch ready := o.Healthy.Add(h.env.Soak); {
@@ -138,12 +140,12 @@ func (h hearing) order() Verdict {
 				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierLacksChange, "environment", h.env.Name, "earlier", name, "cluster", o.Cluster, "why", because(o.Trouble))}
 			case o.Healthy.IsZero():
 				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierUnhealthy, "environment", h.env.Name, "earlier", name, "cluster", o.Cluster, "why", because(o.Trouble))}
-			case h.Now.Before(ready):
-				return Verdict{Answer: Wait, Until: ready, Reason: condition.Of(condition.ChangeSoaks, "environment", h.env.Name, "soak", h.env.Soak, "earlier", name, "ready", clock(ready), "cluster", o.Cluster, "since", clock(o.Healthy))}
+			case h.Now.Before(ready) && ready.After(soak.Until):
+				soak = Verdict{Answer: Wait, Until: ready, Reason: condition.Of(condition.ChangeSoaks, "environment", h.env.Name, "soak", h.env.Soak, "earlier", name, "ready", clock(ready), "cluster", o.Cluster, "since", clock(o.Healthy))}
 			}
 		}
 	}
-	return proceed
+	return soak
 }
 
 // neighbours stops an environment at the first cluster that did not bear the change.

@@ -7,7 +7,6 @@ import (
 	"unicode"
 
 	"github.com/go-git/go-git/v5"
-	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/storage/memory"
@@ -35,7 +34,7 @@ func FuzzUnits(f *testing.F) {
 		kind := modes[int(mode)%len(modes)]
 		inner := o.entries(object.TreeEntry{Name: name, Mode: kind, Hash: o.blob(data)})
 		root := o.entries(object.TreeEntry{Name: folder, Mode: filemode.Dir, Hash: inner})
-		listing, err := listTree(commitTree{repo.Storer, root}, "", Limits{}.withDefaults(), map[plumbing.Hash]bool{})
+		listing, err := listTree(newCommitTree(repo.Storer, root), "", Limits{}.withDefaults(), newListingCache())
 		if err != nil && !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrTooLarge) {
 			t.Errorf("an error of no class: %v", err)
 		}
@@ -77,8 +76,8 @@ func TestAFolderWithTwoFilesOfOneNameIsNotRead(t *testing.T) {
 	o := &origin{t: t, repo: repo}
 	seen := object.TreeEntry{Name: "cluster.yaml", Mode: filemode.Regular, Hash: o.blob(clusterText)}
 	hidden := object.TreeEntry{Name: "cluster.yaml", Mode: filemode.Regular, Hash: o.blob(clusterText + "# another")}
-	tree := commitTree{repo.Storer, o.entries(seen, hidden)}
-	if listing, err := listTree(tree, "", Limits{}.withDefaults(), map[plumbing.Hash]bool{}); !errors.Is(err, ErrTooLarge) {
+	tree := newCommitTree(repo.Storer, o.entries(seen, hidden))
+	if listing, err := listTree(tree, "", Limits{}.withDefaults(), newListingCache()); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("both were read: %v, %v", listing.Units, err)
 	}
 	c := comparison{store: repo.Storer, left: maxCompared}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
 )
 
@@ -22,33 +23,42 @@ const (
 	maxIgnorePatterns = 500
 )
 
-// ignorePatterns are those that apply in a folder, the outermost first. entries is the folder's listing; nil if it is not at hand.
-func (w *walk) ignorePatterns(dir string, entries []entry) (patterns []gitignore.Pattern, err error) {
+// ignoreRules are the patterns that apply in a folder, the outermost first, and a hash of the files that they are from.
+type ignoreRules struct {
+	patterns []gitignore.Pattern
+	hash     plumbing.Hash
+}
+
+// readIgnoreRules takes the folder's listing, or nil if it is not at hand.
+func (w *walk) readIgnoreRules(dir string, entries []entry) (rules ignoreRules, err error) {
 	if known, ok := w.patterns[dir]; ok {
 		return known, nil
 	}
 	var domain []string
 	if dir != "." {
 		domain = strings.Split(dir, "/")
-		if patterns, err = w.ignorePatterns(path.Dir(dir), nil); err != nil {
-			return nil, err
+		if rules, err = w.readIgnoreRules(path.Dir(dir), nil); err != nil {
+			return rules, err
 		}
-		patterns = slices.Clip(patterns)
+		rules.patterns = slices.Clip(rules.patterns)
 	}
 	text, err := w.readIgnoreFile(dir, entries)
 	if err != nil {
-		return nil, err
+		return rules, err
 	}
 	for line := range strings.Lines(string(text)) {
 		if line = strings.TrimRight(line, "\r\n"); strings.TrimSpace(line) != "" && line[0] != '#' {
-			patterns = append(patterns, gitignore.ParsePattern(line, domain))
+			rules.patterns = append(rules.patterns, gitignore.ParsePattern(line, domain))
 		}
 	}
-	if len(patterns) > maxIgnorePatterns {
-		return nil, fmt.Errorf("%w: more than %d patterns of %s files apply in %s", ErrTooLarge, maxIgnorePatterns, IgnoreFile, dir)
+	if len(rules.patterns) > maxIgnorePatterns {
+		return rules, fmt.Errorf("%w: more than %d patterns of %s files apply in %s", ErrTooLarge, maxIgnorePatterns, IgnoreFile, dir)
 	}
-	w.patterns[dir] = patterns
-	return patterns, nil
+	if len(text) > 0 {
+		rules.hash = plumbing.ComputeHash(plumbing.BlobObject, fmt.Appendf(nil, "%s %s\n%s", rules.hash, dir, text))
+	}
+	w.patterns[dir] = rules
+	return rules, nil
 }
 
 func (w *walk) readIgnoreFile(dir string, entries []entry) ([]byte, error) {

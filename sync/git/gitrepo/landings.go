@@ -26,9 +26,24 @@ type Landing struct {
 // A FileChange identifies the content and mode of a file before and after a commit. The values are only good for comparing.
 type FileChange struct{ Before, After string }
 
+// historyCache has what was read of commits, which never change. The rules ask about the same ones for every cluster.
+type historyCache struct {
+	parents  map[plumbing.Hash][]plumbing.Hash
+	landings map[plumbing.Hash]Landing
+	// paths counts those of all landings, and one more for each.
+	paths int
+	// ancestors is the last answer of [Repo.knownBy], which was for the commit ancestorsOf.
+	ancestors   map[plumbing.Hash]bool
+	ancestorsOf plumbing.Hash
+}
+
+// Bounds of a [historyCache], each of some 40 MB.
+const maxCachedCommits, maxCachedPaths = 400_000, 150_000
+
 // Landings lists how files came to be as they are in the newer commit, newest first: the landings since the older
 // commit that touch a path which touches accepts. Without any, or if the older commit is empty or unknown, it is only
 // the last landing that did so, if there was one. It reads the mirror; more than 2000 landings are ErrTooLarge.
+// Their paths and files are shared, and must not be modified.
 func (r *Repo) Landings(older, newer string, touches func(path string) bool) ([]Landing, error) {
 	return reading(r, fmt.Sprintf("how commit %.12s came about", newer), func() ([]Landing, error) {
 		return r.landings(plumbing.NewHash(older), plumbing.NewHash(newer), touches)
@@ -48,62 +63,91 @@ func (r *Repo) landings(older, newer plumbing.Hash, touches func(string) bool) (
 		if seen == maxSince {
 			return nil, fmt.Errorf("%w: more than %d commits to check", ErrTooLarge, maxSince)
 		}
-		c, err := object.GetCommit(r.store, next)
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
-		}
-		l, parent, err := r.landing(c)
+		l, err := r.readLanding(next)
 		if err != nil {
 			return nil, err
 		}
 		if slices.ContainsFunc(l.Paths, touches) {
 			found = append(found, l)
 		}
-		next = parent
+		next = plumbing.NewHash(l.Parent)
 	}
 	return found, nil
 }
 
-// knownBy are a commit and its ancestors, nil if there is no such commit.
+// knownBy are a commit and its ancestors, nil if there is no such commit. The caller must not modify them.
 func (r *Repo) knownBy(hash plumbing.Hash) (map[plumbing.Hash]bool, error) {
 	if hash.IsZero() {
 		return nil, nil
 	}
-	c, err := object.GetCommit(r.store, hash)
-	if errors.Is(err, plumbing.ErrObjectNotFound) {
+	h := &r.history
+	if h.ancestorsOf == hash {
+		return h.ancestors, nil
+	}
+	if _, err := object.GetCommit(r.store, hash); errors.Is(err, plumbing.ErrObjectNotFound) {
 		return nil, nil // it was rewritten away, or the mirror is new
 	}
+	if h.parents == nil || len(h.parents) > maxCachedCommits {
+		h.parents = map[plumbing.Hash][]plumbing.Hash{}
+	}
 	all := map[plumbing.Hash]bool{}
-	if err == nil {
-		err = object.NewCommitPreorderIter(c, nil, nil).ForEach(func(c *object.Commit) error {
-			all[c.Hash] = true
-			return nil
-		})
+	for todo := []plumbing.Hash{hash}; len(todo) > 0; {
+		next := todo[len(todo)-1]
+		if todo = todo[:len(todo)-1]; all[next] {
+			continue
+		}
+		if _, known := h.parents[next]; !known {
+			c, err := object.GetCommit(r.store, next)
+			if err != nil {
+				return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
+			}
+			h.parents[next] = c.ParentHashes
+		}
+		all[next], todo = true, append(todo, h.parents[next]...)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
-	}
+	h.ancestors, h.ancestorsOf = all, hash
 	return all, nil
 }
 
-func (r *Repo) landing(c *object.Commit) (Landing, plumbing.Hash, error) {
+// readLanding compares a commit with its parent only once.
+func (r *Repo) readLanding(hash plumbing.Hash) (Landing, error) {
+	h := &r.history
+	if l, known := h.landings[hash]; known {
+		return l, nil
+	}
+	c, err := object.GetCommit(r.store, hash)
+	if err != nil {
+		return Landing{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	l, err := r.compareWithParent(c)
+	if err != nil || len(l.Paths) > maxCachedPaths {
+		return l, err
+	}
+	if h.landings == nil || h.paths+len(l.Paths) > maxCachedPaths {
+		h.landings, h.paths = map[plumbing.Hash]Landing{}, 0
+	}
+	h.landings[hash], h.paths = l, h.paths+len(l.Paths)+1
+	return l, nil
+}
+
+func (r *Repo) compareWithParent(c *object.Commit) (Landing, error) {
 	l := Landing{Hash: c.Hash.String(), Author: words(c.Author.Name), When: c.Committer.When}
-	var parent, was plumbing.Hash
+	var was plumbing.Hash
 	if len(c.ParentHashes) > 0 {
 		before, err := object.GetCommit(r.store, c.ParentHashes[0])
 		if err != nil {
-			return l, parent, fmt.Errorf("%w: %w", ErrCorrupt, err)
+			return l, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
-		parent, was, l.Parent = before.Hash, before.TreeHash, before.Hash.String()
+		was, l.Parent = before.TreeHash, before.Hash.String()
 	}
 	compare := comparison{r.store, maxCompared}
 	changes, err := compare.changes(was, c.TreeHash)
 	if err != nil {
-		return l, parent, fmt.Errorf("what commit %.12s changes: %w", l.Hash, err)
+		return l, fmt.Errorf("what commit %.12s changes: %w", l.Hash, err)
 	}
 	l.Paths, l.Files = slices.Sorted(maps.Keys(changes)), make(map[string]FileChange, len(changes))
 	for path, file := range changes {
 		l.Files[path] = FileChange{file.was.hash.String() + file.was.mode.String(), file.is.hash.String() + file.is.mode.String()}
 	}
-	return l, parent, nil
+	return l, nil
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
+const helmChart = "Chart.yaml"
+
 func isKustomization(name string) bool {
 	return name == "kustomization.yaml" || name == "kustomization.yml" || name == "Kustomization"
 }
@@ -31,7 +33,7 @@ func findGenerators(all []manifest) (found []generator) {
 	for _, m := range all {
 		switch dir, name := path.Dir(m.path), path.Base(m.path); {
 		case len(found) == maxGenerators:
-		case name == "Chart.yaml":
+		case name == helmChart:
 			found = append(found, generator{m.path, "Helm", "helm template", []string{path.Join(dir, "templates")}})
 		case isKustomization(name):
 			found = append(found, generator{m.path, "Kustomize", "kustomize build", kustomizeInputs(m)})

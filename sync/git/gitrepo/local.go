@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"slices"
@@ -15,7 +16,9 @@ import (
 	"github.com/go-git/go-git/v5"
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/cache"
+	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/format/packfile"
+	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/plumbing/protocol/packp"
 	"github.com/go-git/go-git/v5/plumbing/storer"
 	"github.com/go-git/go-git/v5/plumbing/transport"
@@ -85,7 +88,71 @@ func (s localUpload) UploadPack(ctx context.Context, req *packp.UploadPackReques
 	req.Haves = slices.DeleteFunc(req.Haves, func(h plumbing.Hash) bool {
 		return s.store.HasEncodedObject(h) != nil
 	})
-	return s.UploadPackSession.UploadPack(ctx, req)
+	objects, ok := listMissingObjects(s.store, req.Wants, req.Haves)
+	if !ok {
+		return s.UploadPackSession.UploadPack(ctx, req)
+	}
+	return packp.NewUploadPackResponseWithPackfile(req, encodePack(s.store, objects)), nil
+}
+
+// listMissingObjects compares each new commit with its parent, where go-git's server would read every tree that the client has.
+// It is false for a first clone, and for anything but commits with a readable history.
+func listMissingObjects(store storer.EncodedObjectStorer, wants, haves []plumbing.Hash) (objects []plumbing.Hash, ok bool) {
+	seen := map[plumbing.Hash]bool{}
+	walk := func(from []plumbing.Hash, visit func(*object.Commit) error) bool {
+		return !slices.ContainsFunc(from, func(hash plumbing.Hash) bool {
+			c, err := object.GetCommit(store, hash)
+			return err != nil || object.NewCommitPreorderIter(c, seen, nil).ForEach(func(c *object.Commit) error {
+				seen[c.Hash] = true
+				return visit(c)
+			}) != nil
+		})
+	}
+	if len(haves) == 0 || !walk(haves, func(*object.Commit) error { return nil }) {
+		return nil, false
+	}
+	missing := map[plumbing.Hash]bool{}
+	ok = walk(wants, func(c *object.Commit) error {
+		missing[c.Hash] = true
+		parent, err := c.Parent(0)
+		if errors.Is(err, object.ErrParentNotFound) {
+			parent, err = &object.Commit{}, nil
+		}
+		if err != nil {
+			return err
+		}
+		return addChangedObjects(store, missing, map[[2]plumbing.Hash]bool{}, parent.TreeHash, c.TreeHash)
+	})
+	return slices.Collect(maps.Keys(missing)), ok
+}
+
+// addChangedObjects adds a tree and what it has in other versions than the tree was, which may be zero. done has the pairs that were compared.
+func addChangedObjects(store storer.EncodedObjectStorer, into map[plumbing.Hash]bool, done map[[2]plumbing.Hash]bool, was, is plumbing.Hash) error {
+	if was == is || done[[2]plumbing.Hash{was, is}] {
+		return nil
+	}
+	into[is], done[[2]plumbing.Hash{was, is}] = true, true
+	compare := comparison{store, maxCompared}
+	before, err := compare.entries(was)
+	if err != nil {
+		return err
+	}
+	after, err := compare.entries(is)
+	if err != nil {
+		return err
+	}
+	for name, v := range after {
+		switch {
+		case v == before[name] || v.mode == filemode.Submodule:
+		case v.mode != filemode.Dir:
+			into[v.hash] = true
+		default:
+			if err := addChangedObjects(store, into, done, before[name].folder(), v.hash); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // localReceive takes the place of the receiving half of go-git's server, which does not compare

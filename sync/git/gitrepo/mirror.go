@@ -60,7 +60,7 @@ func (r *Repo) renewMirror() error {
 	if _, err := git.Init(store, nil); err != nil {
 		return err
 	}
-	r.store, r.corrupt = store, false
+	r.store, r.corrupt, r.history = store, false, historyCache{}
 	return nil
 }
 

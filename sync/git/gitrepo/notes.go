@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	gitconfig "github.com/go-git/go-git/v5/config"
@@ -87,14 +85,44 @@ func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, 
 	if err != nil {
 		return err
 	}
-	if err := push.swap(ctx, name, base, next, staged, slices.Collect(maps.Keys(fresh.Objects))); err != nil {
+	objects, err := listNewObjects(fresh, notes.root)
+	if err != nil {
+		return err
+	}
+	objects = append(objects, next)
+	if err := push.swap(ctx, name, base, next, staged, objects); err != nil {
 		return err
 	}
 	// The remote has the notes: a failure here costs the next edit a fetch, and nothing else.
-	if staged.Commit() == nil {
-		_ = r.store.SetReference(plumbing.NewHashReference(name, next))
+	for _, hash := range objects {
+		if _, err := r.store.SetEncodedObject(fresh.Objects[hash]); err != nil {
+			return nil
+		}
 	}
+	_ = r.store.SetReference(plumbing.NewHashReference(name, next))
 	return nil
+}
+
+// listNewObjects lists those of fresh that an object leads to, itself last. Each edit of a batch leaves trees and notes behind
+// that the next one replaces.
+func listNewObjects(fresh *memory.Storage, hash plumbing.Hash) (objects []plumbing.Hash, err error) {
+	if fresh.Objects[hash] == nil {
+		return nil, nil
+	}
+	var entries []object.TreeEntry
+	if fresh.Trees[hash] != nil {
+		if entries, err = entriesOf(fresh, hash); err != nil {
+			return nil, err
+		}
+	}
+	for _, e := range entries {
+		below, err := listNewObjects(fresh, e.Hash)
+		if err != nil {
+			return nil, err
+		}
+		objects = append(objects, below...)
+	}
+	return append(objects, hash), nil
 }
 
 func (n *Notes) commit(parent plumbing.Hash) (plumbing.Hash, error) {

@@ -143,7 +143,7 @@ func TestAMillionFilesAreRefusedInBoundedMemory(t *testing.T) {
 		head(t, r)
 		_, err = r.Units(hash, "")
 	})
-	if !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "more than 50000 files and folders") {
+	if !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "more than 250000 files and folders") {
 		t.Errorf("%v", err)
 	}
 	if used > 800*instrumented {

@@ -53,13 +53,8 @@ func (r *Repo) openPush(ctx context.Context) (*pushSession, error) {
 func (s *pushSession) swap(ctx context.Context, name plumbing.ReferenceName, old, next plumbing.Hash, store storer.EncodedObjectStorer, objects []plumbing.Hash) error {
 	req := packp.NewReferenceUpdateRequestFromCapabilities(s.adv.Capabilities)
 	req.Commands = []*packp.Command{{Name: name, Old: old, New: next}}
-	pr, pw := io.Pipe()
+	pr := encodePack(store, objects)
 	req.Packfile = pr
-	go func() {
-		const noDeltas = 0 // a handful of small objects
-		_, err := packfile.NewEncoder(pw, store, false).Encode(objects, noDeltas)
-		pw.CloseWithError(err)
-	}()
 	report, err := s.session.ReceivePack(ctx, req)
 	// A refused push leaves the encoder blocked unless its reader goes away.
 	pr.CloseWithError(io.ErrClosedPipe)
@@ -70,4 +65,15 @@ func (s *pushSession) swap(ctx context.Context, name plumbing.ReferenceName, old
 		return classify(ctx, err)
 	}
 	return nil
+}
+
+// encodePack streams a pack of the objects. The caller closes it.
+func encodePack(store storer.EncodedObjectStorer, objects []plumbing.Hash) *io.PipeReader {
+	pr, pw := io.Pipe()
+	go func() {
+		const noDeltas = 0 // a handful of small objects
+		_, err := packfile.NewEncoder(pw, store, false).Encode(objects, noDeltas)
+		pw.CloseWithError(err)
+	}()
+	return pr
 }

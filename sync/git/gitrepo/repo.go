@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-git/go-git/v5"
@@ -67,8 +68,11 @@ type Repo struct {
 	store   *filesystem.Storage
 	before  plumbing.Hash // the last head, for when the mirror has lost it
 	corrupt bool          // a read failed: renew the mirror at the next poll
-	// unrelated are the blobs and trees that [Repo.Units] has searched for kops documents in vain.
-	unrelated map[plumbing.Hash]bool
+	listed  listingCache
+	history historyCache
+
+	// about is the last answer of [Repo.About]. Every reconcile asks for the head, and must not wait for a fetch or a push.
+	about atomic.Pointer[commitSummary]
 }
 
 // Open prepares the mirror without contacting the remote. A mirror that cannot be opened is

@@ -230,8 +230,13 @@ func (r *Repo) Parent(commit string) (string, error) {
 	return c.ParentHashes[0].String(), nil
 }
 
+type commitSummary struct{ hash, author, subject string }
+
 // About is who wrote a commit, and the first line of its message.
 func (r *Repo) About(commit string) (author, subject string, err error) {
+	if last := r.about.Load(); last != nil && last.hash == commit {
+		return last.author, last.subject, nil
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c, err := r.commitOf(plumbing.NewHash(commit))
@@ -239,7 +244,9 @@ func (r *Repo) About(commit string) (author, subject string, err error) {
 		return "", "", err
 	}
 	subject, _, _ = strings.Cut(strings.TrimSpace(c.Message), "\n")
-	return words(c.Author.Name), words(subject), nil
+	author, subject = words(c.Author.Name), words(subject)
+	r.about.Store(&commitSummary{commit, author, subject})
+	return author, subject, nil
 }
 
 // File reads one file of a commit, of a megabyte at most; fs.ErrNotExist if it has none.

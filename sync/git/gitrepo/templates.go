@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 
 	"github.com/quorate/quorate/desired/kopsspec"
@@ -23,6 +24,10 @@ type templated struct {
 	problems []kopsspec.Problem
 	// digest changes with the name and the content of each file of the input.
 	digest []byte
+	// config and versions are of the config and of paths, and used is what reading them took.
+	config   plumbing.Hash
+	versions []version
+	used     usage
 }
 
 func (m manifest) isTemplateConfig() bool { return path.Base(m.path) == templates.ConfigFile }
@@ -44,32 +49,52 @@ func (w *walk) readTemplates() error {
 		if m.refused != "" {
 			continue
 		}
-		input, references, problems := templates.ParseConfig(templates.File{Path: m.path, Data: m.data})
-		t, used, sum := &templated{input: input, problems: problems}, usage{}, sha256.New()
-		for _, r := range references {
-			t.paths = append(t.paths, r.Path)
-			files, err := w.readReference(r.Path, &used)
-			if errors.Is(err, ErrCorrupt) {
-				return err
-			} else if err != nil {
-				r.At.Message = err.Error()
-				t.problems = append(t.problems, r.At)
-				_, _ = fmt.Fprintln(sum, err)
-			}
-			for _, f := range files {
-				_, _ = fmt.Fprintf(sum, "%x %s\n", sha256.Sum256(f.Data), f.Path)
-			}
-			*r.Into = append(*r.Into, files...)
+		t, err := w.readTemplated(m)
+		if err != nil {
+			return err
 		}
-		w.inputs.entries, w.inputs.bytes = w.inputs.entries+used.entries, w.inputs.bytes+used.bytes
-		if w.inputs.entries > searchFactor*w.limits.Entries || w.inputs.bytes > searchFactor*w.limits.TotalBytes {
+		if w.inputs = w.inputs.plus(t.used); !w.inputs.isWithin(w.limits, searchFactor) {
 			return fmt.Errorf("%w: the templates of all clusters together have too many files or bytes", ErrTooLarge)
 		}
-		t.digest = sum.Sum(nil)
-		w.manifests[i].templated = t
+		w.manifests[i].templated, w.templated[m.path] = t, t
 	}
 	w.manifests = withoutTemplateInputs(w.manifests)
 	return nil
+}
+
+// readTemplated reads what one config names, unless the previous listing had the same files.
+func (w *walk) readTemplated(m manifest) (*templated, error) {
+	if old := w.cache.templated[m.path]; old != nil && old.config == m.hash && len(old.problems) == 0 && slices.Equal(old.versions, w.findVersions(old.paths)) {
+		return old, nil
+	}
+	input, references, problems := templates.ParseConfig(templates.File{Path: m.path, Data: m.data})
+	t, sum := &templated{input: input, problems: problems, config: m.hash}, sha256.New()
+	for _, r := range references {
+		t.paths = append(t.paths, r.Path)
+		files, err := w.readReference(r.Path, &t.used)
+		if errors.Is(err, ErrCorrupt) {
+			return nil, err
+		} else if err != nil {
+			r.At.Message = err.Error()
+			t.problems = append(t.problems, r.At)
+			_, _ = fmt.Fprintln(sum, err)
+		}
+		for _, f := range files {
+			_, _ = fmt.Fprintf(sum, "%x %s\n", sha256.Sum256(f.Data), f.Path)
+		}
+		*r.Into = append(*r.Into, files...)
+	}
+	t.digest, t.versions = sum.Sum(nil), w.findVersions(t.paths)
+	return t, nil
+}
+
+// findVersions has the zero version for a path that cannot be found.
+func (w *walk) findVersions(paths []string) (versions []version) {
+	for _, at := range paths {
+		e, _ := w.source.lookup(at)
+		versions = append(versions, version{e.hash, e.mode})
+	}
+	return versions
 }
 
 func (w *walk) readReference(at string, used *usage) ([]templates.File, error) {
@@ -91,7 +116,7 @@ func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
 	case e.path != "." && !plainName(e.name):
 		return nil, fmt.Errorf("%s has a name that a file cannot have here; rename it", e.path)
 	case e.isRegular():
-		data, err := w.source.read(e, w.limits.FileBytes)
+		data, err := w.readBlob(e)
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", e.path, err)
 		}

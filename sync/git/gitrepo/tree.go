@@ -24,7 +24,7 @@ import (
 type Limits struct {
 	FileBytes  int64 // of one manifest file; 1 MiB if zero
 	TotalBytes int64 // of all manifest files together; 64 MiB if zero
-	Entries    int   // files and folders checked; 50,000 if zero
+	Entries    int   // files and folders checked; 250,000 if zero
 	Depth      int   // folders below the path; 32 if zero
 
 	PackBytes   int64 // of one fetch, as it is sent; 2 GiB if zero
@@ -36,7 +36,7 @@ func (l Limits) withDefaults() Limits {
 	return Limits{
 		FileBytes:  cmp.Or(l.FileBytes, 1<<20),
 		TotalBytes: cmp.Or(l.TotalBytes, 64<<20),
-		Entries:    cmp.Or(l.Entries, 50_000),
+		Entries:    cmp.Or(l.Entries, 250_000),
 		Depth:      cmp.Or(l.Depth, 32),
 
 		PackBytes:   cmp.Or(l.PackBytes, 2<<30),
@@ -60,17 +60,35 @@ func (r Refused) String() string { return r.Path + ": " + r.Reason }
 type commitTree struct {
 	store storer.EncodedObjectStorer
 	root  plumbing.Hash
+	// folders are those that were opened to find a path: the templates of all clusters lead through the same ones.
+	folders map[plumbing.Hash]map[string]version
+}
+
+func newCommitTree(store storer.EncodedObjectStorer, root plumbing.Hash) commitTree {
+	return commitTree{store, root, map[plumbing.Hash]map[string]version{}}
 }
 
 func (t commitTree) find(at string) (entry, error) {
 	if at == "." {
 		return entry{path: at, mode: filemode.Dir, hash: t.root}, nil
 	}
-	e, err := find(t.store, t.root, at)
-	if err != nil {
-		return entry{}, fmt.Errorf("%w: %s", err, at)
+	e := entry{path: at, mode: filemode.Dir, hash: t.root}
+	for name := range strings.SplitSeq(at, "/") {
+		folder := version{e.hash, e.mode}.folder()
+		if t.folders[folder] == nil {
+			entries, err := (&comparison{t.store, maxCompared}).entries(folder)
+			if err != nil {
+				return entry{}, fmt.Errorf("%w: %s", err, at)
+			}
+			t.folders[folder] = entries
+		}
+		child, found := t.folders[folder][name]
+		if !found {
+			return entry{}, fmt.Errorf("%w: %s", ErrPathMissing, at)
+		}
+		e.name, e.mode, e.hash = name, child.mode, child.hash
 	}
-	return entry{name: e.Name, path: at, mode: e.Mode, hash: e.Hash}, nil
+	return e, nil
 }
 
 func (t commitTree) lookup(at string) (entry, error) {
@@ -162,11 +180,15 @@ func readObject(store storer.EncodedObjectStorer, kind plumbing.ObjectType, hash
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s %s: %w", ErrCorrupt, kind, hash, err)
 	}
+	if o.Size() > limit {
+		return nil, fmt.Errorf("%w: %s %s has %d bytes", ErrTooLarge, kind, hash, o.Size())
+	}
 	r, err := o.Reader()
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s %s: %w", ErrCorrupt, kind, hash, err)
 	}
-	data, err := io.ReadAll(r)
+	data := make([]byte, o.Size()) // listings keep it, so it has no spare capacity
+	_, err = io.ReadFull(r, data)
 	if err := errors.Join(err, r.Close()); err != nil {
 		return nil, fmt.Errorf("%w: %s %s: %w", ErrCorrupt, kind, hash, err)
 	}

@@ -1,6 +1,7 @@
 package gitrepo
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
@@ -70,11 +71,12 @@ type Listing struct {
 	LocalName func(path string) string
 }
 
-// maxUnrelated bounds Repo.unrelated.
+// maxUnrelated bounds [listingCache.unrelated].
 const maxUnrelated = 200_000
 
 // Units lists the cluster manifests of a commit below a folder (or in one file) of the
-// repository; "" is its root. It only reads the mirror. Its errors wrap ErrPathMissing,
+// repository; "" is its root. It only reads the mirror, and only what differs from the commit that was listed last.
+// Listings share the data of their files, which must not be modified. Its errors wrap ErrPathMissing,
 // ErrTooLarge or ErrCorrupt; after the last one the next Head repairs the mirror.
 func (r *Repo) Units(commit, dir string) (Listing, error) {
 	return reading(r, fmt.Sprintf("list clusters of commit %.12s", commit), func() (Listing, error) {
@@ -82,20 +84,22 @@ func (r *Repo) Units(commit, dir string) (Listing, error) {
 		if err != nil {
 			return Listing{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
-		if r.unrelated == nil || len(r.unrelated) > maxUnrelated {
-			r.unrelated = map[plumbing.Hash]bool{}
+		if r.listed.unrelated == nil || len(r.listed.unrelated) > maxUnrelated {
+			r.listed.unrelated = map[plumbing.Hash]bool{}
 		}
-		return listTree(commitTree{r.store, c.TreeHash}, dir, r.cfg.Limits, r.unrelated)
+		return listTree(newCommitTree(r.store, c.TreeHash), dir, r.cfg.Limits, &r.listed)
 	})
 }
 
-func listTree(tree commitTree, dir string, limits Limits, unrelated map[plumbing.Hash]bool) (Listing, error) {
+// listTree updates the cache if it succeeds.
+func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (Listing, error) {
 	w := newWalk(tree, limits)
-	w.unrelated = unrelated
+	w.cache, w.previous = *cache, cache.root.indexChildren()
 	w.isRules = func(e entry) bool { return e.path == rulesFile }
 	top, err := tree.find(path.Clean("./" + path.Clean("/"+dir)))
 	if err == nil {
-		err = w.read(top, 0)
+		// The folders above it are not visited, so the key cannot have their ignore files.
+		err = w.visitOnce(top, visitKey{}, func() error { w.current.volatile = true; return w.read(top, 0) })
 	}
 	if err == nil {
 		err = w.searchAround(top.path, ".", limits.Depth)
@@ -103,7 +107,11 @@ func listTree(tree commitTree, dir string, limits Limits, unrelated map[plumbing
 	if err != nil {
 		return Listing{}, err
 	}
-	return w.listing()
+	listing, err := w.listing()
+	if err == nil {
+		cache.root, cache.templated = w.current, w.templated
+	}
+	return listing, err
 }
 
 // group applies the rule written at Unit.
@@ -206,6 +214,9 @@ var (
 // reaches the decoder, which can say where the error is.
 func contents(data []byte) content {
 	var c content
+	if !bytes.Contains(data, []byte("kops")) {
+		return c
+	}
 	for doc := range strings.SplitSeq(separator.ReplaceAllString(strings.TrimPrefix(string(data), "\ufeff"), "\x00"), "\x00") {
 		doc = comment.ReplaceAllString(doc, "")
 		if !kopsVersion.MatchString(doc) {

@@ -69,8 +69,14 @@ type walk struct {
 	source  source
 	limits  Limits
 	isRules func(entry) bool
-	// unrelated is [Repo.unrelated], if hashes are known.
-	unrelated map[plumbing.Hash]bool
+	// cache is that of the previous listing; empty on disk, where no hashes are known.
+	cache listingCache
+	// current is the visit in progress, and previous has the children that it had in the previous listing.
+	current  *visit
+	previous map[string]*visit
+	// templated is the next [listingCache.templated]. blobs lets files with the same content share it.
+	templated map[string]*templated
+	blobs     map[plumbing.Hash][]byte
 
 	visited map[string]bool // by path
 	// Reading fails at the limits. Searching only stops there, so that a large repository can have a small --path.
@@ -78,7 +84,7 @@ type walk struct {
 	// inputs is what was read for templates.
 	inputs usage
 	// patterns are those of the ignore files, by the folder in which they apply.
-	patterns map[string][]gitignore.Pattern
+	patterns map[string]ignoreRules
 
 	manifests []manifest
 	refused   []Refused
@@ -94,7 +100,10 @@ type usage struct {
 const searchFactor = 4
 
 func newWalk(s source, limits Limits) *walk {
-	return &walk{source: s, limits: limits, visited: map[string]bool{}, unrelated: map[plumbing.Hash]bool{}, patterns: map[string][]gitignore.Pattern{}}
+	return &walk{
+		source: s, limits: limits, visited: map[string]bool{}, patterns: map[string]ignoreRules{},
+		current: &visit{}, templated: map[string]*templated{}, blobs: map[plumbing.Hash][]byte{},
+	}
 }
 
 func (w *walk) listing() (Listing, error) {
@@ -116,6 +125,7 @@ func (w *walk) read(e entry, depth int) error {
 		return nil
 	}
 	const link = "symbolic links are not followed"
+	w.current.volatile = w.current.volatile || e.mode == filemode.Symlink // its target may be anywhere
 	switch {
 	case e.mode == filemode.Dir:
 		return w.readFolder(e, depth)
@@ -142,36 +152,39 @@ func (w *walk) readFolder(dir entry, depth int) error {
 	if err != nil {
 		return err
 	}
-	patterns, err := w.ignorePatterns(dir.path, entries)
+	ignores, err := w.readIgnoreRules(dir.path, entries)
 	if err != nil {
 		return err
 	}
-	ignored := gitignore.NewMatcher(patterns)
 	for _, e := range entries {
 		if w.reading.entries++; w.reading.entries > w.limits.Entries {
 			return fmt.Errorf("%w: more than %d files and folders", ErrTooLarge, w.limits.Entries)
 		}
-		switch {
-		case len(patterns) > 0 && ignored.Match(strings.Split(e.path, "/"), e.mode == filemode.Dir) && !w.isRules(e):
-			err = w.search(e, "a "+IgnoreFile+" lists it", w.limits.Depth)
-		case !plainName(e.name):
-			err = w.refuse(e, "its name is not one a file can have here")
-		case strings.HasPrefix(e.name, "."):
-			err = w.search(e, "hidden files and folders are skipped", w.limits.Depth)
-		default:
-			err = w.read(e, depth+1)
-		}
-		if err != nil {
+		if err := w.visitOnce(e, visitKey{ignores: ignores.hash, depth: depth}, func() error { return w.readEntry(e, ignores.patterns, depth) }); err != nil {
 			return err
 		}
 	}
+	w.current.dropOtherYAML()
 	return nil
+}
+
+// readEntry reads or searches one entry of a folder at a depth.
+func (w *walk) readEntry(e entry, patterns []gitignore.Pattern, depth int) error {
+	switch {
+	case len(patterns) > 0 && gitignore.NewMatcher(patterns).Match(strings.Split(e.path, "/"), e.mode == filemode.Dir) && !w.isRules(e):
+		return w.search(e, "a "+IgnoreFile+" lists it", w.limits.Depth)
+	case !plainName(e.name):
+		return w.refuse(e, "its name is not one a file can have here")
+	case strings.HasPrefix(e.name, "."):
+		return w.search(e, "hidden files and folders are skipped", w.limits.Depth)
+	}
+	return w.read(e, depth+1)
 }
 
 var templateKind = regexp.MustCompile(`(?m)^kind: *Template\s*$`)
 
 func (w *walk) readFile(e entry) error {
-	data, err := w.source.read(e, w.limits.FileBytes)
+	data, err := w.readBlob(e)
 	if errors.Is(err, ErrTooLarge) {
 		return w.refuse(e, fmt.Sprintf("the file is larger than %d bytes", w.limits.FileBytes))
 	} else if err != nil {
@@ -180,10 +193,10 @@ func (w *walk) readFile(e entry) error {
 	if w.reading.bytes += int64(len(data)); w.reading.bytes > w.limits.TotalBytes {
 		return fmt.Errorf("%w: manifests of more than %d bytes", ErrTooLarge, w.limits.TotalBytes)
 	}
-	if IgnoreMarker.Match(data) {
+	if bytes.Contains(data, []byte("quorate:")) && IgnoreMarker.Match(data) {
 		return nil
 	}
-	if e.name != templates.ConfigFile && templateKind.Match(data) && bytes.Contains(data, []byte("quorate.dev/v1")) {
+	if e.name != templates.ConfigFile && bytes.Contains(data, []byte("quorate.dev/v1")) && templateKind.Match(data) {
 		return w.refuse(e, "a Template is read only from a file named "+templates.ConfigFile+"; rename this one")
 	}
 	if e.hash.IsZero() {
@@ -193,9 +206,20 @@ func (w *walk) readFile(e entry) error {
 	return nil
 }
 
+func (w *walk) readBlob(e entry) ([]byte, error) {
+	if data, known := w.blobs[e.hash]; known {
+		return data, nil
+	}
+	data, err := w.source.read(e, w.limits.FileBytes)
+	if err == nil && !e.hash.IsZero() {
+		w.blobs[e.hash] = data
+	}
+	return data, err
+}
+
 func (w *walk) addManifest(m manifest) {
 	w.visited[m.path] = true
-	w.manifests = append(w.manifests, m)
+	w.manifests, w.current.manifests = append(w.manifests, m), append(w.current.manifests, m)
 }
 
 // refuse records an entry that cannot be read. If it may hold instance groups it stays part of the cluster of its
@@ -205,7 +229,8 @@ func (w *walk) refuse(e entry, reason string) error {
 	if e.mode == filemode.Dir || IsYAML(e.name) {
 		w.addManifest(manifest{path: e.path, hash: e.hash, refused: reason})
 	} else {
-		w.refused = append(w.refused, Refused{e.path, reason})
+		r := Refused{e.path, reason}
+		w.refused, w.current.refused = append(w.refused, r), append(w.current.refused, r)
 	}
 	return err
 }
@@ -231,7 +256,7 @@ func (w *walk) searchAround(at, root string, depth int) error {
 func (w *walk) search(e entry, reason string, depth int) (err error) {
 	// A blob is judged by its name too, so only the verdict on one that is not named like YAML is remembered.
 	cacheable := !e.hash.IsZero() && (e.mode == filemode.Dir || !namedLikeYAML(e.name))
-	if w.searching.entries++; w.searchExhausted() || w.visited[e.path] || cacheable && w.unrelated[e.hash] {
+	if w.searching.entries++; w.searchExhausted() || w.visited[e.path] || cacheable && w.cache.unrelated[e.hash] {
 		return nil
 	}
 	before := len(w.skipped)
@@ -244,13 +269,14 @@ func (w *walk) search(e entry, reason string, depth int) (err error) {
 		return nil
 	}
 	if cacheable && err == nil && len(w.skipped) == before && !w.searchExhausted() {
-		w.unrelated[e.hash] = true
+		w.cache.unrelated[e.hash] = true
+		w.current.children = nil
 	}
 	return err
 }
 
 func (w *walk) searchExhausted() bool {
-	return w.searching.entries > searchFactor*w.limits.Entries || w.searching.bytes > searchFactor*w.limits.TotalBytes
+	return !w.searching.isWithin(w.limits, searchFactor)
 }
 
 func (w *walk) searchFolder(dir entry, reason string, depth int) error {
@@ -259,7 +285,7 @@ func (w *walk) searchFolder(dir entry, reason string, depth int) error {
 		return onlyCorruption(err)
 	}
 	for _, e := range entries {
-		if err := w.search(e, reason, depth); err != nil {
+		if err := w.visitOnce(e, visitKey{reason: reason, depth: depth}, func() error { return w.search(e, reason, depth) }); err != nil {
 			return err
 		}
 	}
@@ -281,7 +307,8 @@ func (w *walk) searchFile(e entry, reason string) error {
 	w.searching.bytes += int64(len(data))
 	// Documentation and source code quote manifests, but do not begin like one.
 	if (namedLikeYAML(e.name) || manifestStart.Match(data)) && mentionsKops(data) {
-		w.skipped = append(w.skipped, SkippedFile{File{e.path, data}, reason})
+		f := SkippedFile{File{e.path, data}, reason}
+		w.skipped, w.current.skipped = append(w.skipped, f), append(w.current.skipped, f)
 	}
 	return nil
 }

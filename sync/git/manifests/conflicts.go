@@ -38,23 +38,20 @@ type index struct {
 	owners map[string]string
 }
 
-func (m *Reader) newIndex(listing gitrepo.Listing, expanded map[string]expansion, name func(string) string) index {
+func (m *Reader) newIndex(listing gitrepo.Listing, expanded []expansion, name func(string) string) index {
 	x := index{name: name, byUnit: map[string][]document{}, byCluster: map[string][]document{}, owners: map[string]string{}}
 	var all []document
-	for _, u := range listing.Units {
-		x.byUnit[u.Path] = m.templateDocuments(u, expanded[u.Path])
+	for i, u := range listing.Units {
+		x.byUnit[u.Path] = m.templateDocuments(u, expanded[i])
 		for _, f := range u.Files {
-			for _, id := range m.identify(f.Data) {
+			for _, id := range m.identifyOnce(u.TreeHash+" file "+f.Path, f.Data) {
 				x.byUnit[u.Path] = append(x.byUnit[u.Path], document{Identity: id, file: f.Path, unit: u.Path})
 			}
 		}
 		all = append(all, x.byUnit[u.Path]...)
 	}
 	for _, f := range listing.Skipped {
-		if gitrepo.IgnoreMarker.Match(f.Data) {
-			continue
-		}
-		for _, id := range m.identify(f.Data) {
+		for _, id := range m.identifySkipped(f.Data) {
 			if !strings.ContainsAny(id.Name+id.Cluster, "{$") { // else it is a template
 				all = append(all, document{Identity: id, file: f.Path, skipped: f.Reason})
 			}
@@ -76,12 +73,24 @@ func (m *Reader) newIndex(listing gitrepo.Listing, expanded map[string]expansion
 // maxOrphans bounds the documents that are compared with every cluster.
 const maxOrphans = 1000
 
-func (m *Reader) identify(data []byte) []kopsspec.Identity {
-	return m.identities.get(sha256.Sum256(data), func() []kopsspec.Identity {
-		var bug error // the same parser builds the unit, which reports the bug
-		defer condition.Recover(&bug)
-		return kopsspec.Identify(data)
+// identifyOnce takes a key that changes with the data.
+func (m *Reader) identifyOnce(key string, data []byte) []kopsspec.Identity {
+	return m.identities.get(key, func() []kopsspec.Identity { return identify(data) })
+}
+
+func (m *Reader) identifySkipped(data []byte) []kopsspec.Identity {
+	return m.identities.get(fmt.Sprintf("skipped %x", sha256.Sum256(data)), func() []kopsspec.Identity {
+		if gitrepo.IgnoreMarker.Match(data) {
+			return nil
+		}
+		return identify(data)
 	})
+}
+
+func identify(data []byte) []kopsspec.Identity {
+	var bug error // the same parser builds the unit, which reports the bug
+	defer condition.Recover(&bug)
+	return kopsspec.Identify(data)
 }
 
 // clusterName keeps hostile text out of [Unit.Names].
@@ -101,14 +110,15 @@ func (x index) namesOf(unit string) []string {
 // maxConflicts bounds the report for one unit.
 const maxConflicts = 20
 
-// conflictsOf returns an error for each document elsewhere that is meant for a cluster of the unit.
-func (x index) conflictsOf(unit string) (problems []desired.Problem) {
+// conflictsOf returns an error for each document elsewhere that is meant for a cluster of the unit, and [Unit.Duplicates].
+func (x index) conflictsOf(unit string) (problems []desired.Problem, duplicates map[string]desired.Problem) {
+	duplicates = map[string]desired.Problem{}
 	for _, c := range x.byUnit[unit] {
 		if !c.isCluster() {
 			continue
 		}
 		if p, ok := x.duplicateOf(c); ok && x.owners[c.Name] != unit {
-			problems = append(problems, p)
+			problems, duplicates[c.Name] = append(problems, p), p
 			continue
 		}
 		for _, d := range slices.Concat(x.byCluster[c.Name], x.orphans) {
@@ -117,7 +127,7 @@ func (x index) conflictsOf(unit string) (problems []desired.Problem) {
 			}
 		}
 	}
-	return problems
+	return problems, duplicates
 }
 
 func (x index) isOwnedElsewhere(cluster, unit string) bool {

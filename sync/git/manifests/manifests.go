@@ -13,6 +13,8 @@ import (
 	"slices"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsspec"
@@ -30,6 +32,8 @@ type Unit struct {
 	// also known for a unit with errors. Every unit that describes one of the Names of such a unit has an error too, unless it is
 	// the cluster's [Reader.Owner].
 	Names []string
+	// Duplicates has, by cluster, the error that another unit describes it too. These are also in Problems.
+	Duplicates map[string]desired.Problem
 	// Files are the manifests: first the expanded templates, if kops has made anything of them.
 	Files []desired.File
 	// Template and Inputs are those of [gitrepo.Unit].
@@ -52,6 +56,13 @@ func (u Unit) Refuse(path, why string) Unit {
 	return u
 }
 
+// WithConflicts adds the errors that files elsewhere cause. They change its hash.
+func (u Unit) WithConflicts(conflicts ...desired.Problem) Unit {
+	u.Problems = slices.Concat(conflicts, u.Problems)
+	u.Hash = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, u.Hash, conflicts)))
+	return u
+}
+
 // A Reader reads the units of commits, the same files once.
 type Reader struct {
 	Repository interface {
@@ -68,10 +79,12 @@ type Reader struct {
 	// Owner, if set, returns the path of the unit that a cluster is managed from. A second unit that describes the cluster then
 	// fails alone. Without an owner both fail.
 	Owner func(cluster string) string
+	// Parallel is how many units are built at once. Above 1, Judge, Expand and Schema must be safe for concurrent use.
+	Parallel int
 
-	expansions cache[string, expansion]
-	units      cache[string, Unit]
-	identities cache[[sha256.Size]byte, []kopsspec.Identity]
+	expansions cache[expansion]
+	units      cache[Unit]
+	identities cache[[]kopsspec.Identity]
 }
 
 // At gives the units of a commit by their paths. Clusters whose manifests do not name their state store are in this
@@ -107,28 +120,47 @@ func (m *Reader) read(listing gitrepo.Listing, store string, kops Kops) map[stri
 	if name == nil {
 		name = func(path string) string { return path }
 	}
-	expanded := map[string]expansion{}
-	for _, u := range listing.Units {
-		expanded[u.Path] = m.expand(u, kops.Expand)
-	}
-	index := m.newIndex(listing, expanded, name)
-	units := map[string]Unit{}
-	for _, u := range listing.Units {
-		var unit Unit
-		if e := expanded[u.Path]; e.err != nil {
-			unit = unexpanded(u, e.err, name)
+	defer m.expansions.endRead()
+	defer m.units.endRead()
+	defer m.identities.endRead()
+	expanded, built := make([]expansion, len(listing.Units)), make([]Unit, len(listing.Units))
+	m.forEach(listing.Units, func(i int, u gitrepo.Unit) {
+		if expanded[i] = m.expand(u, kops.Expand); expanded[i].err != nil {
+			built[i] = unexpanded(u, expanded[i].err, name)
 		} else {
-			unit = m.buildOnce(u, e, store, kops.Schema, name)
+			built[i] = m.buildOnce(u, expanded[i], store, kops.Schema, name)
 		}
+	})
+	index := m.newIndex(listing, expanded, name)
+	units := make(map[string]Unit, len(built))
+	for i, u := range listing.Units {
+		unit := built[i]
 		unit.Names, unit.Template, unit.Inputs = index.namesOf(u.Path), u.Template, u.Inputs
-		if conflicts := index.conflictsOf(u.Path); len(conflicts) > 0 && !unit.NotExpanded {
-			unit.Problems = slices.Concat(conflicts, unit.Problems)
-			unit.Hash = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, unit.Hash, conflicts)))
+		if conflicts, duplicates := index.conflictsOf(u.Path); len(conflicts) > 0 && !unit.NotExpanded {
+			unit = unit.WithConflicts(conflicts...)
+			unit.Duplicates = duplicates
 			unit.Clusters = slices.DeleteFunc(slices.Clone(unit.Clusters), func(c desired.Cluster) bool { return index.isOwnedElsewhere(c.Name, u.Path) })
 		}
 		units[u.Path] = unit
 	}
 	return units
+}
+
+// forEach calls do for [Reader.Parallel] units at once. The first unit goes alone: what kops says about its fields serves the others.
+func (m *Reader) forEach(units []gitrepo.Unit, do func(int, gitrepo.Unit)) {
+	var tasks errgroup.Group
+	tasks.SetLimit(max(m.Parallel, 1))
+	for i, u := range units {
+		if i == 0 || m.Parallel <= 1 {
+			do(i, u)
+			continue
+		}
+		tasks.Go(func() error {
+			do(i, u)
+			return nil
+		})
+	}
+	_ = tasks.Wait() // none fails
 }
 
 // buildOnce does not keep a unit whose fields kops could not be asked about.
@@ -176,7 +208,7 @@ func (m *Reader) build(u gitrepo.Unit, e expansion, store string, schemaOf desir
 		problems = append(problems, desired.Problem{File: name(r.Path), Severity: desired.Error, Message: r.Reason})
 	}
 	if u.Template != nil {
-		problems = append(problems, withLocalNames(checkCluster(u.Template, files, m.identify), name)...)
+		problems = append(problems, withLocalNames(checkCluster(u.Template, files), name)...)
 		clusters = slices.DeleteFunc(clusters, func(c desired.Cluster) bool { return c.Name != u.Template.Cluster })
 		for i := range clusters {
 			clusters[i].File = name(u.Template.Config) // environments and code owners go by it
@@ -185,23 +217,34 @@ func (m *Reader) build(u gitrepo.Unit, e expansion, store string, schemaOf desir
 	return Unit{Hash: u.TreeHash, Clusters: clusters, Problems: problems, Files: files}
 }
 
-// cache remembers results. It forgets all of them when it has more than maxCached.
-type cache[K comparable, V any] struct {
+// cache has the results that the latest reads used, so its size follows that of the repository.
+type cache[V any] struct {
 	mu     sync.Mutex
-	values map[K]V
+	values map[string]*cached[V]
+	reads  int
 }
 
-const maxCached = 2000
+type cached[V any] struct {
+	value V
+	// usedAt is the cache's number of reads when it was last used.
+	usedAt int
+}
 
-func (c *cache[K, V]) lookup(key K) (V, bool) {
+// keptReads is how many reads a result outlasts unused. A pull request takes three.
+const keptReads = 6
+
+func (c *cache[V]) lookup(key string) (value V, found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	value, ok := c.values[key]
-	return value, ok
+	entry, found := c.values[key]
+	if found {
+		value, entry.usedAt = entry.value, c.reads
+	}
+	return value, found
 }
 
 // get holds no lock while it computes, which takes a while if kops is asked.
-func (c *cache[K, V]) get(key K, compute func() V) V {
+func (c *cache[V]) get(key string, compute func() V) V {
 	value, ok := c.lookup(key)
 	if ok {
 		return value
@@ -209,11 +252,19 @@ func (c *cache[K, V]) get(key K, compute func() V) V {
 	value = compute()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.values == nil || len(c.values) > maxCached {
-		c.values = map[K]V{}
+	if c.values == nil {
+		c.values = map[string]*cached[V]{}
 	}
-	c.values[key] = value
+	c.values[key] = &cached[V]{value, c.reads}
 	return value
+}
+
+// endRead drops what the latest reads have not used.
+func (c *cache[V]) endRead() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reads++
+	maps.DeleteFunc(c.values, func(_ string, entry *cached[V]) bool { return c.reads-entry.usedAt > keptReads })
 }
 
 // Valid returns the clusters of the units that have no error, sorted by name, and the problems of all units.

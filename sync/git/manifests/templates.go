@@ -41,7 +41,7 @@ func (m *Reader) expand(u gitrepo.Unit, expand templates.ExpandFunc) (e expansio
 
 // checkCluster requires that a templated unit describes the cluster that it names, and no other. So a shared file cannot add,
 // rename or remove a cluster.
-func checkCluster(in *templates.Input, files []desired.File, identify func([]byte) []kopsspec.Identity) []desired.Problem {
+func checkCluster(in *templates.Input, files []desired.File) []desired.Problem {
 	var names []string
 	for _, f := range files {
 		for _, id := range identify(f.Data) {
@@ -82,7 +82,7 @@ func (m *Reader) templateDocuments(u gitrepo.Unit, e expansion) []document {
 		return nil
 	}
 	documents := []document{{Identity: kopsspec.Identity{Kind: kopsspec.KindCluster, Name: in.Cluster, Cluster: in.Cluster, Line: 1}, file: in.Config, unit: u.Path}}
-	for _, id := range m.identify(e.text) {
+	for _, id := range m.identifyOnce(fmt.Sprint(u.TreeHash, " expanded ", len(e.text)), e.text) {
 		if id.Cluster == in.Cluster && id.Kind != kopsspec.KindCluster {
 			documents = append(documents, document{Identity: id, file: templates.OutputName(in.Config), unit: u.Path})
 		}

@@ -231,6 +231,10 @@ var pushes = map[string]struct {
 	"a name with a newline": {func(p *committers) string { return p.change("bob", "clusters/prod/a\nb") }, `who may not change clusters/prod/a\nb`},
 
 	"OpenPGP": {func(p *committers) string { p.change("", prod); return p.pgpSign("grace") }, ""},
+	"OpenPGP, signed after the commit's time": {func(p *committers) string {
+		p.change("", prod)
+		return p.pgpSignAt("grace", judgement.Add(-time.Second))
+	}, ""},
 	"OpenPGP, edited": {func(p *committers) string {
 		p.change("", prod)
 		p.pgpSign("grace")

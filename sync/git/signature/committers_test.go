@@ -239,10 +239,14 @@ func (p *committers) export(name string) string {
 // pgpSign signs the head commit with an OpenPGP key.
 func (p *committers) pgpSign(name string) string {
 	p.t.Helper()
+	return p.pgpSignAt(name, judgement.AddDate(0, -1, 0).Add(time.Hour)) // soon after the keys were made, so that none had expired
+}
+
+func (p *committers) pgpSignAt(name string, at time.Time) string {
+	p.t.Helper()
 	return p.attach(func(raw string) string {
 		var out bytes.Buffer
-		// A day after the keys were made, so that each of them still was good.
-		config := &packet.Config{Time: func() time.Time { return judgement.AddDate(0, -1, 0).Add(time.Hour) }}
+		config := &packet.Config{Time: func() time.Time { return at }}
 		if err := openpgp.ArmoredDetachSign(&out, p.pgp[name], strings.NewReader(raw), config); err != nil {
 			p.t.Fatal(err)
 		}

@@ -45,7 +45,7 @@ func readKey(text string) (*openpgp.Entity, error) {
 }
 
 func (p Policy) verifyOpenPGP(c gitrepo.Addition, now time.Time) (identity, error) {
-	sig, err := readPGPSignature(c.Signature)
+	sig, signedAt, err := readPGPSignature(c.Signature)
 	if err != nil {
 		return identity{}, errUnreadable
 	}
@@ -53,7 +53,7 @@ func (p Policy) verifyOpenPGP(c gitrepo.Addition, now time.Time) (identity, erro
 	for _, s := range p.pgp {
 		// The key must be good then and now, like those of SSH.
 		for _, t := range []time.Time{c.When, now} {
-			if err = s.check(c.Signed, sig, t); err != nil {
+			if err = s.verifySignature(c.Signed, sig, signedAt, t); err != nil {
 				break
 			}
 		}
@@ -67,37 +67,38 @@ func (p Policy) verifyOpenPGP(c gitrepo.Addition, now time.Time) (identity, erro
 	return identity{}, fault
 }
 
-// readPGPSignature unpacks the armor, which must hold one signature and nothing else.
-func readPGPSignature(text string) ([]byte, error) {
+// readPGPSignature unpacks the armor, which must hold one signature and nothing else. It also returns the signature's time.
+func readPGPSignature(text string) (data []byte, signedAt time.Time, err error) {
 	block, err := armor.Decode(strings.NewReader(text))
 	if err != nil || block.Type != openpgp.SignatureType {
-		return nil, errUnreadable
+		return nil, signedAt, errUnreadable
 	}
 	const most = 64 << 10
-	data, err := io.ReadAll(io.LimitReader(block.Body, most))
-	if err != nil {
-		return nil, err
+	if data, err = io.ReadAll(io.LimitReader(block.Body, most)); err != nil {
+		return nil, signedAt, err
 	}
 	packets := packet.NewReader(bytes.NewReader(data))
-	if first, err := packets.Next(); err != nil {
-		return nil, err
-	} else if _, ok := first.(*packet.Signature); !ok {
-		return nil, errUnreadable
+	first, err := packets.Next()
+	if err != nil {
+		return nil, signedAt, err
 	}
-	if _, err := packets.Next(); !errors.Is(err, io.EOF) {
-		return nil, errUnreadable
+	sig, isSignature := first.(*packet.Signature)
+	if _, err := packets.Next(); !isSignature || !errors.Is(err, io.EOF) {
+		return nil, signedAt, errUnreadable
 	}
-	return data, nil
+	return data, sig.CreationTime, nil
 }
 
-// check verifies the signature as of a time.
-func (s pgpSigner) check(signed, signature []byte, at time.Time) error {
-	sig, _, err := openpgp.VerifyDetachedSignature(openpgp.EntityList{s.entity}, bytes.NewReader(signed), bytes.NewReader(signature), &packet.Config{Time: func() time.Time { return at }})
+// verifySignature verifies as of the time at, or as of signedAt if that is later. Git dates a commit before gpg signs it, and the
+// library takes a signature from the future for an expired one.
+func (s pgpSigner) verifySignature(signed, signature []byte, signedAt, at time.Time) error {
+	asOf := slices.MaxFunc([]time.Time{at, signedAt}, time.Time.Compare)
+	sig, _, err := openpgp.VerifyDetachedSignature(openpgp.EntityList{s.entity}, bytes.NewReader(signed), bytes.NewReader(signature), &packet.Config{Time: func() time.Time { return asOf }})
 	switch {
 	case errors.Is(err, pgperrors.ErrUnknownIssuer):
 		return errOther
 	case errors.Is(err, pgperrors.ErrKeyExpired), errors.Is(err, pgperrors.ErrSignatureExpired):
-		return fmt.Errorf("is signed with a key of %s that had expired on %s", s.name, at.UTC().Format(time.DateTime))
+		return fmt.Errorf("is signed with a key of %s that had expired on %s", s.name, asOf.UTC().Format(time.DateTime))
 	case errors.Is(err, pgperrors.ErrKeyRevoked):
 		return fmt.Errorf("is signed with a revoked key of %s", s.name)
 	case err != nil:

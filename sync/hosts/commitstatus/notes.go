@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -26,37 +27,49 @@ func NewNotes(repo noteEditor) *Notes { return &Notes{repo} }
 
 // Post writes the line of the status's context and pushes the note. Nothing is pushed if the
 // line already says the same, so a restarted service does not repeat itself.
-func (n *Notes) Post(ctx context.Context, s Status) error {
-	s, err := s.Normal()
-	if err != nil {
-		return err
+func (n *Notes) Post(ctx context.Context, s Status) error { return n.PostAll(ctx, []Status{s}) }
+
+// PostAll is [Notes.Post] for statuses of one commit, in one commit of the notes.
+func (n *Notes) PostAll(ctx context.Context, statuses []Status) (err error) {
+	normal := make([]Status, len(statuses))
+	for i, s := range statuses {
+		if normal[i], err = s.Normal(); err != nil {
+			return err
+		}
 	}
-	edit := func(old string) string { return setLine(old, s) }
-	if err := n.repo.EditNote(ctx, NotesRef, s.Commit, edit); err != nil {
-		return fmt.Errorf("post %s to commit %.12s: %w", s.Context, s.Commit, err)
+	first := normal[0]
+	if err := n.repo.EditNote(ctx, NotesRef, first.Commit, func(old string) string { return setLines(old, normal) }); err != nil {
+		return fmt.Errorf("post %s to commit %.12s: %w", first.Context, first.Commit, err)
 	}
 	return nil
 }
 
-// setLine puts the status in the place of its context's line, or at the end.
-func setLine(note string, s Status) string {
+// setLines puts each status in the place of its context's line, or at the end.
+func setLines(note string, statuses []Status) string {
 	lines := strings.Split(strings.TrimRight(note, "\n"), "\n")
 	if note == "" {
 		lines = nil
 	}
-	for i, line := range lines {
-		old, ok := parseLine(line)
-		if !ok || old.Context != s.Context {
-			continue
+	changed := false
+	for _, s := range statuses {
+		var old Status
+		prefix := s.Context + ": "
+		i := slices.IndexFunc(lines, func(line string) (found bool) {
+			if strings.HasPrefix(line, prefix) {
+				old, found = parseLine(line)
+			}
+			return found
+		})
+		if old.Commit = s.Commit; i < 0 {
+			lines, changed = append(lines, s.line()), true
+		} else if !old.same(s) {
+			lines[i], changed = s.line(), true
 		}
-		old.Commit = s.Commit
-		if old.same(s) {
-			return note
-		}
-		lines[i] = s.line()
-		return strings.Join(lines, "\n") + "\n"
 	}
-	return strings.Join(append(lines, s.line()), "\n") + "\n"
+	if !changed {
+		return note
+	}
+	return strings.Join(lines, "\n") + "\n"
 }
 
 // line is meant to be read: context, state, sentence, then when and where to read more.

@@ -2,15 +2,18 @@ package commitstatus_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -144,4 +147,31 @@ func TestASpooledNoteArrivesWhenTheRepositoryRecovers(t *testing.T) {
 	if got := u.note(); got != "quorate/apply/ha: success: converged (2026-03-01T12:00:00Z)\n" {
 		t.Errorf("note = %q", got)
 	}
+}
+
+func TestTheStatusesOfManyClustersShareANotesCommit(t *testing.T) {
+	u := newUpstream(t)
+	synctest.Test(t, func(t *testing.T) {
+		spool, err := commitstatus.NewSpool(statetest.Document(t, filepath.Join(t.TempDir(), "statuses.json")), u.poster())
+		if err != nil {
+			t.Fatal(err)
+		}
+		spool.Window = batch.NewWindow()
+		for _, state := range []commitstatus.State{commitstatus.Pending, commitstatus.Success} {
+			for i := range 300 {
+				post(t, spool, u.status(fmt.Sprint("quorate/apply/c", i), state, "text"))
+			}
+		}
+		<-spool.Window.Due()
+		if err := spool.Flush(t.Context()); err != nil || len(spool.Pending()) > 0 {
+			t.Fatal(err, spool.Pending())
+		}
+	})
+	if got := strings.Count(u.note(), ": success: "); got != 300 {
+		t.Errorf("%d successes", got)
+	}
+	if got := u.git("-C", u.dir, "rev-list", "--count", commitstatus.NotesRef); got != "17\n" {
+		t.Errorf("%s notes commits, want 16 at once and one batch", got)
+	}
+	u.git("-C", u.dir, "fsck", "--strict")
 }

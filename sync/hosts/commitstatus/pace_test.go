@@ -134,8 +134,8 @@ func TestOldCommitsAreForgotten(t *testing.T) {
 			}
 			time.Sleep(keptFor + time.Hour)
 		}
-		known := newSpool(t, dir, b).known
-		if _, kept := known[applying("new", Success, "").key()]; !kept || len(known) != 1 {
+		known := newSpool(t, dir, b).Statuses(applying("new", Success, "").Commit)
+		if len(known) != 1 || known[0].Context != "quorate/apply/new" {
 			t.Errorf("kept %v", known)
 		}
 	})
@@ -165,7 +165,7 @@ func TestWhatIsPendingIsKnownAlsoAfterARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, l := range map[string]*Spool{"before": l, "after": newSpool(t, dir, b)} {
-		if got := l.Pending(); len(got) != 1 || got[0].Context != applying("one", Pending, "").Context {
+		if got := l.Pending(); len(got) != 2 || got[0].Context != "quorate/apply/four" || got[1].Context != "quorate/apply/one" { // four will be posted, and must be ended too
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

@@ -107,14 +107,16 @@ func TestHistoryDoesNotGrowTheDocument(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
+		const maxFinished = 50
+		spool.maxFinished = maxFinished
 		post(applying("rolling", Pending, "waiting"))
 		for i := range maxFinished + 20 {
 			post(applying(fmt.Sprint(i), Success, "converged"))
 		}
 		spool, b.posts = newSpool(t, dir, b), 0
 		post(applying(fmt.Sprint(maxFinished), Success, "converged"))
-		if len(spool.known) != maxFinished+1 || len(spool.Pending()) != 1 || b.posts != 0 {
-			t.Errorf("%d entries, %d pending, %d posted again", len(spool.known), len(spool.Pending()), b.posts)
+		if len(spool.prune()) != maxFinished+1 || len(spool.Pending()) != 1 || b.posts != 0 {
+			t.Errorf("%d entries, %d pending, %d posted again", len(spool.prune()), len(spool.Pending()), b.posts)
 		}
 	})
 }

@@ -56,6 +56,12 @@ type Poster interface {
 	Post(ctx context.Context, s Status) error
 }
 
+// A BatchPoster can post several statuses of one commit in one request, all or none.
+type BatchPoster interface {
+	Poster
+	PostAll(ctx context.Context, statuses []Status) error
+}
+
 // key is what a later status replaces an earlier one by.
 type key struct{ commit, context string }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/topology"
@@ -246,20 +247,21 @@ func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, r *request)
 	if err != nil {
 		return err
 	}
-	objects, err := store.Objects(ctx, "", "backups0") // what comes before are addons, and the thousands of backups
+	objects, err := store.Objects(ctx, "", kopsstore.AfterBackups)
 	if err != nil {
 		return err
 	}
 	config := nodeupConfig(objects)
 	r.objects = objects
-	for _, o := range objects {
-		if slices.Contains([]string{topology.KopsVersionFile, "config", addonsFile, config.Key}, o.Key) || strings.HasPrefix(o.Key, "instancegroup/") || strings.HasPrefix(o.Key, "pki/ssh/public/") {
-			text, err := store.Read(ctx, o.Key)
-			if err != nil {
-				return err
-			}
-			r.Store[o.Key] = string(text)
-		}
+	inputs := slices.DeleteFunc(slices.Clone(objects), func(o kopsstore.Object) bool {
+		return !slices.Contains([]string{topology.KopsVersionFile, "config", addonsFile, config.Key}, o.Key) && !strings.HasPrefix(o.Key, "instancegroup/") && !strings.HasPrefix(o.Key, "pki/ssh/public/")
+	})
+	texts, err := awsapi.Each(ctx, inputs, func(ctx context.Context, o kopsstore.Object) ([]byte, error) { return store.Read(ctx, o.Key) })
+	if err != nil {
+		return err
+	}
+	for i, o := range inputs {
+		r.Store[o.Key] = string(texts[i])
 	}
 	if r.imageFiles, err = actual.ImageFiles(ctx, store, objects); err != nil {
 		return err
@@ -285,11 +287,7 @@ var digest = regexp.MustCompile(`(?m)^\s+EncryptionConfigSecretHash: (\S+)$`)
 // addPublic adds the published parts of keysets and of the encryption secret, and names those that changed and must be
 // published. They take precedence over the nodeup configuration, which lags during a roll and goes back when one halts.
 func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []kopsstore.Object, config kopsstore.Object, files map[string]string) (unpublished []string, err error) {
-	beside, err := f.Stores.Open(ctx, topology.Beside(c.ConfigBase))
-	if err != nil {
-		return nil, err
-	}
-	published, err := beside.Objects(ctx, path.Dir(kopskeys.PublicPath(c.Name, "", ""))+"/", "")
+	beside, published, err := f.listPublished(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -319,6 +317,14 @@ func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []k
 		}
 	}
 	return unpublished, nil
+}
+
+// listPublished lists the public parts of the cluster's keysets, in the store that its folder is in.
+func (f Furnisher) listPublished(ctx context.Context, c desired.Cluster) (beside kopsstore.Store, published []kopsstore.Object, err error) {
+	if beside, err = f.Stores.Open(ctx, topology.Beside(c.ConfigBase)); err == nil {
+		published, err = beside.Objects(ctx, path.Dir(kopskeys.PublicPath(c.Name, "", ""))+"/", "")
+	}
+	return beside, published, err
 }
 
 // Keys makes the keysets and secrets of a cluster, as apply.Keys wants it.

@@ -22,7 +22,7 @@ func TestAnAnswerReleasesWhatItNamesOnce(t *testing.T) {
 	}
 	_, report := look(planOf(raised))
 	answer := report.Answer()
-	if _, text := report.Status(c.Name, noon); len(answer) != 12 || !strings.Contains(text, "correct-drift: "+answer) {
+	if _, text := report.Status(c.Name); len(answer) != 12 || !strings.Contains(text, "correct-drift: "+answer) {
 		t.Fatalf("%q: %s", answer, text)
 	}
 
@@ -59,7 +59,7 @@ func TestAFightIsTakenUpAgainWhenUsersAnswer(t *testing.T) {
 		t.Fatal("nobody can answer")
 	}
 	plan, report := Classify(planOf(raised), "", m.release(report.Findings), noon)
-	if word, text := report.Status("ha.example.com", noon); len(plan.Changes) != 1 || word != commitstatus.Pending || strings.Contains(text, "returned after") {
+	if word, text := report.Status("ha.example.com"); len(plan.Changes) != 1 || word != commitstatus.Pending || strings.Contains(text, "returned after") {
 		t.Errorf("left %q; %s: %s", refs(plan.Changes), word, text)
 	}
 }

@@ -55,6 +55,8 @@ type Report struct {
 	Blocked []diff.Change
 	// Refused reports that drift stands in the way of everything, because it must not be corrected.
 	Refused bool
+	// Paused reports that nothing is corrected until the cluster is resumed.
+	Paused bool
 	// SaveError is why the history or the tag could not be written; empty if both were.
 	SaveError string
 

@@ -55,7 +55,7 @@ func TestEachClassIsTreatedAsThePolicySays(t *testing.T) {
 		if d := cmp.Diff(c.left, refs(plan.Changes)) + cmp.Diff(c.blocked, refs(report.Blocked)); d != "" {
 			t.Errorf("%s: %s", c.policy, d)
 		}
-		if word, text := report.Status("ha.example.com", noon); word != c.word || !strings.Contains(text, "autoscaling-group/nodes max") || !strings.Contains(text, "subnet/a is there") {
+		if word, text := report.Status("ha.example.com"); word != c.word || !strings.Contains(text, "autoscaling-group/nodes max") || !strings.Contains(text, "subnet/a is there") {
 			t.Errorf("%s: %s: %s", c.policy, word, text)
 		}
 	}
@@ -123,7 +123,7 @@ func TestALongStatusKeepsItsAnswerAFieldAndItsCode(t *testing.T) {
 	} {
 		f.Ref, f.Path, f.Event = raised.Ref, "max", &Event{By: "user/alice"}
 		report := Report{Findings: slices.Repeat([]Finding{f}, 20), Refused: code == condition.DriftForbidden}
-		_, text := report.Status("ha.example.com", noon)
+		_, text := report.Status("ha.example.com")
 		for _, want := range []string{report.Answer(), "autoscaling-group/nodes max", "… [" + string(code) + "]"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%q lacks %q", text, want)
@@ -135,7 +135,7 @@ func TestALongStatusKeepsItsAnswerAFieldAndItsCode(t *testing.T) {
 func TestAForbiddenDriftAsksAndStopsAll(t *testing.T) {
 	no := diff.Change{Ref: aSubnet.Ref(), Effect: diff.Forbid, Want: aSubnet, Have: aSubnet, Fields: []diff.FieldChange{{Path: "zone", Effect: diff.Forbid}}}
 	plan, report := Classify(planOf(no, raised), "", History{}, noon)
-	word, text := report.Status("ha.example.com", noon)
+	word, text := report.Status("ha.example.com")
 	if len(plan.Changes) != 2 || report.Fixing() > 0 || word != commitstatus.Failure || !strings.Contains(text, "subnet/a zone") {
 		t.Errorf("%s: %s; left %q", word, text, refs(plan.Changes))
 	}
@@ -197,7 +197,7 @@ func TestAFightIsNotTakenUpAgainByTimeAlone(t *testing.T) {
 	now := noon
 	for range 5 {
 		plan, report := Classify(planOf(raised), "", m, now)
-		if word, text := report.Status("ha.example.com", now); !plan.Empty() || word != commitstatus.Failure || !strings.Contains(text, "returned after 2 corrections") {
+		if word, text := report.Status("ha.example.com"); !plan.Empty() || word != commitstatus.Failure || !strings.Contains(text, "returned after 2 corrections") {
 			t.Fatalf("at %s: %s: %s", now, word, text)
 		}
 		m, now = m.withFindings(report.Findings, now), now.Add(24*time.Hour)
@@ -214,7 +214,7 @@ func TestDriftKeepsTheMomentWhenItWasFirstSeen(t *testing.T) {
 	if got := later.Oldest(); !got.Equal(noon) {
 		t.Errorf("since %s", got)
 	}
-	if _, text := later.Status("ha.example.com", noon); text != "1 drifted since 11-21 12:00: autoscaling-group/nodes max; commit it, or set correct-drift: "+later.Answer()+" [DriftBlocked]" {
+	if _, text := later.Status("ha.example.com"); text != "1 drifted since 11-21 12:00: autoscaling-group/nodes max; commit it, or set correct-drift: "+later.Answer()+" [DriftBlocked]" {
 		t.Error(text)
 	}
 	if got := later.Findings[0].Sentence(); got != "autoscaling-group/nodes.ha.example.com max: is 40, applied was 3, since 2026-11-21T12:00:00Z" {
@@ -340,7 +340,7 @@ func TestAMemoryThatCannotBeKeptIsSaid(t *testing.T) {
 	}
 	k := newTracker(file)
 	_, report := evaluate(t, k, c, marked("done "+key), planOf(raised), noon)
-	if word, text := report.Status(c.Name, noon); word != commitstatus.Error || !strings.Contains(text, "the drift record cannot be saved") {
+	if word, text := report.Status(c.Name); word != commitstatus.Error || !strings.Contains(text, "the drift record cannot be saved") {
 		t.Errorf("%s: %s", word, text)
 	}
 }

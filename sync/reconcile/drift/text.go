@@ -13,12 +13,12 @@ import (
 )
 
 // Status is the report as a commit status.
-func (r Report) Status(cluster string, now time.Time) (commitstatus.State, string) {
+func (r Report) Status(cluster string) (commitstatus.State, string) {
 	switch {
 	case r.SaveError != "":
 		return commitstatus.Error, commitstatus.Describe(condition.Of(condition.DriftUnrecorded, "why", r.SaveError))
 	case len(r.Findings) == 0:
-		return commitstatus.Success, "no drift, checked " + now.UTC().Format("2006-01-02 15:04")
+		return commitstatus.Success, "no drift"
 	case r.Refused || slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.returns() || f.Mode == desired.ReportDrift }):
 		return commitstatus.Failure, commitstatus.Describe(r.Why(cluster))
 	}
@@ -55,6 +55,8 @@ func (r Report) Why(cluster string) condition.Condition {
 		return condition.Of(condition.UnmanagedRuleExposes, "services", strings.Join(services, ", "), "rules", strings.Join(rules, ", ")+by)
 	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Unmanaged }):
 		return condition.Of(condition.UnmanagedGroup, "fields", fields+by)
+	case r.Paused:
+		return condition.Of(condition.DriftPaused, "count", len(names), "since", since, "fields", fields)
 	}
 	return condition.Of(condition.DriftCorrecting, "count", len(names), "since", since, "fields", fields)
 }

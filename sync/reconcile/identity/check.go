@@ -26,6 +26,8 @@ type Checker struct {
 	ManagedClaims func() []desired.Claims
 	// Audited is the identity in the audit log; nil for a command that has no repository.
 	Audited func(ctx context.Context, cluster string) (Identity, error)
+
+	prefetched func() (stored Identity, found bool, err error)
 }
 
 // A Result is what one check found.

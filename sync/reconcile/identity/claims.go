@@ -149,16 +149,18 @@ func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool
 		}
 		objects = append(objects, groups...)
 	}
-	var files []desired.File
-	for _, o := range objects {
+	files, err := awsapi.Each(ctx, objects, func(ctx context.Context, o kopsstore.Object) (desired.File, error) {
 		data, err := store.Read(ctx, o.Key)
-		if isOutOfReach(err) {
-			return desired.Claims{Items: []desired.Claim{{Kind: desired.ClaimStateStore, Value: folder}}}, nil
+		if errors.Is(err, fs.ErrNotExist) {
+			err = nil
 		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return desired.Claims{}, err
-		}
-		files = append(files, desired.File{Name: o.Key, Data: data})
+		return desired.File{Name: o.Key, Data: data}, err
+	})
+	if isOutOfReach(err) {
+		return desired.Claims{Items: []desired.Claim{{Kind: desired.ClaimStateStore, Value: folder}}}, nil
+	}
+	if err != nil {
+		return desired.Claims{}, err
 	}
 	if claims, found := desired.StoredClaims(folder, files); found {
 		return claims, nil

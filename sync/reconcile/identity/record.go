@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
@@ -65,11 +66,7 @@ type record struct {
 // load reads the record. If there is none and AWS lists no VPC either, the bucket may be another account's, too: then
 // only the audit log can tell.
 func (k *Checker) load(ctx context.Context, c desired.Cluster, observed Identity) (r record, err error) {
-	store, err := k.Store(ctx, c)
-	if err != nil {
-		return r, err
-	}
-	stored, found, err := state.Get[Identity](ctx, store, document)
+	stored, found, err := k.readDocument(ctx, c)
 	switch {
 	case err != nil:
 		return r, err
@@ -80,4 +77,31 @@ func (k *Checker) load(ctx context.Context, c desired.Cluster, observed Identity
 		r.Identity, err = k.Audited(ctx, c.Name)
 	}
 	return r, err
+}
+
+func (k *Checker) readDocument(ctx context.Context, c desired.Cluster) (stored Identity, found bool, err error) {
+	if k.prefetched != nil {
+		return k.prefetched()
+	}
+	store, err := k.Store(ctx, c)
+	if err != nil {
+		return stored, false, err
+	}
+	return state.Get[Identity](ctx, store, document)
+}
+
+// Prefetch reads the account and the cluster's record. It returns a checker that uses them, for one [Checker.Check] of that
+// cluster, which also reports the errors.
+func (k *Checker) Prefetch(ctx context.Context, c desired.Cluster) *Checker {
+	ahead := *k
+	_ = awsapi.Together(func() error { // after a panic, Check reads again
+		account, err := k.Account(ctx)
+		ahead.Account = func(context.Context) (string, error) { return account, err }
+		return nil
+	}, func() error {
+		stored, found, err := k.readDocument(ctx, c)
+		ahead.prefetched = func() (Identity, bool, error) { return stored, found, err }
+		return nil
+	})
+	return &ahead
 }

@@ -115,7 +115,7 @@ func newest(t Tree) (*Link, error) {
 
 // searchDepth is how many records are checked for one that was written already: a push whose answer
 // was lost is made again, and others may have written in between.
-const searchDepth = 2 * batch
+const searchDepth = 2 * maxPush
 
 // appendRecord seals the record behind the cluster's others and puts it into the tree. known is the
 // newest record of the cluster that this service wrote, zero if it knows of none.
@@ -174,10 +174,12 @@ func parseLine(text string) (Link, bool) {
 
 func setLine(note string, l Link) string {
 	var lines []string
+	prefix := "audit: " + l.Cluster + " "
 	for text := range strings.Lines(note) {
-		text = strings.TrimRight(text, "\n")
-		if old, ok := parseLine(text); ok && old.Cluster == l.Cluster {
-			continue
+		if text = strings.TrimRight(text, "\n"); strings.HasPrefix(text, prefix) {
+			if _, ok := parseLine(text); ok {
+				continue
+			}
 		}
 		lines = append(lines, text)
 	}

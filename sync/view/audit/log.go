@@ -12,14 +12,15 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/sync/state"
 )
 
 // ErrDeferred says that a record is saved, and will be pushed at a later call.
 var ErrDeferred = errors.New("the record is kept to be pushed later")
 
-// batch bounds the records of one push.
-const batch = 32
+// maxPush bounds the records of one push.
+const maxPush = 32
 
 // A Recorder keeps the trail of what reconciles did; a [Log] is one, and the pages stand before it.
 type Recorder interface {
@@ -40,6 +41,8 @@ type Config struct {
 	// Write changes the notes of Ref at the remote, all or nothing, and may ask for the change
 	// several times; gitrepo.Repo.WriteNotes does.
 	Write func(ctx context.Context, change func(Tree) error) error
+	// Window, if set, leaves records to [Log.Flush] while many clusters write. They are saved all the same.
+	Window *batch.Window
 	// Version of quorate, and Holder of the leases, as they are to be read.
 	Version, Holder string
 	// Tampered hears that something of the trail is gone that this service wrote.
@@ -95,11 +98,44 @@ func (l *Log) update(change func(*spool)) error {
 		l.cfg.Log.Error("dropped the oldest audit record, because too many wait; let the service push "+Ref,
 			"cluster", r.Cluster, "commit", r.Commit, "result", r.Result, "author", r.Author, "reason", r.Reason, "began", r.Began)
 	}
-	return spooled(l.cfg.State.Save(l.spool))
+	return spooled(l.cfg.State.SaveBatched(&l.mu, func() any { return l.spool }))
+}
+
+// updateDurably is update that returns once the state store has the change.
+func (l *Log) updateDurably(change func(*spool)) error {
+	if err := l.update(change); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	err := l.cfg.State.Save(l.spool) // a batched save would only log its error
+	l.mu.Unlock()
+	if err != nil {
+		return spooled(err)
+	}
+	return spooled(l.cfg.State.Flush())
+}
+
+// isInProgress reports whether a reconcile of the cluster has begun. Most have not, and so have nothing to save.
+func (l *Log) isInProgress(cluster string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, begun := l.spool.InProgress[cluster]
+	return begun
+}
+
+// Push is [Log.Flush] after a record of the cluster, unless [Config.Window] leaves that to the next batch.
+func (l *Log) Push(ctx context.Context, cluster string) error {
+	if l.cfg.Window.Collect(cluster) {
+		return nil
+	}
+	return l.Flush(ctx)
 }
 
 // interrupt makes a record of the cluster's reconcile, if one was begun.
 func (l *Log) interrupt(cluster, reason string) (begun bool, err error) {
+	if !l.isInProgress(cluster) {
+		return false, nil
+	}
 	err = l.update(func(s *spool) {
 		var r Record
 		if r, begun = s.InProgress[cluster]; !begun {
@@ -120,23 +156,20 @@ func (l *Log) Interrupt(ctx context.Context, cluster, reason string) error {
 	if begun, err := l.interrupt(cluster, reason); err != nil || !begun {
 		return err
 	}
-	return l.Flush(ctx)
+	return l.Push(ctx, cluster)
 }
 
 // Begin notes that a reconcile is about to change its cluster, and returns once the state store has that, so that it
 // leaves a record even if the process is killed in the middle. Record or Forget ends it.
 func (l *Log) Begin(r Record) error {
-	err := l.update(func(s *spool) {
-		s.InProgress[r.Cluster] = l.complete(r)
-	})
-	if err != nil {
-		return err
-	}
-	return spooled(l.cfg.State.Flush())
+	return l.updateDurably(func(s *spool) { s.InProgress[r.Cluster] = l.complete(r) })
 }
 
 // Forget ends a reconcile that neither changed nor refused anything.
 func (l *Log) Forget(cluster string) error {
+	if !l.isInProgress(cluster) {
+		return nil
+	}
 	return l.update(func(s *spool) {
 		delete(s.InProgress, cluster)
 	})
@@ -146,10 +179,13 @@ func (l *Log) Forget(cluster string) error {
 // error is ErrDeferred with the cause. What was refused word for word as by the cluster's last record
 // is not recorded again: it would be, at every check for drift.
 func (l *Log) Record(ctx context.Context, r Record) error {
+	if l.isRepeated(r) {
+		return nil
+	}
 	if err := l.finish(r); err != nil {
 		return err
 	}
-	return l.Flush(ctx)
+	return l.Push(ctx, r.Cluster)
 }
 
 // Append adds a record that is no reconcile, whether or not a reconcile goes on meanwhile. It returns once the state store
@@ -159,10 +195,7 @@ func (l *Log) Append(r Record) error {
 	if err := r.addressed(); err != nil {
 		return err
 	}
-	if err := l.update(func(s *spool) { s.enqueue(r) }); err != nil {
-		return err
-	}
-	return spooled(l.cfg.State.Flush())
+	return l.updateDurably(func(s *spool) { s.enqueue(r) })
 }
 
 // Identity is where the newest record of a cluster says that it lives; empty if none does.
@@ -217,6 +250,15 @@ func (r Record) addressed() error {
 	return nil
 }
 
+// isRepeated reports that a reconcile began nothing, and refused what the cluster's last record refused.
+func (l *Log) isRepeated(r Record) bool {
+	r = l.complete(r)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, begun := l.spool.InProgress[r.Cluster]
+	return !begun && !r.changed() && l.spool.Heads[r.Cluster].Fingerprint == r.fingerprint()
+}
+
 // finish moves a reconcile to the backlog.
 func (l *Log) finish(r Record) error {
 	if err := r.addressed(); err != nil {
@@ -247,7 +289,7 @@ func (l *Log) Flush(ctx context.Context) error {
 	defer l.push.Unlock()
 	for {
 		l.mu.Lock()
-		waiting := slices.Clone(l.spool.Backlog[:min(len(l.spool.Backlog), batch)])
+		waiting := slices.Clone(l.spool.Backlog[:min(len(l.spool.Backlog), maxPush)])
 		l.mu.Unlock()
 		if len(waiting) == 0 {
 			l.cfg.OnPush(0, nil)

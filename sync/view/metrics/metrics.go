@@ -1,7 +1,7 @@
 // Package metrics answers: how has the service been doing, in numbers?
 //
 // Start with [New], which has every metric by name. The table of docs/metrics.md is written from it. The
-// values of all labels come from fixed lists, except for the names of clusters and repositories.
+// values of all labels come from fixed lists, except for the names of clusters, repositories, accounts and regions.
 package metrics
 
 import (
@@ -36,8 +36,11 @@ type Metrics struct {
 	certificate      *prometheus.GaugeVec
 	calls            *prometheus.CounterVec
 	throttles        *prometheus.CounterVec
+	rateLimit        *prometheus.GaugeVec
+	rateLimitWait    *prometheus.CounterVec
 	drift            *prometheus.GaugeVec
 	images           *prometheus.GaugeVec
+	paused           *prometheus.GaugeVec
 	stopped          *prometheus.GaugeVec
 	notices          *prometheus.CounterVec
 	unpushed         *prometheus.GaugeVec
@@ -76,8 +79,11 @@ func New(version string) *Metrics {
 		certificate:      gauge("certificate_end_timestamp_seconds", "Earliest certificate expiry time, by type: api-server or authority.", "cluster", "certificate"),
 		calls:            counter("aws_calls_total", "Number of completed AWS requests, including retries.", "service", "operation"),
 		throttles:        counter("aws_throttles_total", "Number of requests that AWS throttled.", "service", "operation"),
+		rateLimit:        gauge("aws_rate_limit", "Requests per second that Quorate allows itself. It falls when AWS throttles, and recovers within a minute.", "account", "region", "family"),
+		rateLimitWait:    counter("aws_rate_limit_wait_seconds_total", "Time that requests waited for Quorate's own rate limit.", "account", "region", "family"),
 		drift:            gauge("drift_changes", "Number of drifted resources, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.", "cluster", "class"),
 		images:           gauge("image_groups", "Number of instance groups, by the state of their AMI: outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.", "cluster", "state"),
+		paused:           gauge("paused", "1 if the cluster was paused at its last reconcile, by quorate pause or by quorate.dev/paused.", "cluster"),
 		stopped:          gauge("stopped", "1 if the cluster was stopped on purpose through its manifests.", "cluster"),
 		notices:          counter("notifications_total", "Number of notifications, by outcome: sent or given-up.", "service", "outcome"),
 		unpushed:         gauge("audit_records_unpushed", "Audit records that the last push to Git failed to deliver. The label is empty if the service watches one repository.", "repository"),
@@ -87,7 +93,7 @@ func New(version string) *Metrics {
 	build.WithLabelValues(version).Set(1)
 	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_statuses_spooled", Help: "Number of commit statuses queued for the Git host."}, m.spooled)
 	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.trouble, m.steps, m.waits, m.healthKnown, m.healthy, m.margin, m.unhealthy, m.backup, m.verification, m.certificate,
-		m.calls, m.throttles, m.drift, m.images, m.stopped, m.notices, m.unpushed, m.leading, build, spooled,
+		m.calls, m.throttles, m.rateLimit, m.rateLimitWait, m.drift, m.images, m.paused, m.stopped, m.notices, m.unpushed, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for command := range kopsbin.Runs() {
 		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
@@ -97,7 +103,7 @@ func New(version string) *Metrics {
 	}
 	m.of = []*prometheus.MetricVec{
 		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.trouble.MetricVec, m.healthKnown.MetricVec, m.healthy.MetricVec, m.margin.MetricVec,
-		m.unhealthy.MetricVec, m.backup.MetricVec, m.verification.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
+		m.unhealthy.MetricVec, m.backup.MetricVec, m.verification.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.paused.MetricVec, m.stopped.MetricVec,
 	}
 	m.addEtcdMetrics()
 	return m
@@ -140,6 +146,12 @@ func (m *Metrics) Called(service, operation string, throttled bool) {
 	if throttled {
 		throttles.Inc()
 	}
+}
+
+// RecordRateLimit counts how long a request waited for a limiter, and sets its limit in requests per second.
+func (m *Metrics) RecordRateLimit(account, region, family string, limit float64, waited time.Duration) {
+	m.rateLimit.WithLabelValues(account, region, family).Set(limit)
+	m.rateLimitWait.WithLabelValues(account, region, family).Add(waited.Seconds())
 }
 
 // Leads says whether this service works now. Who stands by knows nothing of clusters any more.

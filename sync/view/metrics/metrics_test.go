@@ -46,6 +46,7 @@ func used(t *testing.T) *Metrics {
 	m := New("v1.2.3")
 	m.Watch(three{})
 	m.Called("EC2", "DescribeVpcs", true)
+	m.RecordRateLimit("default", "us-east-1", "elbv2", 5, time.Second)
 	m.Notified("slack", true)
 	m.Leads(true)
 	m.SetUnpushedAuditRecords("", 2)

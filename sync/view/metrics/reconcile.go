@@ -39,6 +39,7 @@ func (m *Metrics) Reconciler(cluster string, r reconcile.Result, took time.Durat
 	m.recordHealth(cluster, r)
 	m.etcd.record(cluster, r)
 	if r.Planned.State.Topology.Len() > 0 || r.Err == nil {
+		m.paused.WithLabelValues(cluster).Set(number(r.Planned.Cluster.Policy.Paused != ""))
 		m.stopped.WithLabelValues(cluster).Set(number(r.Planned.Stopped()))
 	}
 	if r.Err != nil {

@@ -87,7 +87,7 @@ func (s *Service) endPending(ctx context.Context, open map[int]host.PullRequest)
 		heads[r.head] = true
 	}
 	for _, status := range s.cfg.Pending() {
-		if ours := status.Context == rollUp || strings.HasPrefix(status.Context, rollUp+"/"); ours && !heads[status.Commit] {
+		if ours := status.Context == rollUp || status.Context == rollUp+"@"+s.cfg.Shard || strings.HasPrefix(status.Context, rollUp+"/"); ours && !heads[status.Commit] {
 			s.post(ctx, commitstatus.Status{
 				Commit: status.Commit, Context: status.Context, State: commitstatus.Error,
 				Description: commitstatus.Describe(condition.Of(condition.NeverPlanned)),

@@ -26,6 +26,8 @@ type Repository interface {
 
 // Config is what a [Service] works with.
 type Config struct {
+	// Shard, if set, is appended to the context of the roll-up.
+	Shard      string
 	Host       host.Host
 	Repository Repository
 	// Path is the folder of the repository that holds the clusters; empty for all of it.
@@ -72,7 +74,7 @@ type Config struct {
 	Forks bool
 	// NoSandbox, if set, is why kops cannot be confined. Pull requests from forks are then never planned.
 	NoSandbox error
-	// MaxAge is how old a plan may become while nothing is known to have moved.
+	// MaxAge is how old a plan may become while nothing is known to have moved; zero for no limit.
 	MaxAge time.Duration
 	// Poll is the time between two polls of the host; zero means 30 s.
 	Poll time.Duration

@@ -42,9 +42,9 @@ type row struct {
 	// plan and seen are digests: of what would change, and of what AWS had.
 	plan, seen string
 	at         time.Time
-	// files is what it was made for; a row that came of an error is never kept.
-	files string
-	again bool // it is worth trying again without a change of the pull request
+	// files and ruled are what it was made for; a row that came of an error is never kept.
+	files, ruled string
+	again        bool // it is worth trying again without a change of the pull request
 }
 
 // plan makes the rows of all changes, those that still hold from before.
@@ -70,23 +70,28 @@ func (s *Service) plan(ctx context.Context, changes []change, before map[string]
 	return byName
 }
 
-// holds says that a row need not be made again: the merge result has the same files, and AWS is
+// holds says that a row need not be made again: the merge result has the same files, the rules give it the same state store, and AWS is
 // not known to have moved since it was checked.
 func (s *Service) holds(r row, c change) bool {
 	s.mu.Lock()
 	moved := s.moved[c.name]
 	s.mu.Unlock()
-	return !r.again && r.files == c.files && time.Since(r.at) < s.cfg.MaxAge && !moved.After(r.at)
+	expired := s.cfg.MaxAge > 0 && time.Since(r.at) >= s.cfg.MaxAge
+	return !r.again && r.files == c.files && r.ruled == c.ruled() && !expired && !moved.After(r.at)
 }
 
+// ruled is what the rules of the branch contribute to a plan: the cluster's state store, and whether it may be read.
+func (c change) ruled() string { return fmt.Sprint(c.want.ConfigBase, c.store, c.described) }
+
 func (s *Service) planOne(ctx context.Context, c change) (made row) {
+	s.watchCluster(c.name)
 	at := time.Now()
 	defer func() {
 		if bug := recover(); bug != nil {
 			s.cfg.Log.Error("planning ended in a bug", "cluster", c.name, "bug", bug)
 			made = failedRow(c, condition.Of(condition.PlanningCrashed))
 		}
-		made.files, made.at = c.files, at
+		made.files, made.ruled, made.at = c.files, c.ruled(), at
 	}()
 	ctx, cancel := context.WithTimeout(ctx, planLimit)
 	defer cancel()

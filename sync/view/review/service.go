@@ -40,8 +40,10 @@ type Service struct {
 	merged map[int]*mergedPull
 
 	mu sync.Mutex
-	// moved is when a cluster is known to have changed in AWS.
+	// moved has the clusters that open pull requests have plans of, with the time at which each was last seen to change.
 	moved map[string]time.Time
+	// observations has that of each cluster's last reconcile.
+	observations map[string]observation
 	// heard are pull requests that the host told of.
 	heard map[int]bool
 }
@@ -76,7 +78,7 @@ func New(cfg Config) (*Service, error) {
 	}
 	s := &Service{
 		cfg: cfg, schedule: stream, pulls: map[int]*pull{}, tracked: map[int]host.PullRequest{}, merged: map[int]*mergedPull{},
-		moved: map[string]time.Time{}, heard: map[int]bool{}, turn: make(chan struct{}, 1), running: map[int]*runningReview{},
+		moved: map[string]time.Time{}, observations: map[string]observation{}, heard: map[int]bool{}, turn: make(chan struct{}, 1), running: map[int]*runningReview{},
 	}
 	// No Judge: kops only sees the manifests of a pull request once they are valid and may be planned.
 	s.manifests = &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}
@@ -96,14 +98,6 @@ func (s *Service) Hear(e host.Heard) {
 	}
 }
 
-// Moved says that a cluster has changed in AWS: plans of it are made again.
-func (s *Service) Moved(cluster string) {
-	s.mu.Lock()
-	s.moved[cluster] = time.Now()
-	s.mu.Unlock()
-	s.schedule.Wake("")
-}
-
 func (s *Service) list(ctx context.Context) (map[int]host.PullRequest, error) {
 	all, err := s.cfg.Host.PullRequests(ctx)
 	if err != nil {
@@ -121,6 +115,7 @@ func (s *Service) list(ctx context.Context) (map[int]host.PullRequest, error) {
 // sift asks for each pull request that there is something new of.
 func (s *Service) sift(ctx context.Context, open map[int]host.PullRequest) {
 	s.endClosed(ctx, open)
+	s.unwatchClusters()
 	for number, pr := range open {
 		if s.deferPoll(number) {
 			continue

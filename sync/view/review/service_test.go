@@ -18,6 +18,8 @@ import (
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/topology"
 )
 
 func TestAPullRequestThatAddsAClusterIsPlannedAndSaidOnce(t *testing.T) {
@@ -140,6 +142,39 @@ func TestAPlanIsMadeAgainWhenItsGroundMoved(t *testing.T) {
 			t.Errorf("a push that changed the second: %q", got)
 		}
 		contains(t, "new head", d.status("d", "quorate/plan/one.example.com"), "success")
+	})
+}
+
+func TestAPlanIsMadeAgainOnlyWhenAReconcileSeesAChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDesk(t)
+		one := cluster("one.example.com")
+		d.push("a", map[string]string{"one": one})
+		d.propose(7, "b", map[string]string{"one": one + "# b\n"})
+		s := d.serve(t)
+		after(time.Second)
+		d.looked()
+		for _, step := range []struct {
+			name, instance string
+			blockers       []string
+			err            error
+			planned        bool
+		}{
+			{name: "the first check", instance: "i-1", planned: true},
+			{name: "the same again", instance: "i-1"},
+			{name: "AWS is unreachable", err: context.DeadlineExceeded},
+			{name: "AWS is back", instance: "i-1"},
+			{name: "another instance", instance: "i-2", planned: true},
+			{name: "a blocker", instance: "i-2", blockers: []string{"a disruption budget"}, planned: true},
+		} {
+			seen := reconcile.Planned{At: time.Now(), Blockers: step.blockers}
+			seen.State.Instances = []topology.Instance{{ID: step.instance}}
+			s.Observe("one.example.com", reconcile.Result{Planned: seen, Err: step.err})
+			after(time.Minute)
+			if got := d.looked(); (got != "") != step.planned {
+				t.Errorf("%s: planned %q", step.name, got)
+			}
+		}
 	})
 }
 

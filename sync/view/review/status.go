@@ -124,6 +124,9 @@ const postLimit = 10 * time.Second
 // post says it even while the service stops. What could not be said is the poster's to try again.
 func (s *Service) post(ctx context.Context, statuses ...commitstatus.Status) {
 	for _, status := range statuses {
+		if status.Context == rollUp && s.cfg.Shard != "" {
+			status.Context += "@" + s.cfg.Shard
+		}
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
 		if err := s.cfg.Poster.Post(limited, status); err != nil {
 			s.cfg.Log.Warn("status not posted yet", "context", status.Context, "commit", status.Commit, "error", err)

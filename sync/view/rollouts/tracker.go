@@ -161,7 +161,7 @@ func (t *Tracker) save(cluster string, records []Record) {
 		return
 	}
 	t.clusters[cluster] = records
-	if err := t.doc.Save(t.clusters); err != nil {
+	if err := t.doc.SaveBatched(&t.mu, func() any { return t.clusters }); err != nil {
 		t.log.Warn("cannot save the rollout records", "cluster", cluster, "error", err)
 	}
 	t.onChange(cluster, records)

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -101,6 +102,23 @@ func (b *Board) Reconciled(cluster string, commit Commit, r reconcile.Result) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.found[cluster] = found(b.cluster(cluster), commit, r, b.now())
+	b.change()
+}
+
+// Checked takes the result of a quick check, which has only the cluster's health.
+func (b *Board) Checked(cluster string, commit Commit, r reconcile.Result) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	c, now := b.found[cluster], b.now()
+	c.Text = strings.ReplaceAll(c.Text, "commit "+short(c.Commit.Hash), "commit "+short(commit.Hash))
+	c.Commit, c.Observed = commit, now
+	if status := r.Report.Status; status != nil {
+		c.Asked, c.Etcd, c.ControlPlane = now, EtcdOf(r.Report.Etcd), nil
+		for _, n := range status.Nodes {
+			c.ControlPlane = append(c.ControlPlane, nodeOf(n, 0))
+		}
+	}
+	b.found[cluster] = c
 	b.change()
 }
 

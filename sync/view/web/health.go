@@ -80,6 +80,13 @@ func (h *Health) Observed(cluster string, err error) {
 	h.observed[cluster] = err
 }
 
+// Forget drops a cluster that is no longer managed. Its last success would keep the service ready for ever.
+func (h *Health) Forget(cluster string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.observed, cluster)
+}
+
 // Alive is an error if only a new process helps.
 func (h *Health) Alive() error {
 	h.mu.Lock()

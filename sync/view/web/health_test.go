@@ -62,6 +62,7 @@ func TestReadyMeansThatTheWorkCanBeDone(t *testing.T) {
 		"one repository of two":           {func(h *Health, c *clock) { c.after(3 * time.Minute); h.Read("", away); h.Read("b", nil) }, true},
 		"the only cluster out of sight":   {func(h *Health, _ *clock) { h.Observed("ha.example.com", away) }, false},
 		"one cluster of two":              {func(h *Health, _ *clock) { h.Observed("two", away) }, true},
+		"the other cluster was removed":   {func(h *Health, _ *clock) { h.Observed("two", away); h.Forget("ha.example.com") }, false},
 		"a cluster that is seen again":    {func(h *Health, _ *clock) { h.Observed("ha.example.com", away); h.Observed("ha.example.com", nil) }, true},
 		"a deleted state folder":          {func(h *Health, _ *clock) { h.folder = filepath.Join(h.folder, "gone") }, true},
 		"an unwritable state folder":      {func(h *Health, _ *clock) { h.folder = "/dev/null/state" }, false},

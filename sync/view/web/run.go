@@ -54,6 +54,8 @@ func sentence(commit string, r reconcile.Result, why condition.Condition) string
 	case r.Err == nil && r.Planned.Gone():
 		return r.Planned.Ended()
 	case r.Converged() && len(r.Planned.DeregisteredImages()) > 0:
+	case r.Converged() && why.Code == condition.Paused:
+		return "In sync with commit " + short(commit) + ", and " + why.String() + "."
 	case r.Converged() && len(r.Planned.Notices()) > 0:
 		return "In sync with commit " + short(commit) + "; " + condition.Join(r.Planned.Notices()).String() + "."
 	case r.Converged():

@@ -1,0 +1,76 @@
+package awsapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"sync"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"k8s.io/utils/lru"
+)
+
+const (
+	// maxSessions bounds the cached role sessions. Each commit that is applied has its own.
+	maxSessions = 256
+	// One observation sends about 25 requests at once. The SDK keeps 10 idle connections for each host, and would open the others
+	// again every time.
+	maxIdlePerHost, maxIdle = 32, 64
+)
+
+// A Pool has what the clients of a process share: connections, credentials and rate limiters. It is safe for concurrent use.
+type Pool struct {
+	limiters limiters
+	sessions *lru.Cache
+
+	mu      sync.Mutex
+	configs map[string]aws.Config // by region
+}
+
+// NewPool limits requests to a share of AWS's rates, such as 0.5 for half. Zero means no limit.
+func NewPool(rateShare float64) *Pool {
+	return &Pool{limiters: limiters{share: rateShare}, sessions: lru.New(maxSessions), configs: map[string]aws.Config{}}
+}
+
+// loadConfig reads the SDK's environment and files once for each region.
+func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if cfg, found := p.configs[o.Region]; found {
+		return cfg, nil
+	}
+	var client aws.HTTPClient = awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
+		t.MaxIdleConnsPerHost, t.MaxIdleConns = maxIdlePerHost, maxIdle
+	})
+	if o.HTTP != nil {
+		client = o.HTTP
+	}
+	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion(o.Region), config.WithHTTPClient(client))
+	if err != nil {
+		return cfg, fmt.Errorf("load AWS configuration: %w", err)
+	}
+	if buildable, is := cfg.HTTPClient.(*awshttp.BuildableClient); is {
+		cfg.HTTPClient = buildable.Freeze() // or each SDK client would copy it, and have its own connections
+	}
+	p.configs[o.Region] = cfg
+	return cfg, nil
+}
+
+// assumeRole returns the credentials of a role session. STS is called when they are first used.
+func (p *Pool) assumeRole(cfg aws.Config, o Options) aws.CredentialsProvider {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	key := [4]string{o.Region, o.RoleARN, o.ExternalID, o.SessionName}
+	if cached, found := p.sessions.Get(key); found {
+		return cached.(aws.CredentialsProvider)
+	}
+	credentials := aws.NewCredentialsCache(stscreds.NewAssumeRoleProvider(sts.NewFromConfig(cfg), o.RoleARN, func(p *stscreds.AssumeRoleOptions) {
+		p.RoleSessionName, p.ExternalID = o.SessionName, Present(o.ExternalID)
+	}))
+	p.sessions.Add(key, credentials)
+	return credentials
+}

@@ -1,0 +1,60 @@
+package durable_test
+
+import (
+	"bytes"
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"strconv"
+	"testing"
+
+	"github.com/quorate/quorate/internal/durable"
+)
+
+func TestASealedEntryOpensOnlyWithItsKeyAndScope(t *testing.T) {
+	dir := t.TempDir()
+	open := func(scope string) durable.SealedCache {
+		return durable.SealedCache{Cache: &durable.Cache{Dir: dir}, Scope: scope}
+	}
+	open("admin").Store("etag", []byte("secret"))
+	if data, found := open("admin").Load("etag"); !found || string(data) != "secret" {
+		t.Errorf("loaded %q, %v", data, found)
+	}
+	if _, found := open("reader").Load("etag"); found {
+		t.Error("another role has loaded it")
+	}
+	first, _ := filepath.Glob(filepath.Join(dir, "*"))
+	sealed, err := os.ReadFile(first[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	open("admin").Store("other", []byte("other"))
+	all, _ := filepath.Glob(filepath.Join(dir, "*"))
+	for _, file := range all {
+		if err := os.WriteFile(file, sealed, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if data, found := open("admin").Load("other"); found {
+		t.Errorf("another key has opened it: %q", data)
+	}
+}
+
+func TestACacheStaysWithinItsLimit(t *testing.T) {
+	const limit = 256 << 10
+	dir := t.TempDir()
+	cache := &durable.Cache{Dir: dir, MaxBytes: limit}
+	for i := range 100 {
+		cache.Store(strconv.Itoa(i), bytes.Repeat([]byte(rand.Text()), 200))
+		entries, _ := os.ReadDir(dir)
+		var total int64
+		for _, e := range entries {
+			if info, err := e.Info(); err == nil {
+				total += info.Size()
+			}
+		}
+		if total == 0 || total > limit {
+			t.Fatalf("%d bytes after %d entries", total, i+1)
+		}
+	}
+}

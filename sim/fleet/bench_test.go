@@ -1,0 +1,300 @@
+package fleet
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"text/tabwriter"
+	"time"
+)
+
+var (
+	clusterCounts = flag.String("clusters", "", "sizes of the fleets, separated by spaces; by default those that each benchmark's goal names")
+	interval      = flag.Duration("interval", 0, "time between two checks in the check benchmark; by default 10 s to 3 minutes, by the fleet's size")
+	parallel      = flag.Int("parallel", 0, "the service's --parallel; 0 for its default")
+	rateLimit     = flag.Float64("rate-limit", -1, "the service's share of AWS's rates, 0 for no limiter; by default none for check, and 0.5 for rollouts")
+	details       = flag.Bool("details", false, "also print the most frequent calls, and each drift")
+	profiles      = flag.String("profiles", "", "absolute path of a directory for CPU and heap profiles of the service's process")
+	trace         = flag.Bool("events", false, "print each event of the service's process")
+	hours         = flag.Int("hours", 24, "length of the day benchmark")
+)
+
+// BenchmarkFleet prints a table for each benchmark, with a column for each size of the fleet. Run it with make bench.
+func BenchmarkFleet(b *testing.B) {
+	for _, bench := range []struct {
+		name, sizes string
+		run         func(b *testing.B, clusters int, out *column)
+	}{
+		{"plan", "1 10 100 1000", benchmarkPlan},
+		{"check", "1 10 100 1000", benchmarkCheck},
+		{"rollouts", "100", benchmarkRollouts},
+		{"day", "100", benchmarkDay},
+	} {
+		b.Run(bench.name, func(b *testing.B) {
+			var columns []*column
+			for size := range strings.FieldsSeq(cmp.Or(*clusterCounts, bench.sizes)) {
+				clusters, err := strconv.Atoi(size)
+				check(b, err)
+				b.Run(size, func(b *testing.B) {
+					out := &column{}
+					out.add("clusters", "%d", clusters)
+					columns = append(columns, out)
+					bench.run(b, clusters, out)
+				})
+			}
+			printTable(bench.name, columns)
+		})
+	}
+}
+
+// A column has the figures of one fleet.
+type column struct {
+	Labels []string
+	Values map[string]string
+}
+
+func (c *column) add(label, format string, values ...any) {
+	if c.Values == nil {
+		c.Values = map[string]string{}
+	}
+	c.Labels, c.Values[label] = append(c.Labels, label), fmt.Sprintf(format, values...)
+	if *details {
+		fmt.Printf("  %s: %s\n", label, c.Values[label])
+	}
+}
+
+func printTable(title string, columns []*column) {
+	if len(columns) == 0 {
+		return
+	}
+	fmt.Printf("\n%s\n", title)
+	w := tabwriter.NewWriter(os.Stdout, 0, 0, 3, ' ', 0)
+	for _, label := range slices.MaxFunc(columns, func(a, b *column) int { return len(a.Labels) - len(b.Labels) }).Labels {
+		fmt.Fprint(w, "  ", label)
+		for _, c := range columns {
+			fmt.Fprint(w, "\t", cmp.Or(c.Values[label], "-"))
+		}
+		fmt.Fprintln(w)
+	}
+	w.Flush()
+	fmt.Println()
+}
+
+// printCalls divides the counts by per.
+func printCalls(title string, calls Calls, per int) {
+	if !*details {
+		return
+	}
+	const shown = 25
+	operations := slices.SortedFunc(maps.Keys(calls), func(a, b string) int { return cmp.Or(calls[b]-calls[a], cmp.Compare(a, b)) })
+	fmt.Printf("  %s:\n", title)
+	for _, operation := range operations[:min(shown, len(operations))] {
+		fmt.Printf("    %8.2f  %s\n", float64(calls[operation])/float64(per), operation)
+	}
+}
+
+func mebibytes(bytes int64) float64 { return float64(bytes) / (1 << 20) }
+
+// chooseRateLimit is the flag's value, if it was given.
+func chooseRateLimit(usual float64) float64 {
+	if *rateLimit >= 0 {
+		return *rateLimit
+	}
+	return usual
+}
+
+// startLimit is far above what a start takes, also under AWS's rate limits.
+func startLimit(clusters int) time.Duration {
+	return 2*time.Minute + time.Duration(clusters)*10*time.Second
+}
+
+// measure returns what the service uses while work runs. Its CPU time is that of this stretch only.
+func (p *process) measure(profile string, work func()) usage {
+	if profile = filepath.Join(*profiles, profile); *profiles == "" {
+		profile = ""
+	} else {
+		check(p.t, os.MkdirAll(*profiles, 0o755))
+	}
+	before := p.send(command{StartProfile: profile})
+	work()
+	used := p.send(command{StopProfile: profile})
+	used.CPU -= before.CPU
+	return used
+}
+
+// checksInWindow is an hour at the default interval, so that the window has what is read only hourly.
+const checksInWindow = 6
+
+func benchmarkCheck(b *testing.B, clusters int, out *column) {
+	every := cmp.Or(*interval, min(max(time.Duration(clusters)*300*time.Millisecond, 10*time.Second), 3*time.Minute)).Round(time.Second)
+	template, began := LoadTemplate(b), time.Now()
+	f := template.Generate(b, clusters)
+	out.add("generating the fleet, s", "%.1f", time.Since(began).Seconds())
+
+	began = time.Now()
+	p := f.startProcess(settings{Interval: every, Parallel: *parallel, RateLimit: chooseRateLimit(0)})
+	start := p.measure(fmt.Sprint("start-", clusters), func() { p.AwaitConverged(startLimit(clusters), f.Names...) })
+	calls := f.TakeCalls()
+	out.add("start: until all are adopted, s", "%.1f", time.Since(began).Seconds())
+	out.add("start: calls per cluster", "%.1f", float64(calls.Total())/float64(clusters))
+	out.add("start: CPU, s", "%.1f", start.CPU.Seconds())
+	out.add("start: peak RSS, MiB", "%.0f", mebibytes(start.RSS))
+	out.add("start: peak open files", "%d", start.Files)
+	printCalls("calls per cluster at the start", calls, clusters)
+
+	p.awaitSteadyChecks(f.Names)
+	f.TakeCalls()
+	began = time.Now()
+	unhealthy := 0
+	used := p.measure(fmt.Sprint("check-", clusters), func() { unhealthy = p.awaitChecks(checksInWindow*clusters, every) })
+	calls = f.TakeCalls()
+	out.add("check: interval, s (stands for 10 min)", "%.0f", every.Seconds())
+	out.add("check: interval achieved, s", "%.1f", time.Since(began).Seconds()/checksInWindow)
+	out.add("check: calls per cluster and check", "%.2f", float64(calls.Total())/float64(checksInWindow*clusters))
+	out.add("check: CPU per check of all, s", "%.2f", used.CPU.Seconds()/checksInWindow)
+	out.add("check: peak RSS, MiB", "%.0f", mebibytes(used.RSS))
+	out.add("check: peak open files", "%d", used.Files)
+	out.add("check: peak goroutines", "%d", used.Goroutines)
+	out.add("check: not converged and healthy", "%d of %d", unhealthy, checksInWindow*clusters)
+	printCalls("calls per cluster and check", calls, checksInWindow*clusters)
+
+	achieved := max(every, time.Since(began)/checksInWindow)
+	const correction = time.Minute // a check ends only after it has corrected what it found
+	reportDrift(measureDrift(f, p.Events, (checksInWindow+2)*achieved+correction), out)
+	measurePushes(f, p, achieved, out)
+}
+
+// awaitSteadyChecks waits for the end of a check in which no cluster is reconciled for the first time. The adoption of a cluster leaves no
+// baseline, so its first check is a reconcile.
+func (p *process) awaitSteadyChecks(clusters []string) {
+	p.t.Helper()
+	const minFleet = 5 // smaller fleets get no quick checks
+	left := slices.Clone(clusters)
+	p.Await("a quick check of each cluster", startLimit(len(clusters)), func(e Event) bool {
+		if e.IsCheck() && (e.Quick || len(clusters) < minFleet) {
+			left = slices.DeleteFunc(left, func(name string) bool { return name == e.Cluster })
+		}
+		return len(left) == 0
+	})
+}
+
+// awaitChecks reads events until so many checks have ended, and counts those that did not find their cluster well.
+func (p *process) awaitChecks(count int, every time.Duration) (unhealthy int) {
+	p.t.Helper()
+	for range count {
+		p.Await("the next check", 2*every+5*time.Minute, func(e Event) bool {
+			if e.IsCheck() && (!e.Converged || !e.Healthy) {
+				unhealthy++
+			}
+			return e.IsCheck()
+		})
+	}
+	return unhealthy
+}
+
+func reportDrift(drifts []*injectedDrift, out *column) {
+	found, atOnce, slowest := 0, 0, 0
+	for _, d := range drifts {
+		switch {
+		case d.checks == 0:
+			fmt.Printf("  the drift %q was not found in %d checks\n", d.Name, d.seen)
+			continue
+		case *details:
+			fmt.Printf("    %2d checks  %s\n", d.checks, d.Name)
+		}
+		if found, slowest = found+1, max(slowest, d.checks); d.checks == 1 {
+			atOnce++
+		}
+	}
+	out.add("drift: found", "%d of %d", found, len(drifts))
+	out.add("drift: found by the next check", "%d", atOnce)
+	out.add("drift: checks until the last was found", "%d", slowest)
+}
+
+// measurePushes pushes three times, each time just after some more checks have ended. A reconcile begins with the first status
+// of its cluster on the commit.
+func measurePushes(f *Fleet, p *process, every time.Duration, out *column) {
+	for i := range len(f.Names) / 10 {
+		f.SetUnreachable(f.Names[10*i+1], true)
+	}
+	cut, target := time.Now(), f.Names[len(f.Names)-1]
+	p.Await("a check", 2*every+5*time.Minute, func(e Event) bool { return e.IsCheck() && e.At.After(cut) })
+	var sinceStart, sinceEnd time.Duration
+	used := p.measure(fmt.Sprint("push-", len(f.Names)), func() {
+		for i := range 3 {
+			p.awaitChecks(max(1, len(f.Names)/5), every)
+			commit := f.Push("\n  channel: none\n", fmt.Sprintf("\n  channel: none\n  # push %d\n", i), target)
+			pushed := time.Now()
+			p.send(command{Poll: true})
+			var polled, began time.Time
+			p.Await("the reconcile of a push", 30*time.Minute, func(e Event) bool {
+				switch {
+				case e.Commit != commit:
+				case e.Type == Polled && polled.IsZero():
+					polled = e.At
+				case e.Cluster == target && began.IsZero():
+					began = e.At
+				}
+				return !polled.IsZero() && !began.IsZero()
+			})
+			sinceStart, sinceEnd = max(sinceStart, began.Sub(pushed)), max(sinceEnd, began.Sub(polled))
+		}
+	})
+	out.add("push: unreachable clusters", "%d", len(f.Names)/10)
+	out.add("push: webhook to reconcile, worst of 3, s", "%.2f", sinceStart.Seconds())
+	out.add("push: end of poll to reconcile, worst of 3, s", "%.2f", sinceEnd.Seconds())
+	out.add("push: peak open files", "%d", used.Files)
+}
+
+var throttlingError = regexp.MustCompile(`(?i)throttl|RequestLimitExceeded|rate exceeded|request limit|retry quota`)
+
+// benchmarkRollouts runs in real time, with the default schedule. The rate limits also apply to the start.
+func benchmarkRollouts(b *testing.B, clusters int, out *column) {
+	f := LoadTemplate(b).Generate(b, clusters)
+	f.Region.EnforceRateLimits()
+	shown := 0
+	countErrors := func(e Event) {
+		if throttlingError.MatchString(e.Text) {
+			if shown++; *details && shown <= 5 {
+				fmt.Printf("    %s %s: %s\n", e.Type, e.Cluster, e.Text)
+			}
+		}
+	}
+	began := time.Now()
+	p := f.startProcess(settings{Interval: defaultInterval, Parallel: *parallel, RateLimit: chooseRateLimit(0.5)})
+	converged := matchConverged(f.Names)
+	p.Await("the start", startLimit(clusters), func(e Event) bool {
+		countErrors(e)
+		return converged(e)
+	})
+	throttled := f.Region.ThrottledCalls()
+	out.add("start, s", "%.0f", time.Since(began).Seconds())
+	out.add("start: throttled calls", "%d", throttled)
+	f.TakeCalls()
+
+	rolling := f.Names[:max(1, clusters*3/10)]
+	var took []time.Duration
+	used := p.measure(fmt.Sprint("rollouts-", clusters), func() { took = measureRollouts(f, p.Events, rolling, 2*time.Hour, countErrors) })
+	calls := f.TakeCalls()
+	out.add("rollouts finished", "%d of %d", len(took), len(rolling))
+	if len(took) > 0 {
+		median, slowest := took[len(took)/2], took[len(took)-1]
+		out.add("median, s", "%.0f", median.Seconds())
+		out.add("slowest, s", "%.0f", slowest.Seconds())
+		out.add("slowest / median", "%.2f", slowest.Seconds()/median.Seconds())
+	}
+	out.add("all calls per rollout", "%d", calls.Total()/len(rolling))
+	out.add("throttled calls", "%d", f.Region.ThrottledCalls()-throttled)
+	out.add("throttling errors in results, statuses or logs", "%d", shown)
+	out.add("CPU, s", "%.0f", used.CPU.Seconds())
+	out.add("peak RSS, MiB", "%.0f", mebibytes(used.RSS))
+	printCalls("calls per rollout", calls, len(rolling))
+}

@@ -1,0 +1,141 @@
+package fleet
+
+import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/sim/kopstest"
+)
+
+// dayVariable names the file for the figures of TestMeasureADay.
+const dayVariable = "QUORATE_FLEET_DAY"
+
+// benchmarkDay runs a test in a process of its own: only tests can have a fake clock, and earlier fleets must not be in the heap.
+func benchmarkDay(b *testing.B, clusters int, out *column) {
+	LoadTemplate(b)
+	self, err := os.Executable()
+	check(b, err)
+	figures := filepath.Join(b.TempDir(), "figures.json")
+	cmd := exec.CommandContext(b.Context(), self, "-test.run=^TestMeasureADay$", fmt.Sprint("-clusters=", clusters), fmt.Sprint("-hours=", *hours),
+		fmt.Sprint("-details=", *details), fmt.Sprint("-parallel=", *parallel), "-profiles="+*profiles)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), dayVariable+"="+figures), os.Stdout, os.Stderr
+	check(b, cmd.Run())
+	data, err := os.ReadFile(figures)
+	check(b, err)
+	check(b, json.Unmarshal(data, out))
+}
+
+func TestMeasureADay(t *testing.T) {
+	figures := os.Getenv(dayVariable)
+	if figures == "" {
+		t.Skip("run make bench ONLY=day")
+	}
+	clusters, err := strconv.Atoi(*clusterCounts)
+	check(t, err)
+	out := &column{}
+	out.add("clusters", "%d", clusters)
+	Simulate(t, clusters, func(t *testing.T, f *Fleet) {
+		s := f.Start(settings{Interval: defaultInterval, Parallel: *parallel}.apply)
+		s.AwaitConverged(time.Hour, f.Names...)
+		checks, unhealthy := 0, 0
+		count := func(e Event) bool {
+			if e.IsCheck() {
+				if checks++; !e.Converged || !e.Healthy {
+					unhealthy++
+				}
+			}
+			return false
+		}
+		const firstHour = 2 // by then every cache is filled
+		s.Watch(firstHour*time.Hour, count)
+		early := measureFootprint(f, s, firstHour)
+		f.TakeCalls()
+		checks = 0
+		s.Watch(time.Duration(*hours-firstHour)*time.Hour, count)
+		calls := f.TakeCalls()
+		late := measureFootprint(f, s, *hours)
+		out.add("hour", "%d → %d", firstHour, *hours)
+		for i, figure := range early {
+			out.add(figure.label, "%d → %d", figure.value, late[i].value)
+		}
+		out.add("checks in between", "%d", checks)
+		out.add("checks not converged and healthy", "%d", unhealthy)
+		out.add("calls per cluster and check", "%.2f", float64(calls.Total())/float64(checks))
+		printCalls("calls per cluster and check", calls, checks)
+	})
+	data, err := json.Marshal(out)
+	check(t, err)
+	check(t, os.WriteFile(figures, data, 0o600))
+}
+
+type figure struct {
+	label string
+	value int64
+}
+
+// measureFootprint counts the heap and the goroutines of the whole process, so those of the region and the stand-ins too.
+func measureFootprint(f *Fleet, s *Service, hour int) []figure {
+	synctest.Wait()
+	runtime.GC()
+	runtime.GC() // the second empties the pools
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	if *profiles != "" {
+		check(f.t, os.MkdirAll(*profiles, 0o755))
+		check(f.t, writeHeapProfile(filepath.Join(*profiles, fmt.Sprintf("day-%d-hour-%d", len(f.Names), hour))))
+	}
+	files, fileBytes := measureDirectory(f.t, s.StateDir)
+	_, gitBytes := measureDirectory(f.t, f.Repository)
+	objects, objectBytes := measureBucket(f)
+	return []figure{
+		{"live heap with the region's, KiB", int64(memory.HeapAlloc >> 10)},
+		{"goroutines with the region's", int64(runtime.NumGoroutine())},
+		{"open files (connections are in memory)", int64(countOpenFiles(os.Getpid()))},
+		{"state directory: files", files},
+		{"state directory: bytes", fileBytes},
+		{"state store: objects", objects},
+		{"state store: bytes", objectBytes},
+		{"Git remote: bytes", gitBytes},
+	}
+}
+
+func measureDirectory(t testing.TB, dir string) (files, bytes int64) {
+	check(t, filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil && !info.IsDir() {
+			files, bytes = files+1, bytes+info.Size()
+		}
+		return err
+	}))
+	return files, bytes
+}
+
+var (
+	objectSize        = regexp.MustCompile(`<Size>(\d+)`)
+	continuationToken = regexp.MustCompile(`<NextContinuationToken>([^<]+)`)
+)
+
+func measureBucket(f *Fleet) (objects, bytes int64) {
+	for query := (url.Values{"list-type": {"2"}}); ; {
+		page := f.api.send(http.MethodGet, "/"+kopstest.Bucket+"?"+query.Encode(), call{Service: "s3"})
+		for _, size := range findAll(objectSize, page) {
+			n, _ := strconv.ParseInt(size, 10, 64)
+			objects, bytes = objects+1, bytes+n
+		}
+		if query["continuation-token"] = findAll(continuationToken, page); !strings.Contains(page, "<IsTruncated>true") {
+			return objects, bytes
+		}
+	}
+}

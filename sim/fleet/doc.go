@@ -1,0 +1,18 @@
+// Package fleet answers one question: what does the service cost on many clusters in one account?
+//
+// A scenario test starts with [Simulate], which generates clusters on a fake clock, and calls [Fleet.Start] to run the
+// service on them. make bench runs the benchmarks of this package.
+//
+// The real kops creates one cluster with its defaults: three control-plane nodes, three groups of one worker, a network
+// load balancer and no DNS. Every cluster of a fleet is made by replaying those calls under another name, so the service
+// finds clusters that kops made, and adopts them. It is built by sync.New and may change them.
+//
+// These are stand-ins, and the figures lack what the originals would add:
+//
+//   - AWS is sim/awssim, over plain HTTP.
+//   - kops renders only the first cluster, and its answers are renamed. The service keeps no rendering for each cluster,
+//     in memory, on disk or in the state store, and does not check the fields of manifests against kops's schema.
+//   - etcd members and API servers answer from a table, but through the service's own probes, with TLS. A cluster has 21
+//     small static pods and no workloads. All clusters share their CA keys.
+//   - The Git host is a bare repository on disk, so statuses are Git notes.
+package fleet

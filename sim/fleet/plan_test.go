@@ -1,0 +1,125 @@
+package fleet
+
+import (
+	"cmp"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/sim/kopstest"
+	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/sim/testprocess"
+)
+
+// A span is when one call began and ended.
+type span struct{ began, ended time.Time }
+
+// countRoundTrips is the length of the longest chain of calls that do not overlap.
+func countRoundTrips(spans []span) (trips int) {
+	slices.SortFunc(spans, func(a, b span) int { return a.ended.Compare(b.ended) })
+	var free time.Time
+	for _, s := range spans {
+		if !s.began.Before(free) {
+			trips, free = trips+1, s.ended
+		}
+	}
+	return trips
+}
+
+func TestRoundTripsAreTheLongestChainOfCalls(t *testing.T) {
+	at := func(began, ended int64) span { return span{time.Unix(began, 0), time.Unix(ended, 0)} }
+	if got := countRoundTrips([]span{at(0, 9), at(4, 6), at(0, 2), at(1, 3), at(2, 4), at(5, 7)}); got != 3 {
+		t.Errorf("got %d round trips, want 3", got)
+	}
+}
+
+// A spanRecorder times the calls to a fleet's region.
+type spanRecorder struct {
+	fleet *Fleet
+
+	mu    sync.Mutex
+	spans []span
+}
+
+func (s *spanRecorder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	began := time.Now()
+	s.fleet.serveRegion(w, r)
+	if r.Header.Get("Authorization") != "" {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.spans = append(s.spans, span{began, time.Now()})
+	}
+}
+
+// A planRun is one run of a program that finds no change.
+type planRun struct {
+	wall, cpu time.Duration
+	calls     Calls
+	trips     int
+}
+
+func (s *spanRecorder) run(env []string, says, program string, args ...string) planRun {
+	cmd := exec.CommandContext(s.fleet.t.Context(), program, args...)
+	cmd.Env = env
+	began := time.Now()
+	output, err := cmd.CombinedOutput()
+	wall := time.Since(began)
+	if err != nil || !strings.Contains(string(output), says) {
+		s.fleet.t.Fatalf("%s %v: %v, want no changes:\n%s", program, args, err, output)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	trips := countRoundTrips(s.spans)
+	s.spans = nil
+	return planRun{wall, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), s.fleet.TakeCalls(), trips}
+}
+
+// benchmarkPlan plans one cluster of the fleet with the real kops and with bin/quorate in turn. Only AWS is a stand-in. That kops
+// finds no change also proves that a generated cluster is what it would have made.
+func benchmarkPlan(b *testing.B, clusters int, out *column) {
+	quorate, kops := filepath.Join(testprocess.BuildQuorate(b), "quorate"), rendertest.Require(b)
+	recorder := &spanRecorder{}
+	server := httptest.NewUnstartedServer(recorder)
+	defer server.Close()
+	host, home := server.Listener.Addr().String(), b.TempDir()
+	f := LoadTemplate(b).generateAt(b, clusters, "http://"+host)
+	recorder.fleet = f
+	server.Start()
+
+	env := []string{"HOME=" + home, "PATH=" + os.Getenv("PATH"), "KOPS_STATE_STORE=s3://" + kopstest.Bucket, "QUORATE_CHECKSUM_HOSTS=" + host}
+	env = appendEnvironment(appendEnvironment(env, awsEnvironment(server.URL)), kopsEnvironment(server.URL))
+	name, manifest := f.Names[0], filepath.Join(b.TempDir(), "cluster.yaml")
+	check(b, os.WriteFile(manifest, []byte(f.git.manifests[name]), 0o600))
+
+	cold := recorder.run(env, "", quorate, "plan", manifest) // it exits with 2 if there is a change
+	var ours, theirs []planRun
+	for range 5 {
+		theirs = append(theirs, recorder.run(env, "No changes need to be applied", kops, "update", "cluster", "--name="+name, "--create-kube-config=false"))
+		ours = append(ours, recorder.run(env, "", quorate, "plan", manifest))
+	}
+	warm, baseline := medianRun(ours), medianRun(theirs)
+	for _, row := range []struct {
+		title string
+		planRun
+	}{{"kops update cluster", baseline}, {"quorate plan, cold cache", cold}, {"quorate plan, warm cache", warm}} {
+		out.add(row.title+": calls", "%d", row.calls.Total())
+		out.add(row.title+": serial round trips", "%d", row.trips)
+		out.add(row.title+": wall time, s", "%.2f", row.wall.Seconds())
+		out.add(row.title+": CPU, s", "%.2f", row.cpu.Seconds())
+	}
+	out.add("times faster than kops, warm cache", "%.1f", baseline.wall.Seconds()/warm.wall.Seconds())
+	printCalls("calls of a plan with a warm cache", warm.calls, 1)
+}
+
+// medianRun is the run with the median wall time.
+func medianRun(runs []planRun) planRun {
+	slices.SortFunc(runs, func(a, b planRun) int { return cmp.Compare(a.wall, b.wall) })
+	return runs[len(runs)/2]
+}

@@ -1,0 +1,274 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	gosync "sync"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/repositories"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/topology"
+)
+
+// An EventType says which listener of the service an [Event] comes from.
+type EventType string
+
+// Logged is for warnings and errors only.
+const (
+	Reconciled EventType = "reconciled"
+	Posted     EventType = "posted"
+	Polled     EventType = "polled"
+	Logged     EventType = "logged"
+
+	// exited is the end of a service that has a process of its own.
+	exited EventType = "exited"
+)
+
+// An Event is something that the service did. It holds no plan, so that keeping all events costs little memory.
+type Event struct {
+	Type    EventType
+	At      time.Time
+	Cluster string // of a reconcile or a status
+	Commit  string // of a status or a poll
+	// Text is what a reconcile waits for or failed at, the state and description of a status, or a line of the log.
+	Text string
+
+	// The rest is about a reconcile.
+	Reason    schedule.Reason
+	Converged bool
+	// Quick says that it was only a quick check.
+	Quick bool
+	// Healthy says that the control plane was observed, and is ready.
+	Healthy bool
+	// Changes are the resources that differed from the manifests, whether or not they were corrected.
+	Changes []topology.Ref
+}
+
+func (e Event) String() string {
+	return fmt.Sprintf("%s %s %s %s: %s %v", e.At.Format(time.TimeOnly), e.Type, e.Cluster, e.Reason, e.Text, e.Changes)
+}
+
+// IsCheck reports whether it is the end of a scheduled check.
+func (e Event) IsCheck() bool { return e.Type == Reconciled && e.Reason == schedule.Drift }
+
+// Finds reports whether a reconcile has seen a difference in the kind of resource that the drift changes.
+func (e Event) Finds(d Drift) bool {
+	return slices.ContainsFunc(e.Changes, func(ref topology.Ref) bool { return ref.Kind == d.Kind })
+}
+
+// Events are those of one service, in order. The methods that wait are for one goroutine.
+type Events struct {
+	t     testing.TB
+	added chan struct{}
+
+	mu     gosync.Mutex
+	unread []Event
+	recent []Event // the last few that were read, for failures
+}
+
+func newEvents(t testing.TB) *Events { return &Events{t: t, added: make(chan struct{}, 1)} }
+
+func (s *Events) add(e Event) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unread = append(s.unread, e)
+	select {
+	case s.added <- struct{}{}:
+	default:
+	}
+}
+
+func (s *Events) pop() (e Event, found bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.unread) == 0 {
+		s.unread = nil
+		return e, false
+	}
+	e, s.unread = s.unread[0], s.unread[1:]
+	if e.Type != Polled {
+		const kept = 12
+		s.recent = append(s.recent[max(0, len(s.recent)-kept):], e)
+	}
+	return e, true
+}
+
+// Watch hands each unread event to done, until that returns true or the limit has passed. It reports which happened.
+func (s *Events) Watch(limit time.Duration, done func(Event) bool) bool {
+	for timeout := time.After(limit); ; {
+		for e, found := s.pop(); found; e, found = s.pop() {
+			if e.Type == exited {
+				s.t.Fatal("the service has exited")
+			}
+			if done(e) {
+				return true
+			}
+		}
+		select {
+		case <-s.added:
+		case <-timeout:
+			return false
+		}
+	}
+}
+
+// Await is [Events.Watch] that fails the test at the limit.
+func (s *Events) Await(what string, limit time.Duration, done func(Event) bool) {
+	s.t.Helper()
+	if !s.Watch(limit, done) {
+		var last strings.Builder
+		for _, e := range s.recent {
+			fmt.Fprintf(&last, "\n%s", e)
+		}
+		s.t.Fatalf("%s: not within %s; the last events:%s", what, limit, &last)
+	}
+}
+
+// AwaitConverged reads events until each of the clusters has been converged and healthy in a reconcile.
+func (s *Events) AwaitConverged(limit time.Duration, clusters ...string) {
+	s.t.Helper()
+	s.Await("the clusters converge", limit, matchConverged(clusters))
+}
+
+func matchConverged(clusters []string) func(Event) bool {
+	left := slices.Clone(clusters)
+	return func(e Event) bool {
+		if e.Converged && e.Healthy {
+			left = slices.DeleteFunc(left, func(name string) bool { return name == e.Cluster })
+		}
+		return len(left) == 0
+	}
+}
+
+// A Service runs in the test's process.
+type Service struct {
+	*sync.Service
+	*Events
+	// StateDir is its local state directory.
+	StateDir string
+	// Stop returns when the service has stopped. The end of the test calls it too.
+	Stop func()
+}
+
+// Start runs the service on a fleet of [Simulate], with the default schedule. configure may be nil. If it replaces a
+// listener without calling the one before, those events are lost.
+//
+// Port forwarding would need sockets, so the service reaches etcd members by their addresses.
+func (f *Fleet) Start(configure func(*sync.Config)) *Service {
+	f.t.Helper()
+	s := &Service{Events: newEvents(f.t), StateDir: f.t.TempDir()}
+	cfg := newServiceConfig(f.template, f.Repository, s.StateDir, s.add)
+	cfg.Access.Environment.HTTP, cfg.Access.Environment.Dial = &http.Client{Transport: directTransport{f.Region}}, f.servers.dial
+	for _, c := range f.clusters {
+		c.hidesEtcdPods.Store(true)
+	}
+	if configure != nil {
+		configure(&cfg)
+	}
+	var err error
+	s.Service, err = sync.New(cfg)
+	check(f.t, err)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(f.t.Context()))
+	stopped := make(chan struct{})
+	go func() {
+		defer close(stopped)
+		if err := s.Run(ctx); err != nil {
+			f.t.Errorf("run the service: %v", err)
+		}
+	}()
+	s.Stop = func() {
+		cancel()
+		<-stopped
+	}
+	f.t.Cleanup(s.Stop)
+	return s
+}
+
+// newServiceConfig is what quorate run --keys-from-state sets, but for the way to AWS and the clusters.
+func newServiceConfig(template *Template, repository, stateDir string, emit func(Event)) sync.Config {
+	stamp := func(e Event) {
+		e.At = time.Now()
+		emit(e)
+	}
+	renderer := renamingRenderer{rendering.New(rendertest.Config()), template.Endpoint, template.Balancer}
+	return sync.Config{
+		Repository: repositories.Repository{Git: gitrepo.Config{URL: repository, Branch: "main"}},
+		Schedule:   schedule.Config{Rollout: schedule.RolloutInterval},
+		StateDir:   stateDir,
+		Access:     access.Config{UseKeys: true, Environment: access.Environment{Renderer: renderer}},
+		Log:        slog.New(slog.NewTextHandler(logWriter(stamp), &slog.HandlerOptions{Level: slog.LevelWarn})),
+		Listeners: sync.Listeners{
+			OnResult: func(reason schedule.Reason, c desired.Cluster, r reconcile.Result) {
+				stamp(describeResult(reason, c.Name, r))
+			},
+			OnStatus: func(s commitstatus.Status) {
+				stamp(Event{Type: Posted, Cluster: clusterName.FindString(s.Context), Commit: s.Commit, Text: fmt.Sprint(s.State, ": ", s.Description)})
+			},
+			OnPoll: func(commit string, _ error) { stamp(Event{Type: Polled, Commit: commit}) }, // the error is logged
+		},
+	}
+}
+
+func describeResult(reason schedule.Reason, cluster string, r reconcile.Result) Event {
+	e := Event{Type: Reconciled, Cluster: cluster, Reason: reason, Text: r.Reason(), Converged: r.Converged(), Quick: r.Unchanged, Healthy: r.HealthKnown() && r.Report.Status.Ready()}
+	for _, c := range r.Planned.Plan.Changes {
+		e.Changes = append(e.Changes, c.Ref)
+	}
+	if drift := r.Planned.Drift; drift != nil {
+		for _, finding := range drift.Findings {
+			if !slices.Contains(e.Changes, finding.Ref) {
+				e.Changes = append(e.Changes, finding.Ref)
+			}
+		}
+	}
+	return e
+}
+
+type logWriter func(Event)
+
+func (w logWriter) Write(line []byte) (int, error) {
+	w(Event{Type: Logged, Text: strings.TrimSpace(string(line))})
+	return len(line), nil
+}
+
+// directTransport calls a handler without a connection.
+type directTransport struct{ handler http.Handler }
+
+func (d directTransport) RoundTrip(request *http.Request) (response *http.Response, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			if abort, _ := p.(error); !errors.Is(abort, http.ErrAbortHandler) {
+				panic(p)
+			}
+			err = io.ErrUnexpectedEOF // the region has dropped the call
+		}
+	}()
+	if err := request.Context().Err(); err != nil {
+		return nil, err
+	}
+	received := request.Clone(request.Context())
+	if received.Body == nil {
+		received.Body = http.NoBody
+	}
+	defer received.Body.Close()
+	answer := httptest.NewRecorder()
+	d.handler.ServeHTTP(answer, received)
+	return answer.Result(), nil
+}

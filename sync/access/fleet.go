@@ -1,0 +1,62 @@
+package access
+
+import (
+	"context"
+	"net"
+	"net/http"
+
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+
+	"github.com/quorate/quorate/actual/inventory"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/sync/queue"
+)
+
+// Inventory is the same for all clusters of an [Account]. It makes no request.
+func (p *Provider) Inventory(c desired.Cluster) *inventory.Account {
+	key, name := p.AccountOf(c), c.Name
+	known, found := p.inventories.Load(key)
+	if !found {
+		known, _ = p.inventories.LoadOrStore(key, inventory.New(c.Region, func(ctx context.Context, region string) (awsapi.Clients, error) {
+			shared, err := p.accountClients(ctx, desired.Cluster{Name: name, Region: region})
+			if err != nil {
+				return awsapi.Clients{}, err
+			}
+			return shared.reader, nil
+		}))
+	}
+	return known.(*inventory.Account)
+}
+
+// Disconnect closes the idle connections to a cluster's Kubernetes API. A fleet would otherwise keep one open for each cluster that
+// was checked in the last 90 seconds.
+func (p *Provider) Disconnect(cluster string) {
+	if transport, found := p.transports.LoadAndDelete(cluster); found {
+		utilnet.CloseIdleConnectionsFor(transport.(http.RoundTripper))
+	}
+}
+
+type cachedKeysKey struct{}
+
+// WithCachedKeys returns a context that uses the CA keys which were read last, however old they are. It is for probes: if a key
+// was replaced they fail, and the reconcile that follows reads it again.
+func WithCachedKeys(ctx context.Context) context.Context {
+	return context.WithValue(ctx, cachedKeysKey{}, true)
+}
+
+// blockingTransport frees the worker of a job whose cluster does not answer.
+type blockingTransport struct{ next http.RoundTripper }
+
+func (b blockingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	defer queue.Blocking(request.Context())()
+	return b.next.RoundTrip(request)
+}
+
+// blockingDialer is [blockingTransport] for connections to etcd.
+func blockingDialer(dial Dialer) Dialer {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		defer queue.Blocking(ctx)()
+		return dial(ctx, network, address)
+	}
+}

@@ -1,0 +1,108 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/inventory"
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Baseline is left by a reconcile that found nothing to do. For as long as AWS and the cluster's health are as in it, another
+// reconcile of the same manifests would find the same. It is only a cache, and never changes. See docs/adr/0048-quick-checks.md.
+type Baseline struct {
+	AWS    *inventory.Baseline
+	health *apply.Checkpoint
+	// result has only what metrics, drift statuses and promotion read.
+	result Result
+}
+
+// runRecording is [Reconciler.Run] for a cluster of a fleet.
+func (r *Reconciler) runRecording(ctx context.Context, req Request) Result {
+	ctx, recorder := req.Inventory.Record(ctx, req.Cluster.Name)
+	req.findBalancers = recorder.FindBalancers
+	result := r.run(ctx, req)
+	if !result.Converged() || ctx.Err() != nil {
+		return result
+	}
+	var err error
+	if result.Baseline, err = r.newBaseline(ctx, req, result, recorder); err != nil {
+		r.cfg.Log.Debug("the next check is a full reconcile", "cluster", req.Cluster.Name, "reason", err)
+	}
+	return result
+}
+
+// checkSteady returns why a later reconcile could come to another result, although nothing has changed.
+func (r Result) checkSteady() error {
+	switch p := r.Planned; {
+	case !p.compared, p.Stopped(), p.restore.active(), r.Report.Acted():
+		return errors.New("it is stopped, or being changed")
+	case p.Drift == nil || !p.Drift.Known || p.Drift.SaveError != "":
+		return errors.New("its manifests are not on record as applied")
+	case p.imageWait.Code != "", len(p.State.Facts.RetiredVolumes) > 0, len(r.Report.Maintenance.Actions) > 0, r.Report.Maintenance.Postponed.Code != "":
+		return errors.New("something is due at a later time")
+	}
+	return nil
+}
+
+func (r *Reconciler) newBaseline(ctx context.Context, req Request, result Result, recorder *inventory.Recorder) (_ *Baseline, err error) {
+	defer condition.Recover(&err)
+	if err := result.checkSteady(); err != nil {
+		return nil, err
+	}
+	p, b := result.Planned, &Baseline{}
+	planner, err := r.cfg.Backend.Planner(ctx, req.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	in := p.Input(req.Cluster)
+	if !r.cfg.PlanOnly {
+		in.Maintenance = work{Request: req}.maintenancePolicy(result)
+	}
+	if b.health, err = planner.Watcher.Checkpoint(ctx, in, result.Report, p.nodesUnknown); err != nil {
+		return nil, err
+	}
+	if b.AWS, err = recorder.Baseline(ScopeOf(p.Cluster).RecordNames()); err != nil {
+		return nil, err
+	}
+	b.result = Result{Mode: result.Mode, Hold: result.Hold, Unchanged: true, Planned: Planned{Cluster: req.Cluster, Drift: p.Drift, Images: p.Images}}
+	b.result.Planned.State, err = etcdState(p.State)
+	b.result.Planned.Cluster.Topology = b.result.Planned.State.Topology
+	return b, err
+}
+
+// etcdState keeps what the metrics of backups and certificates are collected from: the etcd volumes and the instances.
+func etcdState(all actual.State) (kept actual.State, err error) {
+	kept.Instances, kept.Bindings = all.Instances, topology.Bindings{}
+	var volumes []topology.Resource
+	for _, v := range topology.EtcdVolumes(all.Topology) {
+		volumes, kept.Bindings[v.Ref()] = append(volumes, v), all.Bindings[v.Ref()]
+	}
+	kept.Topology, err = topology.New(volumes...)
+	return kept, err
+}
+
+// QuickCheck probes the health of a cluster whose AWS resources are as in its baseline. It takes no lease and changes nothing. The
+// error says why the cluster needs a reconcile; it wraps [apply.ErrUnreachable] if that is why.
+func (r *Reconciler) QuickCheck(ctx context.Context, req Request, b *Baseline) (result Result, err error) {
+	defer condition.Recover(&err)
+	planner, err := r.cfg.Backend.Planner(ctx, req.Cluster)
+	if err != nil {
+		return Result{}, err
+	}
+	result = b.result
+	result.Planned.At = r.cfg.Now()
+	result.Report, err = planner.Watcher.Recheck(ctx, b.health, work{Request: req, cfg: r.cfg}.healthChecks())
+	return result, err
+}
+
+// Unreachable reports a cluster that has its manifests applied, and whose only fault is that Kubernetes or etcd does not answer.
+func (r Result) Unreachable() bool {
+	waits := r.Report.Waits()
+	return r.carriedOut() && r.Planned.Drift != nil && r.Planned.Drift.Known && !r.Report.Acted() && r.Report.State() == apply.Waiting &&
+		!slices.ContainsFunc(waits, func(c condition.Condition) bool { return !c.Unseen() })
+}

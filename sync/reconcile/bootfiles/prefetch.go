@@ -1,0 +1,45 @@
+package bootfiles
+
+import (
+	"context"
+	"strings"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kopsstore"
+)
+
+// Prefetch reads what [Furnisher.Complete] will need of the state store into the context's snapshot (see
+// [kopsstore.WithSnapshot]), while AWS is still being observed. Complete reports the errors.
+func (f Furnisher) Prefetch(ctx context.Context, c desired.Cluster) {
+	f = f.of(c)
+	home, err := f.Stores.Open(ctx, c.ConfigBase)
+	if err != nil {
+		return
+	}
+	reads := []func() error{func() error {
+		r := request{}
+		r.Store = map[string]string{}
+		return f.addStored(ctx, c, &r)
+	}, func() error {
+		_, err := home.Objects(ctx, kopsstore.AddonsFolder, "")
+		return err
+	}, func() error {
+		_, _, err := f.listPublished(ctx, c)
+		return err
+	}}
+	for _, etcd := range []string{"main", "events", "cilium"} {
+		if !c.HasEtcd(etcd) {
+			continue
+		}
+		reads = append(reads, func() error {
+			spec := strings.TrimPrefix(c.BackupStore(etcd), strings.TrimRight(c.ConfigBase, "/")+"/") + kopsstore.ClusterSpec
+			store, key, err := kopsstore.Place(ctx, f.Stores, home, spec)
+			if err == nil {
+				_, err = store.Stat(ctx, key)
+			}
+			return err
+		})
+	}
+	_ = awsapi.Together(reads...)
+}
