@@ -4,6 +4,7 @@ version: "2"
 
 run:
   timeout: 30m # a cold cache on two cores
+  build-tags: [integration, soak, machines, pictures]
 
 linters:
   default: none

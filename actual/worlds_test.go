@@ -22,7 +22,9 @@ const image = "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-s
 // written by different people.
 func inBothWorlds(t *testing.T, test func(t *testing.T, w *world)) {
 	t.Run("simulator", func(t *testing.T) { test(t, simulator(t)) })
-	t.Run("moto", func(t *testing.T) { test(t, moto(t)) })
+	if mototest.Enabled() {
+		t.Run("moto", func(t *testing.T) { test(t, moto(t)) })
+	}
 }
 
 // simulator is a simulated region whose clock stands still.

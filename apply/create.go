@@ -53,8 +53,8 @@ func notShownUntil(ref topology.Ref, e creation.Entry) condition.Condition {
 
 // creations are the changes that one run makes to the cluster's [creation.Log].
 type creations struct {
-	// saving serializes the writes, so that the steps of a run do not conflict with each other.
-	saving sync.Mutex
+	// saving serializes the writes, so that the steps of a run do not conflict with each other. It has room for one value.
+	saving chan struct{}
 
 	mu sync.Mutex
 	// unsaved is nil until the run starts to create something.
@@ -100,8 +100,8 @@ func (r *run) logStart(ctx context.Context, ref topology.Ref, e creation.Entry) 
 // saveCreations returns nil once the state store has every change that was made before the call.
 func (r *run) saveCreations(ctx context.Context) error {
 	l := &r.creations
-	l.saving.Lock()
-	defer l.saving.Unlock()
+	l.saving <- struct{}{}
+	defer func() { <-l.saving }()
 	l.mu.Lock()
 	changes := maps.Clone(l.unsaved)
 	l.mu.Unlock()

@@ -301,6 +301,7 @@ type run struct {
 // begin makes a run that can change nothing of the control plane yet.
 func (a *Applier) begin(in Input) *run {
 	r := &run{applier: a, in: in, ids: in.Bindings.Clone(), validator: &validator{records: a.records}}
+	r.creations.saving = make(chan struct{}, 1)
 	r.control = &controlplane.Run{
 		CheckPause: a.checkPause,
 		Validator:  r.validator,

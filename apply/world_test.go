@@ -52,6 +52,9 @@ type world struct {
 func inEveryWorld(t *testing.T, story func(t *testing.T, w *world)) {
 	t.Helper()
 	t.Run("simulated", func(t *testing.T) { story(t, simulatedWorld(t, testRegion)) })
+	if !mototest.Enabled() {
+		return
+	}
 	t.Run("moto", func(t *testing.T) {
 		w := newWorld(t, moto.URL(t), testRegion)
 		w.env.clients.CloudWatch = inQuery(w.env.clients.CloudWatch)

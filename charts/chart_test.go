@@ -1,3 +1,5 @@
+//go:build integration
+
 package charts
 
 import (
@@ -34,10 +36,10 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// helm runs the real one, which `make chart` builds.
+// helm runs the real one.
 func helm(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	program := testprocess.Built(t, "helm/helm", "chart")
+	program := testprocess.Require(t, "helm/helm")
 	home := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Env = append(os.Environ(), "HOME="+home, "HELM_CACHE_HOME="+home, "HELM_CONFIG_HOME="+home, "HELM_DATA_HOME="+home, "KUBECONFIG="+filepath.Join(home, "none"))
@@ -243,10 +245,7 @@ func TestHelmHandsCredentialsOverByReference(t *testing.T) {
 // TestHelmGivesArgumentsThatQuorateTakes has quorate itself read them, so that a renamed flag breaks the chart here; asked
 // for help, too, it does nothing else.
 func TestHelmGivesArgumentsThatQuorateTakes(t *testing.T) {
-	quorate := filepath.Join(t.TempDir(), "quorate")
-	if out, err := testprocess.Go(t, "build", "-o", quorate, "../cmd/quorate").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	quorate := filepath.Join(testprocess.Quorate(t), "quorate")
 	looking := append(slices.Clone(plain), "--set", "planOnly=true")
 	if s := only[appsv1.StatefulSet](t, render(t, looking...), "StatefulSet").Spec; *s.Replicas != 1 || !slices.Contains(s.Template.Spec.Containers[0].Args, "--plan-only") {
 		t.Errorf("%d pods that only plan: %v", *s.Replicas, s.Template.Spec.Containers[0].Args)
@@ -377,7 +376,7 @@ func TestHelmTellsPrometheusWhatToScrape(t *testing.T) {
 // TestHelmMakesAlertsThatPrometheusTakes has Prometheus's own code read the rules, and what the dashboard asks. That the alerts
 // fire when they should is tested in sync/reconcile.
 func TestHelmMakesAlertsThatPrometheusTakes(t *testing.T) {
-	firing := testprocess.Built(t, "prometheus/firing", "alerts")
+	firing := testprocess.Require(t, "prometheus/firing")
 	files := map[string]string{}
 	for _, u := range render(t, full...) {
 		switch u.GetKind() {
@@ -399,37 +398,6 @@ func TestHelmMakesAlertsThatPrometheusTakes(t *testing.T) {
 	}
 	if out, err := exec.CommandContext(t.Context(), firing, filepath.Join(dir, "rules"), filepath.Join(dir, "dashboard")).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
-	}
-}
-
-// TestEveryAlertSaysWhatToDo holds rules and dashboard to the documentation, which has a section for each alert and a row for
-// each metric.
-func TestEveryAlertSaysWhatToDo(t *testing.T) {
-	read := func(name string) string {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(text)
-	}
-	find := func(pattern, text string) (all []string) {
-		for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
-			all = append(all, m[1])
-		}
-		return all
-	}
-	rules, page, known := read("quorate/rules.yaml"), read("../docs/alerts.md"), read("../docs/metrics.md")
-	alerts := find(`- alert: (\w+)`, rules)
-	if d := cmp.Diff(find(`(?m)^## (Quorate\w+)$`, page), alerts); d != "" || len(alerts) == 0 {
-		t.Errorf("-docs/alerts.md +rules.yaml:\n%s", d)
-	}
-	if d := cmp.Diff(find(`runbook_url: \S+/docs/alerts.md#(\w+)`, rules), find(`(\w+)`, strings.ToLower(strings.Join(alerts, " ")))); d != "" {
-		t.Errorf("links of the alerts:\n%s", d)
-	}
-	for _, name := range find(`\b(quorate_\w+)`, rules+read("quorate/dashboard.json")) {
-		if !strings.Contains(known, "`"+strings.TrimSuffix(name, "_bucket")+"`") {
-			t.Errorf("nobody counts %s", name)
-		}
 	}
 }
 

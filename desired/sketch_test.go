@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/sim/testprocess"
 )
 
 var kops = rendering.New(rendertest.Config())
@@ -12,7 +13,7 @@ var kops = rendering.New(rendertest.Config())
 // asked is the cluster as kops makes it, whose answers are kept from one run of the tests to the next.
 func asked(t testing.TB, c Cluster) Cluster {
 	t.Helper()
-	rendertest.Require(t)
+	testprocess.Kops(t)
 	made, err := kops.Render(t.Context(), "", c.Sketch("123456789012"))
 	if err != nil || len(made.Problems) > 0 {
 		t.Fatalf("kops does not take it: %v %v", err, made.Problems)

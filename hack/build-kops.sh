@@ -1,16 +1,35 @@
 #!/usr/bin/env bash
-# Builds a release of kops from its Go module, unmodified: hack/build-kops.sh VERSION FILE
-# The default version has its own go.mod in tools/kops, and make builds it from there.
+# Builds a release of kops from its Go module, unmodified.
+#
+#   hack/build-kops.sh FILE           the default version, which tools/kops/go.mod pins
+#   hack/build-kops.sh FILE VERSION   any other
+#
+# MODULE and PACKAGE select another program that is built on kops's packages. LDFLAGS are for the linker.
 set -euo pipefail
-version=$1
-output=$(realpath -m "$2")
+output=$(realpath -m "$1")
+version=${2:-}
+mkdir -p "$(dirname "$output")"
 
-module=$(mktemp -d)
-trap 'rm -rf "$module"' EXIT
-cd "$module"
-export GOWORK=off
-go mod init kops 2>/dev/null
-go mod edit -require "k8s.io/kops@v$version"
+# kops shares its largest dependencies with Quorate. They keep Go's default flags, so that they are compiled once.
+# The clients of other clouds never run, and compile three times as fast without optimization.
+flags=('-gcflags=k8s.io/kops/...=-dwarf=false -l')
+# kops loads no plugin, and is a fifth smaller without kustomize's loader.
+flags+=(-tags=kustomize_disable_go_plugin_support)
+for client in github.com/Azure/azure-sdk-for-go google.golang.org/api github.com/digitalocean github.com/gophercloud \
+	github.com/hetznercloud github.com/linode github.com/scaleway github.com/spotinst; do
+	flags+=("-gcflags=$client/...=-dwarf=false -N -l")
+done
+
+if [ -z "$version" ]; then
+	cd "$(dirname "$0")/../${MODULE:-tools/kops}"
+else
+	module=$(mktemp -d)
+	trap 'rm -rf "$module"' EXIT
+	cd "$module"
+	go mod init kops 2>/dev/null
+	go mod edit -require "k8s.io/kops@v$version"
+	flags+=(-mod=mod)
+fi
 case $version in
 1.37.*)
 	export GOTOOLCHAIN=go1.27.3
@@ -18,4 +37,8 @@ case $version in
 	go mod edit -replace github.com/linode/linodego/v2=github.com/linode/linodego/v2@v2.11.0
 	;;
 esac
-go build -mod=mod -ldflags '-s -w' -o "$output" k8s.io/kops/cmd/kops
+
+# Unlike go build, go run keeps the linked program in Go's cache, so a second checkout only copies it.
+export OUTPUT=$output
+# shellcheck disable=SC2016 # the inner shell expands them
+go run "${flags[@]}" ${LDFLAGS:+"-ldflags=$LDFLAGS"} -exec 'sh -c "install $0 $OUTPUT.new && mv $OUTPUT.new $OUTPUT"' "${PACKAGE:-k8s.io/kops/cmd/kops}"

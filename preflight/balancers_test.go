@@ -58,7 +58,7 @@ func buckets(t *testing.T, clients awsapi.Clients) {
 }
 
 func TestContractABucketThatNoLoadBalancerWritesIntoIsFoundBeforehand(t *testing.T) {
-	for name, clients := range map[string]awsapi.Clients{"simulator": simulated(t), "moto": connect(t, motoServer.URL(t))} {
+	for name, clients := range worlds(t) {
 		t.Run(name, func(t *testing.T) {
 			buckets(t, clients)
 			for bucket, want := range map[string]string{

@@ -44,10 +44,20 @@ func simulated(t *testing.T) awsapi.Clients {
 	return connect(t, url)
 }
 
+// worlds are the simulated region and, if it is enabled, moto.
+func worlds(t *testing.T) map[string]awsapi.Clients {
+	t.Helper()
+	all := map[string]awsapi.Clients{"simulator": simulated(t)}
+	if mototest.Enabled() {
+		all["moto"] = connect(t, motoServer.URL(t))
+	}
+	return all
+}
+
 // TestContractPlacesAreToldAlike reads in both worlds what the preflight reads. moto lacks the quotas of all
 // services but VPC.
 func TestContractPlacesAreToldAlike(t *testing.T) {
-	for name, clients := range map[string]awsapi.Clients{"simulator": simulated(t), "moto": connect(t, motoServer.URL(t))} {
+	for name, clients := range worlds(t) {
 		t.Run(name, func(t *testing.T) {
 			zones, err := knownZones(t.Context(), clients.EC2)
 			if err != nil || zones["us-east-1a"].State != ec2types.AvailabilityZoneStateAvailable {
@@ -64,13 +74,5 @@ func TestContractPlacesAreToldAlike(t *testing.T) {
 				t.Errorf("the account may have %d VPCs (%v)", n, err)
 			}
 		})
-	}
-}
-
-// TestContractMotoLacksLimits fails when moto learns a call, so that the contract can be widened.
-func TestContractMotoLacksLimits(t *testing.T) {
-	clients := connect(t, motoServer.URL(t))
-	if n, err := limitOf(t.Context(), clients.Quotas, elasticIPQuota); err == nil {
-		t.Errorf("moto knows the quotas of EC2: %d elastic IPs; compare them with the simulator's", n)
 	}
 }

@@ -36,8 +36,9 @@ func TestIterationIsSortedHoweverItWasMade(t *testing.T) {
 		Volume{Name: "x"}, KeyPair{Name: "k"},
 	}
 	want := []string{"dhcp-options/d", "vpc/v", "subnet/a", "subnet/b", "key-pair/k", "volume/x"}
+	random := rand.New(rand.NewPCG(1, 0))
 	for range 50 {
-		rand.Shuffle(len(resources), func(i, j int) { resources[i], resources[j] = resources[j], resources[i] })
+		random.Shuffle(len(resources), func(i, j int) { resources[i], resources[j] = resources[j], resources[i] })
 		made, err := New(resources...)
 		if err != nil {
 			t.Fatal(err)

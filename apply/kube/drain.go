@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -13,8 +12,8 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/kubectl/pkg/drain"
 
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
@@ -72,13 +71,13 @@ func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpda
 	if err := c.mark(ctx, &node); err != nil {
 		return Progress{}, err
 	}
-	list, errs := c.helper(ctx).GetPodsForDeletion(node.Name)
-	if len(errs) > 0 {
-		return Progress{}, fmt.Errorf("list the pods of node %s: %w", node.Name, errs[0])
+	pods, err := c.listPodsToEvict(ctx, node.Name)
+	if err != nil {
+		return Progress{}, fmt.Errorf("list the pods of node %s: %w", node.Name, err)
 	}
 	var progress Progress
 	force := pace.ForceAfter > 0 && c.now().Sub(node.Draining) >= pace.ForceAfter
-	for _, pod := range list.Pods() {
+	for _, pod := range pods {
 		if end := pod.DeletionTimestamp; end != nil && (!node.Ready || node.Stale) && c.now().After(end.Time) {
 			continue // a dead kubelet never confirms the end, so the pod stays until the instance is gone
 		}
@@ -88,7 +87,7 @@ func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpda
 		}
 		var blocked *Blocked
 		err := c.change(ctx, "the eviction of pod "+nameOf(pod), func(ctx context.Context) (err error) {
-			blocked, err = c.release(c.helper(ctx), pod, pace, force)
+			blocked, err = c.evictPod(ctx, pod, pace, force)
 			return err
 		})
 		switch {
@@ -106,14 +105,47 @@ func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpda
 	return progress, nil
 }
 
-func (c Cluster) helper(ctx context.Context) *drain.Helper {
-	return &drain.Helper{
-		Ctx: ctx, Client: c.api, ChunkSize: nodePage,
-		GracePeriodSeconds:  -1,   // each pod's own
-		Force:               true, // unmanaged pods are judged here, by name
-		IgnoreAllDaemonSets: true, DeleteEmptyDirData: true,
-		Out: io.Discard, ErrOut: io.Discard,
+// listPodsToEvict selects the pods that kubectl drain does. Its library is not used: it would link kustomize and its
+// loader of Go plugins into the service.
+func (c Cluster) listPodsToEvict(ctx context.Context, node string) (pods []corev1.Pod, _ error) {
+	options := metav1.ListOptions{Limit: nodePage, FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node).String()}
+	for {
+		page, err := c.api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
+		if err != nil {
+			return nil, err
+		}
+		for _, pod := range page.Items {
+			stays, err := c.staysOnNode(ctx, pod)
+			if err != nil {
+				return nil, err
+			}
+			if !stays {
+				pods = append(pods, pod)
+			}
+		}
+		if options.Continue = page.Continue; options.Continue == "" {
+			return pods, nil
+		}
 	}
+}
+
+// staysOnNode is true for a static pod, and for a running pod of a DaemonSet that still exists.
+func (c Cluster) staysOnNode(ctx context.Context, pod corev1.Pod) (bool, error) {
+	if _, static := pod.Annotations[corev1.MirrorPodAnnotationKey]; static {
+		return true, nil
+	}
+	owner := metav1.GetControllerOf(&pod)
+	if owner == nil || finished(pod) {
+		return false, nil
+	}
+	if owner.APIVersion != "apps/v1" || owner.Kind != "DaemonSet" {
+		return false, nil
+	}
+	_, err := c.api.AppsV1().DaemonSets(pod.Namespace).Get(ctx, owner.Name, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return false, nil
+	}
+	return true, err
 }
 
 // Cordon is the first part of [Cluster.Drain]. It evicts nothing.
@@ -182,16 +214,17 @@ func (c Cluster) patch(ctx context.Context, node Node, annotations map[string]an
 	})
 }
 
-// release asks one pod to go, and says what keeps it if it may not.
-func (c Cluster) release(helper *drain.Helper, pod corev1.Pod, pace topology.RollingUpdate, force bool) (*Blocked, error) {
+// evictPod asks one pod to go, and says what keeps it if it may not.
+func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, pace topology.RollingUpdate, force bool) (*Blocked, error) {
 	name := nameOf(pod)
 	switch {
 	case metav1.GetControllerOf(&pod) == nil && !pace.Unmanaged && !finished(pod):
 		return &Blocked{Pod: name, Reason: "no controller would recreate it elsewhere; delete it, or allow it with quorate.dev/drain-unmanaged: \"true\" on the instance group"}, nil
 	case force:
-		return nil, gone(helper.DeletePod(pod), "delete pod "+name)
+		return nil, gone(c.api.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{}), "delete pod "+name)
 	}
-	err := helper.EvictPod(pod, policyv1.SchemeGroupVersion)
+	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}}
+	err := c.api.PolicyV1().Evictions(pod.Namespace).Evict(ctx, eviction)
 	switch {
 	case apierrors.IsTooManyRequests(err):
 		if cause, ok := apierrors.StatusCause(err, policyv1.DisruptionBudgetCause); ok {

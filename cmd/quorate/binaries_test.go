@@ -24,12 +24,12 @@ func linkOrCopy(from, to string) error {
 func TestScriptBinaryHasNoSimulatorAndNoEtcdServer(t *testing.T) {
 	t.Parallel()
 	for program, want := range map[string]bool{"quorate": false, simProgram: true} {
-		binary, err := os.ReadFile(filepath.Join(testprocess.BuildQuorate(t), program))
+		binary, err := os.ReadFile(filepath.Join(testprocess.Quorate(t), program))
 		if err != nil {
 			t.Fatal(err)
 		}
 		// The product has etcd's storage layer, to verify backups, but nothing that starts a member.
-		for _, name := range []string{"\tgithub.com/quorate/quorate/sim\t", "go.etcd.io/etcd/server/v3/embed.StartEtcd"} {
+		for _, name := range []string{"github.com/quorate/quorate/sim/", "go.etcd.io/etcd/server/v3/embed.StartEtcd"} {
 			if got := bytes.Contains(binary, []byte(name)); got != want {
 				t.Errorf("%s contains %q: %t, want %t", program, name, got, want)
 			}

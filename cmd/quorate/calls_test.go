@@ -33,7 +33,7 @@ func BenchmarkAWSCalls(b *testing.B) {
 	patience = time.Hour
 	for _, command := range []string{"apply", "run"} {
 		b.Run(command, func(b *testing.B) {
-			params := conversations("", install(b, nil))
+			params := scriptParams(install(b, nil))
 			params.Files = []string{"testdata/calls/" + command + ".txtar"}
 			params.Cmds["count-calls"] = (&callCounter{b: b}).command
 			for b.Loop() {

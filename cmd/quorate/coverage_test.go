@@ -13,11 +13,11 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// scriptFolders have the scripts that make test runs.
-var scriptFolders = []string{"script", "gitea", "kops", "demo"}
+// scriptFolders have the scripts that make test-all runs. make test runs those in presubmit.
+var scriptFolders = []string{"presubmit", "integration", "gitea"}
 
 // TestEveryDocumentedFeatureHasAScript fails when a feature is added without an end-to-end script. It only checks that a
-// script uses the feature. That scripts notice a broken one is for the mutants to show: make e2e-mutants.
+// script uses the feature. That scripts notice a broken one is for the mutants to show: make soak ONLY=mutants.
 func TestEveryDocumentedFeatureHasAScript(t *testing.T) {
 	documented, used := documentedFeatures(t), map[string]bool{}
 	for _, folder := range scriptFolders {
@@ -27,8 +27,11 @@ func TestEveryDocumentedFeatureHasAScript(t *testing.T) {
 		}
 		for _, file := range files {
 			for _, feature := range featuresOf(txtar.Parse([]byte(readText(t, file))), documented) {
-				used[feature] = true
-				if strings.HasPrefix(feature, "promise ") && documented[feature] == "" {
+				isPromise := strings.HasPrefix(feature, "promise ")
+				if !isPromise || folder == "presubmit" {
+					used[feature] = true
+				}
+				if isPromise && documented[feature] == "" {
 					t.Errorf("%s: README.md has no %s", file, feature)
 				}
 			}
@@ -63,7 +66,7 @@ func documentedFeatures(t *testing.T) map[string]string {
 	add("key", readSection(t, "docs/rules.md", "All keys"), tableRow, writeIt)
 	add("key", readSection(t, "docs/signatures.md", "All keys"), tableRow, writeIt)
 	promises := readSection(t, "README.md", "What it promises")
-	add("promise", promises, `(?m)^- \*\*(.+?)\.\*\*`, "put the comment '# promise: TITLE' above the lines that check it")
+	add("promise", promises, `(?m)^- \*\*(.+?)\.\*\*`, "put the comment '# promise: TITLE' above the lines that check it, in testdata/presubmit")
 	if strings.Count(promises, "\n- ") != strings.Count(promises, "\n- **") {
 		t.Error("README.md: begin every promise with a title in bold")
 	}

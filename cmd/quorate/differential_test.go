@@ -1,3 +1,5 @@
+//go:build soak
+
 package main
 
 import (
@@ -64,7 +66,7 @@ var rolloutFaults = []rolloutFault{
 // TestKopsStopsNoEarlierThanQuorate makes the same harmful change to two equal clusters, one with kops rolling-update and
 // one with quorate run. Both must stop, and Quorate must have terminated no more of the original instances than kops.
 //
-// kops waits a minute before it gives up, so this is not part of make test. Run make kops-faults.
+// kops waits a minute before it gives up, so this is a part of make soak.
 func TestKopsStopsNoEarlierThanQuorate(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(aloneVariable) == "" {
@@ -75,7 +77,7 @@ func TestKopsStopsNoEarlierThanQuorate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	setup, ran := installWithKops(t, nil), false
+	setup, ran := install(t, nil), false
 	for _, fault := range rolloutFaults {
 		if !selected.MatchString(fault.name) {
 			continue
@@ -84,14 +86,14 @@ func TestKopsStopsNoEarlierThanQuorate(t *testing.T) {
 		t.Run(fault.name, func(t *testing.T) {
 			t.Parallel()
 			byKops, byQuorate := -1, -1
-			t.Cleanup(func() { // after the scripts, which are parallel subtests
+			t.Cleanup(func() {
 				t.Logf("%s: kops terminated %d of the original instances, Quorate %d", fault.name, byKops, byQuorate)
 				// kops stops at the first node for each of these faults. More means that it rolled for another reason.
 				if byKops < 0 || byKops > 1 || byQuorate < 0 || byQuorate > byKops {
 					t.Fail()
 				}
 			})
-			params := conversations("testdata/differential", func(env *testscript.Env) error {
+			params := scriptParams(func(env *testscript.Env) error {
 				if err := setup(env); err != nil {
 					return err
 				}
@@ -100,7 +102,7 @@ func TestKopsStopsNoEarlierThanQuorate(t *testing.T) {
 			params.Cmds["count-terminated"] = func(ts *testscript.TestScript, _ bool, _ []string) {
 				*map[string]*int{"kops": &byKops, "quorate": &byQuorate}[ts.Name()] = countTerminated(ts)
 			}
-			testscript.Run(t, params)
+			runScripts(t, params, "testdata/differential")
 		})
 	}
 	if !ran {
@@ -110,7 +112,7 @@ func TestKopsStopsNoEarlierThanQuorate(t *testing.T) {
 
 // rerunWithoutNetwork runs the test in a network namespace, where kops cannot reach the internet.
 func rerunWithoutNetwork(t *testing.T) {
-	installWithKops(t, nil) // skips if kops is missing, and builds quorate while modules can be downloaded
+	install(t, nil) // skips if kops is missing, and builds quorate while modules can be downloaded
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

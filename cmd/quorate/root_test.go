@@ -36,7 +36,7 @@ func TestEveryCommandHasAnExampleWithFlagsThatItKnows(t *testing.T) {
 			args, own := strings.CutPrefix(line, "  "+c.CommandPath())
 			err := c.ParseFlags(strings.Fields(args))
 			if c.DisableFlagParsing {
-				err = exec.Command(filepath.Join(testprocess.BuildQuorate(t), simProgram), strings.Fields(c.Name()+args+" --help")...).Run()
+				err = exec.Command(filepath.Join(testprocess.Quorate(t), simProgram), strings.Fields(c.Name()+args+" --help")...).Run()
 			}
 			if !own || err != nil {
 				t.Errorf("%s has the example %q: %v", c.CommandPath(), line, err)
@@ -81,7 +81,7 @@ func TestThePageOfCommandsIsTheirHelp(t *testing.T) {
 		"All commands take these flags:\n\n```text\n%s```\n", root.PersistentFlags().FlagUsagesWrapped(120))
 	for _, c := range runnable(root) {
 		if c.DisableFlagParsing { // quorate-sim has the flags
-			help, err := exec.Command(filepath.Join(testprocess.BuildQuorate(t), "quorate"), c.Name(), "--help").Output()
+			help, err := exec.Command(filepath.Join(testprocess.Quorate(t), "quorate"), c.Name(), "--help").Output()
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -30,7 +30,7 @@ func TestHostileKopsIsConfined(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if err := os.WriteFile(quorate, []byte(readText(t, filepath.Join(testprocess.BuildQuorate(t), "quorate"))), 0o755); err != nil {
+	if err := os.WriteFile(quorate, []byte(readText(t, filepath.Join(testprocess.Quorate(t), "quorate"))), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	os.Chmod(quorate, 0o755)

@@ -3,8 +3,6 @@ package main
 import (
 	"bytes"
 	"flag"
-	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,25 +11,46 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/quorate/quorate/sim/testprocess"
 )
 
-// TestMain lets this binary be the helper programs of scripts. quorate itself is the built program: see testprocess.BuildQuorate.
+// TestMain lets this binary be the helper programs of scripts. quorate itself is the built program: see testprocess.Quorate.
 func TestMain(m *testing.M) {
 	flag.DurationVar(&patience, "patience", patience, "how long a script waits for a condition before it fails")
-	testscript.Main(m, map[string]func(){"get": getMain, "receive": receiveMain,
+	testscript.Main(suite{m}, map[string]func(){"get": getMain, "receive": receiveMain,
 		"copybackup": copyBackupMain,
 		"awscall":    awscallMain, "alarm": alarmMain, "cloudtrail": cloudTrailMain, "request": requestMain, "show": showMain,
 		"api": apiMain, "statuses": statusesMain, "comments": commentsMain, "largest": largestMain, "region": regionMain, "write": writeMain, "alone": aloneMain,
 		"cijob": ciJobMain, "etcdload": etcdLoadMain, "etcd": etcdMain, "terraform-front": terraformFrontMain})
 }
 
-// TestScript runs the conversations in testdata/script, each with a folder, a simulated
-// region and repositories of its own. What they say beyond the usual commands is in
-// scriptcommand_test.go. To write what a command says now into a script: go test -update.
+// suite runs the tests with a folder for their saved regions.
+type suite struct{ *testing.M }
+
+func (s suite) Run() int {
+	var err error
+	savedRegionsDir, err = os.MkdirTemp("", "quorate-regions-")
+	leave(err)
+	defer os.RemoveAll(savedRegionsDir)
+	return s.M.Run()
+}
+
+// TestScript runs the scripts in testdata/presubmit and, with the tag integration, those in testdata/integration. Each has a
+// folder, a simulated region and repositories of its own. To write what a command says now into a script: go test -update.
 func TestScript(t *testing.T) {
 	t.Parallel()
-	params := conversations("", install(t, nil))
-	params.Files = longestFirst(t, "testdata/script/*.txtar")
+	folders := []string{"testdata/presubmit"}
+	if testprocess.Integration {
+		folders = append(folders, "testdata/integration")
+	}
+	runScripts(t, scriptParams(install(t, nil)), folders...)
+}
+
+// runScripts runs the scripts of the folders, as many at once as [testprocess.Schedule] allows.
+func runScripts(t *testing.T, params testscript.Params, folders ...string) {
+	t.Helper()
+	params.Files = longestFirst(t, folders)
 	params.Deadline, _ = t.Deadline()
 	queue := scriptQueue{T: t, running: new(sync.WaitGroup)}
 	testscript.RunT(queue, params)
@@ -45,11 +64,14 @@ var waitingLine = regexp.MustCompile(`(?m)^(await|eventually|capture|reconciles|
 var pageName = regexp.MustCompile(`(?m)(^page |,)[a-z-]+\.md`)
 
 // longestFirst sorts scripts by how often they wait, so that no long one starts when all others have ended.
-func longestFirst(t *testing.T, glob string) []string {
+func longestFirst(t *testing.T, folders []string) (files []string) {
 	t.Helper()
-	files, err := filepath.Glob(glob)
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no scripts match %s: %v", glob, err)
+	for _, folder := range folders {
+		found, err := filepath.Glob(filepath.Join(folder, "*.txtar"))
+		if err != nil || len(found) == 0 {
+			t.Fatalf("no scripts in %s: %v", folder, err)
+		}
+		files = append(files, found...)
 	}
 	weights := map[string]int{}
 	for _, file := range files {
@@ -67,21 +89,19 @@ func longestFirst(t *testing.T, glob string) []string {
 	return files
 }
 
-// scriptSlots limits the scripts of all tests together to -parallel. With more, their etcd members and leases time out.
-var scriptSlots = sync.OnceValue(func() chan struct{} {
-	return make(chan struct{}, flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int))
-})
-
-// A scriptQueue starts scripts in their order, as scriptSlots become free. t.Parallel would start them in any order.
+// A scriptQueue starts scripts in their order, as slots become free. t.Parallel would start them in any order.
 type scriptQueue struct {
 	*testing.T
 	running *sync.WaitGroup
 }
 
 func (q scriptQueue) Run(name string, script func(testscript.T)) {
-	scriptSlots() <- struct{}{}
+	release, err := testprocess.AcquireSlot()
+	if err != nil {
+		q.Fatal(err)
+	}
 	q.running.Go(func() {
-		defer func() { <-scriptSlots() }()
+		defer release()
 		q.T.Run(name, func(t *testing.T) { script(scriptQueue{T: t}) })
 	})
 }
@@ -90,27 +110,16 @@ func (scriptQueue) Parallel() {}
 
 func (scriptQueue) Verbose() bool { return testing.Verbose() }
 
-// TestDemoScript runs alone: the demo's etcd members run in real time, and it fails if they stall.
-func TestDemoScript(t *testing.T) {
-	testscript.Run(t, conversations("testdata/demo", install(t, nil)))
-}
-
-// conversations are the scripts of a folder.
-func conversations(dir string, setup func(*testscript.Env) error) testscript.Params {
+// scriptParams has the commands of scripts, which script*_test.go document.
+func scriptParams(setup func(*testscript.Env) error) testscript.Params {
 	return testscript.Params{
-		Dir:                 dir,
 		UpdateScripts:       *update,
 		RequireUniqueNames:  true,
 		RequireExplicitExec: true,
-		Setup: func(env *testscript.Env) error {
-			if _, hasSlot := env.T().(scriptQueue); !hasSlot {
-				scriptSlots() <- struct{}{}
-				env.Defer(func() { <-scriptSlots() })
-			}
-			return setup(env)
-		},
+		Setup:               setup,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"sim":                    simCommandOfScript,
+			"kops-env":               kopsEnvCommand,
 			"faults":                 faultsCommandOfScript,
 			"repository":             repositoryCommand,
 			"outage":                 outageCommand,
@@ -166,11 +175,8 @@ func setup(env *testscript.Env) error {
 			return err
 		}
 	}
-	root, err := filepath.Abs(repositoryRoot)
-	if err != nil {
-		return err
-	}
-	env.Setenv("REPOSITORY", root)
+	env.Setenv("REPOSITORY", testprocess.Root())
+	env.Setenv("PATH", env.Getenv("PATH")+string(filepath.ListSeparator)+testprocess.Path("deps/bin"))
 	home := filepath.Join(env.WorkDir, ".home")
 	for key, value := range map[string]string{
 		"HOME": home, "XDG_CACHE_HOME": filepath.Join(home, "cache"), "XDG_CONFIG_HOME": filepath.Join(home, "config"),
@@ -190,17 +196,4 @@ func setup(env *testscript.Env) error {
 	env.Values[background{}] = map[string]*process{}
 	env.Values[viewer{}] = &viewer{}
 	return nil
-}
-
-// claimOctet finds an N so that nobody else on this computer uses 127.N.0.0/16, not even
-// another run of these tests: whoever listens at its last address has it.
-func claimOctet() (octet int, release func(), err error) {
-	const first, last, claims = 40, 100, 9 // simnet.Reserve hands out the higher ones
-	for octet := first; octet <= last; octet++ {
-		claim, err := net.Listen("tcp", fmt.Sprintf("127.%d.255.254:%d", octet, 10000+claims))
-		if err == nil {
-			return octet, func() { claim.Close() }, nil
-		}
-	}
-	return 0, nil, fmt.Errorf("all of 127.%d.0.0 to 127.%d.0.0 are taken", first, last)
 }

@@ -52,7 +52,7 @@ func callRegion(service, method, path, contentType, body string) []byte {
 	request, err := http.NewRequest(method, os.Getenv("AWS_ENDPOINT_URL")+path, strings.NewReader(body))
 	leave(err)
 	request.Header.Set("Content-Type", contentType)
-	request.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=alice/20260101/us-east-1/"+service+"/aws4_request, SignedHeaders=host, Signature=0")
+	request.Header.Set("Authorization", authorization(service))
 	response, err := http.DefaultClient.Do(request)
 	leave(err)
 	defer response.Body.Close()

@@ -2,11 +2,9 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
-	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
@@ -24,14 +22,6 @@ type scripted struct{ *testscript.TestScript }
 
 func (scripted) Helper()            {}
 func (s scripted) Cleanup(f func()) { s.Defer(f) }
-
-// TestPictures takes those in docs/pictures anew, for make pictures.
-func TestPictures(t *testing.T) {
-	if os.Getenv("QUORATE_SCREENSHOTS") == "" {
-		t.Skip("nobody wants pictures: make pictures")
-	}
-	testscript.Run(t, conversations("testdata/pictures", install(t, nil)))
-}
 
 // browseCommand is: browse URL
 //

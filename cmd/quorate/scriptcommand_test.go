@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"flag"
-	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,8 +14,6 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
-
-	"github.com/quorate/quorate/sim/standalone"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files in the scripts")
@@ -145,48 +141,6 @@ func signalCommand(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(processes(ts)[args[0]].cmd.Process.Signal(signals[args[1]]))
 }
 
-var (
-	endpointLine = regexp.MustCompile(`region \S+ at (\S+),`)
-	proxyLine    = regexp.MustCompile(`instances through (\S+)`)
-)
-
-// simCommandOfScript is: sim [FLAG…]
-//
-// It starts a simulated region that nobody else sees, far faster than the wall clock,
-// and points AWS_ENDPOINT_URL at it and PROXY at its instances. Its address and its ids are those of the region of another
-// script that has ended: kops is asked the same again, and its answer is known. ADDRESS is for a service that others are to find again.
-func simCommandOfScript(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg, "sim [FLAG…]")
-	octet, release, err := claimOctet()
-	ts.Check(err)
-	ts.Defer(release)
-	ts.Setenv("ADDRESS", fmt.Sprintf("127.%d.255.253", octet)) // where nobody else listens
-	// The simulator and its etcd members mostly handle timers. With one thread each, that takes a fifth less CPU time.
-	startCommand(ts, false, append([]string{"sim", "env", "GOMAXPROCS=1", "quorate", "sim", "--listen", fmt.Sprintf("127.%d.255.252:4566", octet),
-		"--socks", "127.0.0.1:0", "--loopback", strconv.Itoa(octet), "--speed", "200", "--seed", "1"}, args...))
-	eventuallyCommand(ts, false, []string{proxyLine.String(), "cat", "sim.log"})
-	log := ts.ReadFile("sim.log")
-	ts.Setenv("AWS_ENDPOINT_URL", endpointLine.FindStringSubmatch(log)[1])
-	ts.Setenv("PROXY", proxyLine.FindStringSubmatch(log)[1])
-}
-
-// faultsCommandOfScript is: faults JSON
-//
-// It sets what goes wrong in the region from now on, as curl -X PUT would.
-func faultsCommandOfScript(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 1, "faults JSON")
-	request, err := http.NewRequest(http.MethodPut, ts.Getenv("AWS_ENDPOINT_URL")+standalone.FaultsPath, strings.NewReader(args[0]))
-	ts.Check(err)
-	answer, err := http.DefaultClient.Do(request)
-	ts.Check(err)
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		var why bytes.Buffer
-		why.ReadFrom(answer.Body)
-		ts.Fatalf("faults: %s: %s", answer.Status, &why)
-	}
-}
-
 // repositoryCommand is: repository NAME
 //
 // It makes the bare repository NAME.git, as a Git host has it, and the empty clone NAME.
@@ -235,7 +189,7 @@ set -E; trap 'echo "exit $?: $BASH_COMMAND" >&2; exit 1' ERR
 make() { command make -n -C ` + root + ` "$@" >/dev/null && mkdir -p bin && ln -s "$(command -v quorate)" "$(command -v kops)" bin && ln -s ` + root + `/examples .; }
 unset GIT_{AUTHOR,COMMITTER}_{NAME,EMAIL} # a reader may have no Git identity
 quorate() {
-	[ "$*" != "demo --exit" ] || set -- "$@" --help # make test-demo runs this very command
+	[ "$*" != "demo --exit" ] || set -- "$@" --help # the-demo-succeeds runs this very command
 	[ "$1" != sim ] || set -- "$@" --speed 200
 	[ "$1" != run ] || set -- "$@" --soon 5s # also during a rollout
 	[ "$1" != apply ] || set -- "$@" --pause 5s

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -22,52 +21,38 @@ import (
 	"github.com/quorate/quorate/sim/giteatest"
 )
 
-// TestGiteaScript runs the conversations in testdata/gitea, with a real Gitea: GITEA is where it is, and robot, ada and
-// bob have tokens in ROBOT, ADA and BOB. The robot owns the repository robot/clusters, to which the others may write.
-func TestGiteaScript(t *testing.T) {
-	t.Parallel()
-	files, _ := filepath.Glob("testdata/gitea/*.txtar")
-	for _, file := range files {
-		t.Run(strings.TrimSuffix(filepath.Base(file), ".txtar"), func(t *testing.T) { runWithGitea(t, file) })
-	}
-}
-
-// TestUpgradePullRequests takes a patch release through three clusters. make upgrade-prs runs it.
-func TestUpgradePullRequests(t *testing.T) {
-	runWithGitea(t, "testdata/giteaslow/a-patch-release-goes-from-dev-to-prod.txtar")
-}
-
-// runWithGitea gives a script a Gitea of its own, with the repository robot/clusters.
-func runWithGitea(t *testing.T, file string) {
-	t.Parallel()
-	gitea := giteatest.Start(t)
-	people := map[string]giteatest.Person{}
-	for _, name := range []string{"robot", "ada", "bob"} {
-		people[name] = gitea.Person(t, name)
-	}
-	robot := people["robot"]
-	robot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
-	for _, name := range []string{"ada", "bob"} {
-		robot.Do(t, http.MethodPut, "/repos/robot/clusters/collaborators/"+name, map[string]any{"permission": "write"}, nil)
-	}
+// runWithGitea gives each script of the folder a Gitea of its own, with the repository robot/clusters.
+func runWithGitea(t *testing.T, folder string) {
+	t.Helper()
 	setup := install(t, nil)
-	params := conversations("", func(env *testscript.Env) error {
-		env.Setenv("GITEA", gitea.URL)
-		for name, person := range people {
-			env.Setenv(strings.ToUpper(name), person.Token)
-		}
-		env.Setenv("CLONE_URL", people["bob"].GitURL("robot/clusters"))
+	params := scriptParams(func(env *testscript.Env) error {
+		startGitea(env.T().(scriptQueue).T, env)
 		env.Setenv("AWS_REGION", "us-east-1")
 		return setup(env)
 	})
-	params.Files = []string{file}
 	params.Condition = func(name string) (bool, error) {
 		if name != "pictures" {
 			return false, fmt.Errorf("unknown condition %q", name)
 		}
 		return os.Getenv("QUORATE_SCREENSHOTS") != "", nil
 	}
-	testscript.Run(t, params)
+	runScripts(t, params, folder)
+}
+
+func startGitea(t *testing.T, env *testscript.Env) {
+	gitea := giteatest.Start(t)
+	env.Setenv("GITEA", gitea.URL)
+	people := map[string]giteatest.Person{}
+	for _, name := range []string{"robot", "ada", "bob"} {
+		people[name] = gitea.Person(t, name)
+		env.Setenv(strings.ToUpper(name), people[name].Token)
+	}
+	robot := people["robot"]
+	robot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
+	for _, name := range []string{"ada", "bob"} {
+		robot.Do(t, http.MethodPut, "/repos/robot/clusters/collaborators/"+name, map[string]any{"permission": "write"}, nil)
+	}
+	env.Setenv("CLONE_URL", people["bob"].GitURL("robot/clusters"))
 }
 
 // callGitea sends a request to the API as the person, below the repository. Gitea checks in the background whether a pull

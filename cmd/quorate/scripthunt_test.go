@@ -29,6 +29,7 @@ import (
 var (
 	// The default is short, so that nobody waits long for those that are killed.
 	scriptLease = flag.Duration("lease", 6*time.Second, "time of a lease after short-leases; 0 for the product's own")
+	scriptSeed  = flag.Uint64("seed", 1, "seed for the moments at which scripts kill the service")
 	// There is no default: on a busy computer a gap says nothing of the product.
 	longestGap = flag.Duration("longest-gap", 0, "fail if nobody leads for longer after a leader was killed")
 )
@@ -63,8 +64,8 @@ func huntCommand(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) >= 4, "hunt TIMES MANIFEST NAME…")
 	times, err := strconv.Atoi(args[0])
 	ts.Check(err)
-	seed := uint64(time.Now().UnixNano())
-	h := hunt{ts, args[2:], rand.New(rand.NewPCG(seed, 0))} //nolint:gosec // no secret is made of it
+	h := hunt{ts, args[2:], rand.New(rand.NewPCG(*scriptSeed, 0))}
+	ts.Logf("seed %d", *scriptSeed)
 	var longest time.Duration
 	for n := range times {
 		if n%3 == 1 {
@@ -79,7 +80,7 @@ func huntCommand(ts *testscript.TestScript, neg bool, args []string) {
 		startCommand(ts, false, []string{victim, "sh", "serve", victim})
 	}
 	// The script's own log is shown only with -v, among thousands of lines.
-	fmt.Printf("the leader was killed %d times (seed %d, lease %s); the longest gap: %s\n", times, seed, leaseOfScripts(), longest.Round(100*time.Millisecond))
+	fmt.Printf("the leader was killed %d times (seed %d, lease %s); the longest gap: %s\n", times, *scriptSeed, leaseOfScripts(), longest.Round(100*time.Millisecond))
 	if *longestGap > 0 && longest > *longestGap {
 		ts.Fatalf("nobody led for %s, which is longer than %s", longest, *longestGap)
 	}

@@ -36,72 +36,44 @@ import (
 	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/topology"
 )
-
-// TestKopsScript runs the conversations in testdata/kops, in which the user also runs kops by hand.
-func TestKopsScript(t *testing.T) { converseOfKops(t, "testdata/kops", nil) }
 
 var (
 	kopsVersions = flag.String("kops-versions", kopsbin.DefaultVersion, "the versions of kops that TestKopsVersions runs, separated by spaces")
 	kopsUpgrades = flag.String("kops-upgrades", "", "the upgrades that TestKopsUpgrades runs, as FROM:TO, separated by spaces")
 )
 
-// TestKopsVersions runs testdata/kopsversions with each version of kops, and the same quorate.
-func TestKopsVersions(t *testing.T) {
-	t.Parallel()
-	for version := range strings.FieldsSeq(*kopsVersions) {
-		minor, _ := topology.Minor(version)
-		kubernetes := fmt.Sprintf("1.%d.0", minor-1) // whose checksums that kops has built in
-		t.Run(version, func(t *testing.T) {
-			converseOfKops(t, "testdata/kopsversions", map[string]string{"KOPS": version}, "KUBERNETES="+kubernetes)
-		})
-	}
-}
-
-// TestKopsUpgrades runs testdata/kopsupgrade with each pair of versions.
-func TestKopsUpgrades(t *testing.T) {
-	t.Parallel()
-	for upgrade := range strings.FieldsSeq(*kopsUpgrades) {
-		from, to, _ := strings.Cut(upgrade, ":")
-		t.Run(upgrade, func(t *testing.T) {
-			converseOfKops(t, "testdata/kopsupgrade", map[string]string{"FROM": from, "TO": to})
-		})
-	}
-}
-
-// converseOfKops installs kops-VERSION for each of the versions, which are by the name of the variable that scripts find them in.
-func converseOfKops(t *testing.T, dir string, versions map[string]string, variables ...string) {
+// runWithKopsVersions installs kops-VERSION for each of the versions, which are by the name of the variable that scripts find them in.
+func runWithKopsVersions(t *testing.T, dir string, versions map[string]string, variables ...string) {
 	t.Helper()
 	t.Parallel()
 	programs := map[string]string{}
 	for name, version := range versions {
 		program := "kops-" + version
-		if programs[program] = rendertest.Require(t); version != kopsbin.DefaultVersion {
-			programs[program] = testprocess.Built(t, program, "bin/"+program)
+		if programs[program] = testprocess.Kops(t); version != kopsbin.DefaultVersion {
+			programs[program] = testprocess.Require(t, program)
 		}
 		variables = append(variables, name+"="+version)
 	}
-	setup := installWithKops(t, programs)
-	testscript.Run(t, conversations(dir, func(env *testscript.Env) error {
+	setup := install(t, programs)
+	runScripts(t, scriptParams(func(env *testscript.Env) error {
 		env.Vars = append(env.Vars, variables...)
 		return setup(env)
-	}))
+	}), dir)
 }
 
-// installWithKops is [install] with the environment that kops needs when a script runs it.
-func installWithKops(t *testing.T, others map[string]string) func(*testscript.Env) error {
-	t.Helper()
-	setup, downloads := install(t, others), kopstest.Downloads()
-	return func(env *testscript.Env) error {
-		for key, value := range map[string]string{
-			"AWS_REGION": "us-east-1", "S3_REGION": "us-east-1", "S3_ACCESS_KEY_ID": "script", "S3_SECRET_ACCESS_KEY": "script",
-			"KOPS_STATE_STORE": "s3://kops-state", "MIRROR": "http://" + downloads, "KOPS_BASE_URL": "http://" + downloads + "/" + kopsbin.DefaultVersion,
-			"QUORATE_CHECKSUM_HOSTS": downloads,
-		} {
-			env.Setenv(key, value)
-		}
-		return setup(env)
+// kopsEnvCommand is: kops-env
+//
+// It sets the variables that kops needs when a script runs it by hand. Its downloads come from MIRROR.
+func kopsEnvCommand(ts *testscript.TestScript, neg bool, args []string) {
+	usage(ts, !neg && len(args) == 0, "kops-env")
+	downloads := kopstest.Downloads()
+	for key, value := range map[string]string{
+		"AWS_REGION": "us-east-1", "S3_REGION": "us-east-1", "S3_ACCESS_KEY_ID": "script", "S3_SECRET_ACCESS_KEY": "script",
+		"KOPS_STATE_STORE": "s3://kops-state", "MIRROR": "http://" + downloads, "KOPS_BASE_URL": "http://" + downloads + "/" + kopsbin.DefaultVersion,
+		"QUORATE_CHECKSUM_HOSTS": downloads,
+	} {
+		ts.Setenv(key, value)
 	}
 }
 
@@ -116,19 +88,24 @@ func install(t testing.TB, others map[string]string) func(*testscript.Env) error
 		}
 		env.Setenv("PATH", bin+string(filepath.ListSeparator)+env.Getenv("PATH"))
 		cache := filepath.Join(env.Getenv("XDG_CACHE_HOME"), "quorate")
-		if err := errors.Join(os.MkdirAll(cache, 0o700), os.MkdirAll(rendertest.CacheDir(), 0o700)); err != nil {
-			return err
+		shared := map[string]string{
+			"kops":          rendertest.CacheDir(),
+			"fields":        filepath.Join(rendertest.CacheDir(), "fields"),
+			"kops-binaries": filepath.Join(bin, "cache"), // or every script would hash kops
 		}
-		// Without the second link, every script would hash kops.
-		binaries := filepath.Join(bin, "cache")
-		return errors.Join(os.Symlink(rendertest.CacheDir(), filepath.Join(cache, "kops")), os.MkdirAll(binaries, 0o700), os.Symlink(binaries, filepath.Join(cache, "kops-binaries")))
+		for name, dir := range shared {
+			if err := errors.Join(os.MkdirAll(cache, 0o700), os.MkdirAll(dir, 0o700), os.Symlink(dir, filepath.Join(cache, name))); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 }
 
 // installed is the folder with the programs.
 func installed(t testing.TB, others map[string]string) string {
 	t.Helper()
-	bin, programs := t.TempDir(), map[string]string{"kops": rendertest.Require(t)}
+	bin, programs := t.TempDir(), map[string]string{"kops": testprocess.Kops(t)}
 	maps.Copy(programs, others)
 	for name, program := range programs {
 		if err := os.Symlink(program, filepath.Join(bin, name)); err != nil {
@@ -136,7 +113,7 @@ func installed(t testing.TB, others map[string]string) string {
 		}
 	}
 	for _, name := range []string{"quorate", simProgram} {
-		if err := linkOrCopy(filepath.Join(testprocess.BuildQuorate(t), name), filepath.Join(bin, name)); err != nil {
+		if err := linkOrCopy(filepath.Join(testprocess.Quorate(t), name), filepath.Join(bin, name)); err != nil {
 			t.Fatal(err)
 		}
 	}

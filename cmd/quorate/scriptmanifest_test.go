@@ -79,11 +79,7 @@ func alertsCommand(ts *testscript.TestScript, neg bool, args []string) {
 	for minute := range int64(120) {
 		fmt.Fprintf(&recording, "# scrape %d service\n%s", time.Now().Unix()+60*minute, metrics)
 	}
-	program := testprocess.Find("prometheus/firing")
-	if program == "" {
-		ts.Fatalf("Prometheus's rule engine is not built: make bin/prometheus/firing")
-	}
-	firing := exec.Command(program, filepath.Join(repositoryRoot, "charts/quorate/rules.yaml"))
+	firing := exec.Command(testprocess.Path("prometheus/firing"), filepath.Join(repositoryRoot, "charts/quorate/rules.yaml"))
 	firing.Stdin, firing.Stdout, firing.Stderr = strings.NewReader(recording.String()), ts.Stdout(), ts.Stderr()
 	ts.Check(firing.Run())
 }

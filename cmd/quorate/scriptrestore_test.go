@@ -4,9 +4,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net/http"
 	"os"
 	"regexp"
 	"strconv"
@@ -50,13 +48,15 @@ func awaitBackupCommand(ts *testscript.TestScript, neg bool, args []string) {
 // in-backup and no later one, and etcd-manager must have restored each etcd cluster once more.
 func crashRestoresCommand(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) == 1, "crash-restores BACKUP")
+	random := rand.New(rand.NewPCG(*scriptSeed, 0))
+	ts.Logf("seed %d", *scriptSeed)
 	kills := map[string]int{} // by the phase of the restore
 	for attempt := 1; attempt <= *crashedRestores; attempt++ {
 		ts.Check(ts.Exec("etcd", "clusters/ha.yaml", "put", "after-backup"))
 		annotateCommand(ts, false, []string{"clusters/ha.yaml", "ha.example.com", fmt.Sprintf("quorate.dev/restore=%s attempt=%d", args[0], attempt)})
 		pushCommand(ts, false, []string{"clusters", fmt.Sprint("Restore ", attempt)})
 		for range killsPerRestore {
-			awaitCalls(ts, 1+rand.IntN(maxCallsBetweenKills)) //nolint:gosec // no secret is made of it
+			awaitCalls(ts, 1+random.IntN(maxCallsBetweenKills))
 			endCommand(ts, false, []string{"service", "KILL"})
 			kills[restorePhase(ts, attempt)]++
 			ts.Check(os.RemoveAll(ts.MkAbs("state")))
@@ -74,18 +74,6 @@ func crashRestoresCommand(ts *testscript.TestScript, neg bool, args []string) {
 		}
 	}
 	fmt.Printf("%d restores, with kills of the service by phase: %v\n", *crashedRestores, kills)
-}
-
-func getFromRegion(ts *testscript.TestScript, path string) string {
-	request, err := http.NewRequest(http.MethodGet, ts.Getenv("AWS_ENDPOINT_URL")+path, nil)
-	ts.Check(err)
-	request.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=alice/20260101/us-east-1/s3/aws4_request, SignedHeaders=host, Signature=0")
-	response, err := http.DefaultClient.Do(request)
-	ts.Check(err)
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	ts.Check(err)
-	return string(body)
 }
 
 // awaitCalls waits until the region has answered so many more calls.

@@ -12,20 +12,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
-	"testing"
-
-	"github.com/rogpeppe/go-internal/testscript"
 )
-
-// TestKopsSlowScript runs the scripts that are too slow for make test: make terraform, and make e2e-aws-sim.
-func TestKopsSlowScript(t *testing.T) {
-	t.Parallel()
-	setup := installWithKops(t, nil)
-	testscript.Run(t, conversations("testdata/kopsslow", func(env *testscript.Env) error {
-		env.Setenv("TERRAFORM_PROVIDER", os.Getenv("TERRAFORM_PROVIDER"))
-		return setup(env)
-	}))
-}
 
 // terraformFrontMain is the program: terraform-front ADDRESS
 //

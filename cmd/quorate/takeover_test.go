@@ -21,7 +21,8 @@ import (
 func BenchmarkTakeover(b *testing.B) {
 	var total time.Duration
 	var started time.Time
-	params := conversations("testdata/bench", install(b, nil))
+	params := scriptParams(install(b, nil))
+	params.Dir = "testdata/bench"
 	params.Cmds["stopwatch"] = func(ts *testscript.TestScript, _ bool, args []string) {
 		if args[0] == "stop" {
 			total += time.Since(started)

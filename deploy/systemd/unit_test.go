@@ -12,42 +12,6 @@ import (
 
 const unit = "quorate.service"
 
-// installed is the unit with a program in it that is there.
-func installed(t *testing.T) string {
-	t.Helper()
-	if _, err := exec.LookPath("systemd-analyze"); err != nil {
-		t.Skip("there is no systemd here")
-	}
-	text, err := os.ReadFile(unit)
-	if err != nil {
-		t.Fatal(err)
-	}
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(t.TempDir(), unit)
-	if err := os.WriteFile(file, []byte(strings.Replace(string(text), "/usr/local/bin/quorate", self, 1)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
-}
-
-func TestSystemdTakesTheUnit(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), "systemd-analyze", "verify", "--man=no", installed(t)).CombinedOutput()
-	if err != nil || len(out) > 0 {
-		t.Errorf("%v\n%s", err, out)
-	}
-}
-
-// TestTheUnitIsShutIn asks systemd how exposed it is: 0 is not at all, 100 is entirely.
-func TestTheUnitIsShutIn(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), "systemd-analyze", "security", "--offline=true", "--threshold=15", "--no-pager", installed(t)).CombinedOutput()
-	if err != nil {
-		t.Errorf("%v\n%s", err, out)
-	}
-}
-
 // started is what systemd runs, with the variables of the environment file and of systemd itself in place.
 func started(t *testing.T) []string {
 	t.Helper()
@@ -85,8 +49,8 @@ func TestQuorateTakesTheArgumentsOfTheUnit(t *testing.T) {
 	if command[0] != "/usr/local/bin/quorate" || len(command) < 6 {
 		t.Fatalf("it starts %v", command)
 	}
-	args := append([]string{"run", "../../cmd/quorate"}, append(command[1:], "--help")...)
-	if out, err := testprocess.Go(t, args...).CombinedOutput(); err != nil {
+	quorate := filepath.Join(testprocess.Quorate(t), "quorate")
+	if out, err := exec.CommandContext(t.Context(), quorate, append(command[1:], "--help")...).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

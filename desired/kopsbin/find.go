@@ -20,7 +20,7 @@ import (
 const (
 	// DefaultVersion is the kops that make builds, and the one that a new cluster gets unless it names another.
 	DefaultVersion = "1.36.2"
-	// OldestMinor is the oldest supported minor version: the first that make kops-versions tests.
+	// OldestMinor is the oldest supported minor version: the first that make soak ONLY=kops-versions tests.
 	OldestMinor = "1.32"
 	// NewestMinor is the newest supported minor version.
 	NewestMinor = "1.37"

@@ -28,7 +28,7 @@ func findBinary(t *testing.T) *kopsbin.Binary {
 	if *otherKops != "" {
 		return &kopsbin.Binary{Path: *otherKops, Digest: "one"}
 	}
-	return &kopsbin.Binary{Path: testprocess.Built(t, "kops/kops", "build"), Digest: "one"}
+	return &kopsbin.Binary{Path: testprocess.Kops(t), Digest: "one"}
 }
 
 // newSchemaFunc is that of a new process with a cache directory.

@@ -15,13 +15,14 @@ import (
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/topology"
 )
 
 // newRenderer has a cache of its own.
 func newRenderer(t testing.TB, cache string, checksum rendering.Fetch) *rendering.Renderer {
 	t.Helper()
-	rendertest.Require(t)
+	testprocess.Kops(t)
 	config := rendertest.Config()
 	config.Cache, config.Checksum = cache, checksum
 	return rendering.New(config)

@@ -40,7 +40,7 @@ func TestWhatWouldExpandDifferentlyNextTimeIsRefused(t *testing.T) {
 }
 
 func TestTheSameInputStartsKopsOnce(t *testing.T) {
-	binary := kopsbin.Binary{Path: testprocess.Built(t, "kops/kops", "build"), Digest: "one"}
+	binary := kopsbin.Binary{Path: testprocess.Kops(t), Digest: "one"}
 	dir := t.TempDir()
 	expand := func(values string) (string, error) { // as a new process would
 		e := Expander{Cache: &durable.Cache{Dir: dir}, Find: func(context.Context, string) (kopsbin.Binary, error) { return binary, nil }}

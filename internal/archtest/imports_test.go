@@ -50,7 +50,7 @@ func packageImports(t *testing.T) map[string][]string {
 func outside(dir string) bool {
 	name := filepath.Base(dir)
 	_, err := os.Stat(filepath.Join(dir, "go.mod"))
-	return name == "testdata" || strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || err == nil && dir != filepath.Join(root, "sim")
+	return name == "testdata" || strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || err == nil
 }
 
 // covers says whether a list of packages and patterns names the package.

@@ -16,7 +16,7 @@ var (
 
 // TestTheTestsThatMakeNamesAreThere: go is content with a -run that matches nothing, and so is whoever reads "ok".
 func TestTheTestsThatMakeNamesAreThere(t *testing.T) {
-	makefile, err := os.ReadFile(filepath.Join(root, "Makefile"))
+	makefile, err := os.ReadFile(filepath.Join(root, "hack/test.sh"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,12 +36,12 @@ func TestTheTestsThatMakeNamesAreThere(t *testing.T) {
 	}
 	asked := testsOfMake.FindAllStringSubmatch(string(makefile), -1)
 	if len(asked) == 0 {
-		t.Fatal("the Makefile names no test, so this one finds nothing")
+		t.Fatal("hack/test.sh names no test, so this one finds nothing")
 	}
 	for _, pattern := range asked {
 		for name := range strings.SplitSeq(pattern[1]+pattern[2], "|") {
 			if !strings.Contains(names.String(), "^"+name) {
-				t.Errorf("the Makefile asks for Test%s…, and no test is called so", name)
+				t.Errorf("hack/test.sh asks for Test%s…, and no test is called so", name)
 			}
 		}
 	}

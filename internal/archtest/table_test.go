@@ -205,7 +205,7 @@ var table = map[string]row{
 	"sim/fleet": {
 		[]string{
 			"desired", "desired/rendering", "sync", "sync/...", "topology",
-			"sim/awssim", "sim/keyset", "sim/kopsnode", "sim/kopstest", "sim/rendertest",
+			"sim/awssim", "sim/keyset", "sim/kopsnode", "sim/kopstest", "sim/rendertest", "sim/testprocess",
 		},
 		"it generates many clusters, and runs the service that ships on them",
 	},
@@ -213,9 +213,9 @@ var table = map[string]row{
 	"sim/giteatest":           {[]string{"sim/testprocess"}, "it is somebody else's Git host and knows nothing of ours"},
 	"sim/kubetest":            {[]string{"sim/testprocess"}, "it is somebody else's Kubernetes and knows nothing of ours"},
 	"sim/rendertest":          {[]string{"desired/kopsbin", "desired/rendering", "sim/kopsnode", "sim/testprocess"}, "it configures the renderer for tests"},
-	"sim/sketchtest":          {[]string{"actual", "desired/...", "internal/durable", "sim/rendertest", "sync/reconcile/bootfiles"}, "it asks kops for tests, as a planner does"},
+	"sim/sketchtest":          {[]string{"actual", "desired/...", "internal/durable", "sim/rendertest", "sim/testprocess", "sync/reconcile/bootfiles"}, "it asks kops for tests, as a planner does"},
 	"sim/testprocess":         {nil, "it runs whatever program it is given"},
-	"sim/mototest":            {nil, "it is somebody else's AWS and knows nothing of ours"},
+	"sim/mototest":            {[]string{"sim/testprocess"}, "it is somebody else's AWS and knows nothing of ours"},
 	"sim/browsertest":         {nil, "it is somebody else's browser and knows nothing of ours"},
 	"internal/kopsstore":      {[]string{"internal/awsapi", "internal/durable", "topology"}, "it reads documents, keeps ours beside them, and does not know what they mean"},
 	"internal/launchtemplate": {[]string{"internal/awsapi", "topology"}, "apply and the dry runs of preflight must send the same template"},
@@ -245,9 +245,10 @@ var table = map[string]row{
 		"it tells the whole story, but only the story: the product does not know it",
 	},
 
-	"charts":         {nil, "it holds tests only, and these may import what they like"},
-	"deploy/systemd": {nil, "it holds tests only, and these may import what they like"},
-	"examples":       {nil, "it is manifests, embedded for the programs that show them"},
+	"charts":          {nil, "it holds tests only, and these may import what they like"},
+	"deploy/systemd":  {nil, "it holds tests only, and these may import what they like"},
+	"hack/testreport": {nil, "it knows only the output of go test"},
+	"examples":        {nil, "it is manifests, embedded for the programs that show them"},
 
 	"cmd/quorate": {
 		[]string{

@@ -28,15 +28,13 @@ var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	{regexp.MustCompile(`^sync/reconcile/(drift|lease)/`), regexp.MustCompile(`json:"(standing|deed|pass)\b`)},
 	// The glossary quotes the words to say what replaces them.
 	{regexp.MustCompile(`^docs/glossary\.md$`), backquoted},
-	// The test suite that boots virtual machines.
-	{anyPath, regexp.MustCompile(`real-machines`)},
 }
 
 var (
 	anyPath    = regexp.MustCompile(``)
 	backquoted = regexp.MustCompile("`[^`]+`")
 	// notLinted are tests, the simulator, tools, and what is built or downloaded.
-	notLinted = regexp.MustCompile(`^(\.[^/]+|bin|tools|sim/[^/]+)$|(^|/)(testdata|node_modules|dist|cache)$|_test\.go$|-lock\.json$`)
+	notLinted = regexp.MustCompile(`^(\.[^/]+|bin|tools|hack/testreport|sim/[^/]+)$|(^|/)(testdata|node_modules|dist|cache)$|_test\.go$|-lock\.json$`)
 	linted    = regexp.MustCompile(`\.(go|md|html|css|js|mts|json|ya?ml|tpl|txt|service)$`)
 )
 

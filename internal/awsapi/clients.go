@@ -30,6 +30,10 @@ import (
 	"github.com/aws/smithy-go/middleware"
 )
 
+// NoBackoff as [Options.MaxBackoff] retries at once. Tests in simulated time need it: their clock stands still while any
+// goroutine waits for a mutex, so a call that holds one could never finish its backoff.
+const NoBackoff time.Duration = -1
+
 // Options say which account and region to talk to, and how.
 type Options struct {
 	// Region is required.
@@ -140,6 +144,9 @@ func pathStyle(o *s3.Options) { o.UsePathStyle = o.BaseEndpoint != nil }
 func (o Options) retryer() aws.Retryer {
 	return retry.NewStandard(func(s *retry.StandardOptions) {
 		s.MaxAttempts, s.MaxBackoff = cmp.Or(o.MaxAttempts, 6), cmp.Or(o.MaxBackoff, 20*time.Second)
+		if o.MaxBackoff == NoBackoff {
+			s.Backoff = retry.BackoffDelayerFunc(func(int, error) (time.Duration, error) { return 0, nil })
+		}
 		s.RateLimiter = ratelimit.None // clients are shared, and one cluster's errors must not use up the retries of the others
 	})
 }

@@ -55,10 +55,7 @@ func charted(t *testing.T, flags ...string) podSpec {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(helm); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("helm is required here: make image-test")
-		}
-		t.Skip("helm is not built: make image-test")
+		t.Fatal("this test needs Helm; run: make bin/helm/helm")
 	}
 	home := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), helm, "template", "ops", "../../charts/quorate", "--set", "repository.url=https://git.example.com/acme/clusters.git")

@@ -28,13 +28,13 @@ type container struct {
 	env  []string
 }
 
-// built are the programs of make build. They run on an empty root only if they are static.
-var built = Binaries{Program: "../../bin/quorate", Kops: "../../bin/kops/kops"}
+// built are linked statically, as a release is: the image has no C library.
+var built = Binaries{Program: "../../bin/static/quorate", Kops: "../../bin/static/kops"}
 
 func unpacked(t *testing.T) container {
 	t.Helper()
-	if _, err := os.Stat(built[Program]); err != nil && os.Getenv("CI") != "true" {
-		t.Skip("quorate is not built: make image-test")
+	if _, err := os.Stat(built[Program]); err != nil {
+		t.Fatal("this test needs static programs; run: make bin/static")
 	}
 	one := only(t, made(t, built, release, "linux/"+runtime.GOARCH))
 	config, err := one.ConfigFile()
@@ -48,10 +48,7 @@ func unpacked(t *testing.T) container {
 	each(t, one, func(h *tar.Header, r io.Reader) { c.put(t, h, r) })
 	c.furnish(t)
 	if err := c.command(t, Program, "version").Run(); errors.Is(err, syscall.EPERM) {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("this user may make no namespace: run it as root, for CI must see the program run in its image")
-		}
-		t.Skip("this user may make no namespace; root needs none")
+		t.Fatal("this user may make no namespace; run the test as root")
 	}
 	return c
 }

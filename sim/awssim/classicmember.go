@@ -153,7 +153,7 @@ func (p classicProbed) find(w *world) (*classicBalancer, *classicMember, bool) {
 }
 
 func (r *Region) probeClassicAfter(d time.Duration, p classicProbed) {
-	r.cfg.Clock.AfterFunc(r.takes(d), func() { r.probeClassic(p) })
+	r.cfg.Clock.AfterFunc(r.probeDelay(d), func() { r.probeClassic(p) })
 }
 
 // probeClassic asks an instance how it is, without holding the region's lock, and asks again after the

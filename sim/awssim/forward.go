@@ -187,6 +187,17 @@ func (d *door) choose(w *world) (registration, netip.AddrPort, bool) {
 	return to, at, found
 }
 
+// Route returns the target that a load balancer's node would give the turn-th connection to one of its listeners. It opens
+// no socket, for tests in simulated time.
+func (r *Region) Route(listener netip.AddrPort, turn int) (target netip.AddrPort, found bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if d := r.world.doorsWanted()[listener]; d != nil {
+		_, target, found = d.front.choose(r.world, d.zone, turn)
+	}
+	return target, found
+}
+
 // networkPort is a listener of a network load balancer.
 type networkPort struct{ listenerARN string }
 

@@ -9,8 +9,9 @@ import (
 // idSource makes AWS ids: a prefix, a dash, a zero and sixteen hexadecimal digits ("vpc-0" + 16),
 // the long form AWS has used since 2018.
 type idSource struct {
-	rand *rand.Rand
-	seed uint64
+	source *rand.PCG
+	rand   *rand.Rand
+	seed   uint64
 	// named counts the ids that were made for each name.
 	named map[string]uint64
 }
@@ -20,7 +21,8 @@ func newIDSource(seed uint64) *idSource {
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	return &idSource{rand: rand.New(rand.NewPCG(seed, 0)), seed: seed, named: map[string]uint64{}}
+	source := rand.NewPCG(seed, 0)
+	return &idSource{source: source, rand: rand.New(source), seed: seed, named: map[string]uint64{}}
 }
 
 // of is a number that depends on a name, and not on what else was made before: load balancers have it in their host's

@@ -38,7 +38,17 @@ const (
 
 // probeAfter probes a target when it has taken AWS so long.
 func (r *Region) probeAfter(d time.Duration, p probed) {
-	r.cfg.Clock.AfterFunc(r.takes(d), func() { r.probe(p) })
+	r.cfg.Clock.AfterFunc(r.probeDelay(d), func() { r.probe(p) })
+}
+
+// minProbeDelay keeps a fast region from spending its processors on the connections of health checks.
+const minProbeDelay = 150 * time.Millisecond
+
+func (r *Region) probeDelay(d time.Duration) time.Duration {
+	if r.cfg.Listens != nil {
+		return r.takes(d)
+	}
+	return max(r.takes(d), minProbeDelay)
 }
 
 // probe asks a target how it is and asks again after the group's interval. The question goes over

@@ -1,3 +1,5 @@
+//go:build integration
+
 package chaos
 
 import (
@@ -62,7 +64,7 @@ func (l testLog) Write(text []byte) (int, error) {
 // kops is the real one. Its output is kept from one run to the next.
 func kops(t *testing.T) Kops {
 	t.Helper()
-	return Kops{Programs: filepath.Dir(rendertest.Require(t)), Cache: rendertest.CacheDir(), Member: testprocess.Find("chaos-member")}
+	return Kops{Programs: filepath.Dir(testprocess.Kops(t)), Cache: rendertest.CacheDir(), Member: testprocess.Require(t, "chaos-member")}
 }
 
 // TestChaos plays days and adds up their figures. SIGTERM lets it end with the days in progress.
@@ -111,6 +113,12 @@ func TestChaos(t *testing.T) {
 	var playing sync.WaitGroup
 	for range min(*parallel, len(plans)) {
 		playing.Go(func() {
+			release, err := testprocess.AcquireSlot()
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer release()
 			player := suite.Player()
 			defer player.Close()
 			for plan, more := player.Next(); more && !(red.Load() && *stop) && told.Err() == nil; plan, more = player.Next() {

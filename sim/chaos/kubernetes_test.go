@@ -1,3 +1,5 @@
+//go:build integration
+
 package chaos
 
 import (
@@ -21,6 +23,7 @@ import (
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/kubetest"
+	"github.com/quorate/quorate/sim/testprocess"
 )
 
 // leisurely is slow enough for the seconds of real programs to be small beside simulated minutes.
@@ -100,6 +103,8 @@ func forward(t *testing.T, dial observer.Dial, to string) (endpoint string) {
 // TestKubernetesRollsOnItsOwnEtcd rolls three control-plane nodes and six workers under disruption budgets. The API
 // server keeps its objects in the etcd main, and its events in the etcd events, of the control-plane nodes that are rolled.
 func TestKubernetesRollsOnItsOwnEtcd(t *testing.T) {
+	t.Parallel()
+	testprocess.Schedule(t)
 	s, err := NewStage(kops(t))
 	if err != nil {
 		t.Fatal(err)

@@ -33,79 +33,91 @@ type watcher struct {
 	smallest int
 }
 
+// A probe counts the members of one round by their answers. One that does not answer in time is neither healthy nor missing.
+type probe struct{ healthy, unknown int }
+
+// mayBeHealthy is the number of members that are not known to be missing.
+func (p probe) mayBeHealthy() int { return p.healthy + p.unknown }
+
 // run watches until ctx ends.
 func (w *watcher) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		healthy := w.ask(ctx)
-		if 2*healthy <= len(w.endpoints) {
+		p := w.probeMembers(ctx)
+		if 2*p.mayBeHealthy() <= len(w.endpoints) {
 			// Members are asked side by side, and one may have recovered when the next one went. A majority that is
 			// lost is still lost a moment later.
-			healthy = max(healthy, w.ask(ctx))
+			if again := w.probeMembers(ctx); again.mayBeHealthy() > p.mayBeHealthy() {
+				p = again
+			}
 		}
 		if ctx.Err() == nil {
-			w.note(healthy)
+			w.record(p)
 		}
 		pause(ctx, watchPause)
 	}
 }
 
-// ask counts the voters that answer and raise no alarm. During an election they know no leader for a moment, and none of
-// them is missing; what that costs the client's writes tell.
-func (w *watcher) ask(ctx context.Context) int {
+func (w *watcher) probeMembers(ctx context.Context) (p probe) {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
-	answers := make([]bool, len(w.endpoints))
+	var mu sync.Mutex
 	var all sync.WaitGroup
-	for i, endpoint := range w.endpoints {
+	for _, endpoint := range w.endpoints {
 		all.Go(func() {
-			if !w.there(ctx, endpoint) {
-				return // the client would ask until its successor answers
+			healthy := w.isHealthy(ctx, endpoint)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case healthy:
+				p.healthy++
+			case hasExpired(ctx):
+				p.unknown++
 			}
-			status, err := w.client.Status(ctx, endpoint)
-			answers[i] = err == nil && !status.IsLearner && !slices.ContainsFunc(status.Errors, alarm)
 		})
 	}
 	all.Wait()
-	healthy := 0
-	for _, ok := range answers {
-		if ok {
-			healthy++
-		}
-	}
-	return healthy
+	return p
 }
 
-// there has no limit of its own: the kernel refuses a connection to an absent member at once, and the TLS handshake of a
-// busy member is as slow as its answers.
-func (w *watcher) there(ctx context.Context, endpoint string) bool {
+// hasExpired does not wait for the timer of ctx: a connection's own deadline can fire first.
+func hasExpired(ctx context.Context) bool {
+	deadline, _ := ctx.Deadline()
+	return !time.Now().Before(deadline)
+}
+
+// isHealthy reports whether the member votes and raises no alarm. During an election it knows no leader for a moment,
+// which is no fault of its own.
+func (w *watcher) isHealthy(ctx context.Context, endpoint string) bool {
+	// The kernel refuses a connection to an absent member at once. The client would retry until its successor answers.
 	conn, err := w.dial(ctx, "tcp", strings.TrimPrefix(endpoint, "http://"))
 	if err != nil {
 		return false
 	}
 	_ = conn.Close()
-	return true
+	status, err := w.client.Status(ctx, endpoint)
+	return err == nil && !status.IsLearner && !slices.ContainsFunc(status.Errors, isAlarm)
 }
 
-func alarm(text string) bool { return text != etcderrors.ErrNoLeader.Error() }
+func isAlarm(text string) bool { return text != etcderrors.ErrNoLeader.Error() }
 
-func (w *watcher) note(healthy int) {
+func (w *watcher) record(p probe) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.complete {
-		w.complete = healthy == len(w.endpoints)
-		w.smallest = healthy
+		w.complete = p.healthy == len(w.endpoints)
+		w.smallest = p.healthy
 		return
 	}
-	w.smallest = min(w.smallest, healthy)
+	w.smallest = min(w.smallest, p.mayBeHealthy())
 }
 
-// summary counts the members again. On a busy computer a healthy member can miss one probe, so one probe does not decide.
+// summary counts the members again, and repeats a probe that leaves any of them unknown.
 func (w *watcher) summary(ctx context.Context) EtcdSummary {
-	healthy := 0
-	for try := 0; try < lastProbes && healthy < len(w.endpoints); try++ {
-		healthy = w.ask(ctx)
+	p := w.probeMembers(ctx)
+	for try := 1; try < lastProbes && p.unknown > 0; try++ {
+		p = w.probeMembers(ctx)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return EtcdSummary{Name: w.name, Members: len(w.endpoints), Healthy: healthy, SmallestHealthy: w.smallest}
+	return EtcdSummary{Name: w.name, Members: len(w.endpoints), Healthy: p.healthy, SmallestHealthy: w.smallest}
 }

@@ -3,6 +3,7 @@ package demo
 import (
 	"context"
 	"net"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,37 +17,42 @@ func (healthyMembers) Status(context.Context, string) (*clientv3.StatusResponse,
 	return &clientv3.StatusResponse{}, nil
 }
 
-func TestTheLastCheckTellsASlowMemberFromAMissingOne(t *testing.T) {
-	for missed, want := range map[int]int{0: 3, 1: 3, lastProbes: 2} {
-		probes := 0
-		w := watcher{endpoints: []string{"a", "b", "c"}, client: &clientv3.Client{Maintenance: healthyMembers{}}}
-		w.dial = func(_ context.Context, _, address string) (net.Conn, error) {
-			if address == "c" {
-				if probes++; probes <= missed {
-					return nil, context.DeadlineExceeded
+func TestOnlyARefusedConnectionCountsAsAMissingMember(t *testing.T) {
+	const forever = time.Hour
+	for name, tc := range map[string]struct {
+		slowFor, refusedFor time.Duration // members b and c, from second 1 on
+		healthy, smallest   int
+	}{
+		"all answer":                     {healthy: 3, smallest: 3},
+		"a busy computer delays probes":  {slowFor: 30 * time.Second, healthy: 3, smallest: 3},
+		"the last check is delayed, too": {slowFor: time.Minute + askLimit, healthy: 3, smallest: 3},
+		"two never answer again":         {slowFor: forever, healthy: 1, smallest: 3},
+		"two are down for a second":      {refusedFor: time.Second, healthy: 3, smallest: 1},
+		"two stay down":                  {refusedFor: forever, healthy: 1, smallest: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				onset := time.Now().Add(time.Second)
+				w := watcher{endpoints: []string{"a", "b", "c"}, client: &clientv3.Client{Maintenance: healthyMembers{}}}
+				w.dial = func(ctx context.Context, _, address string) (net.Conn, error) {
+					switch since := time.Since(onset); {
+					case address == "a" || since < 0:
+					case since < tc.refusedFor:
+						return nil, syscall.ECONNREFUSED
+					case since < tc.slowFor:
+						<-ctx.Done()
+						return nil, ctx.Err()
+					}
+					near, far := net.Pipe()
+					return near, far.Close()
 				}
-			}
-			near, far := net.Pipe()
-			return near, far.Close()
-		}
-		if got := w.summary(t.Context()).Healthy; got != want {
-			t.Errorf("a member missed %d probes: %d are healthy, want %d", missed, got, want)
-		}
-	}
-}
-
-func TestASlowHandshakeIsNoLossOfQuorum(t *testing.T) {
-	for handshake, want := range map[time.Duration]int{time.Second: 3, 2 * askLimit: 0} {
-		synctest.Test(t, func(t *testing.T) {
-			w := watcher{endpoints: []string{"a", "b", "c"}, client: &clientv3.Client{Maintenance: healthyMembers{}}}
-			w.dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
-				pause(ctx, handshake)
-				near, _ := net.Pipe()
-				return near, ctx.Err()
-			}
-			if got := w.ask(t.Context()); got != want {
-				t.Errorf("a handshake takes %s: %d are healthy, want %d", handshake, got, want)
-			}
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				w.run(ctx)
+				if got := w.summary(t.Context()); got.Healthy != tc.healthy || got.SmallestHealthy != tc.smallest {
+					t.Errorf("%d are healthy, and %d were at least; want %d and %d", got.Healthy, got.SmallestHealthy, tc.healthy, tc.smallest)
+				}
+			})
 		})
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/sim/kopstest"
-	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
@@ -84,7 +83,7 @@ func (s *spanRecorder) run(env []string, says, program string, args ...string) p
 // benchmarkPlan plans one cluster of the fleet with the real kops and with bin/quorate in turn. Only AWS is a stand-in. That kops
 // finds no change also proves that a generated cluster is what it would have made.
 func benchmarkPlan(b *testing.B, clusters int, out *column) {
-	quorate, kops := filepath.Join(testprocess.BuildQuorate(b), "quorate"), rendertest.Require(b)
+	quorate, kops := filepath.Join(testprocess.Quorate(b), "quorate"), testprocess.Kops(b)
 	recorder := &spanRecorder{}
 	server := httptest.NewUnstartedServer(recorder)
 	defer server.Close()

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/kopstest"
 	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/sim/testprocess"
 )
 
 const (
@@ -66,7 +67,7 @@ type call struct {
 // LoadTemplate runs kops, unless the tests' cache has its result. It needs the real clock.
 func LoadTemplate(t testing.TB) *Template {
 	t.Helper()
-	kops, err := os.Stat(rendertest.Require(t))
+	kops, err := os.Stat(testprocess.Kops(t))
 	check(t, err)
 	key := sha256.Sum256(fmt.Append(nil, templateFormat, createFlags, kops.Size(), kops.ModTime().Unix()))
 	path := filepath.Join(rendertest.CacheDir(), fmt.Sprintf("fleet-%.8x.template", key))

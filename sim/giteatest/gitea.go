@@ -24,10 +24,9 @@ const startLimit = 2 * time.Minute
 
 // Server is a running Gitea.
 type Server struct {
-	URL    string // without a slash at the end
-	config string // its app.ini
-	folder string
-	// program has a link beside it to the files that it serves.
+	URL     string // without a slash at the end
+	config  string // its app.ini
+	folder  string
 	program string
 }
 
@@ -42,7 +41,7 @@ type Person struct {
 // name a release of Gitea.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	s := &Server{program: testprocess.Built(t, "gitea/gitea", "gitea"), folder: t.TempDir()}
+	s := &Server{program: testprocess.Require(t, "gitea/gitea"), folder: t.TempDir()}
 	port := testprocess.FreePort(t)
 	s.URL = fmt.Sprintf("http://127.0.0.1:%d", port)
 	s.configure(t, port)
@@ -114,10 +113,8 @@ LEVEL = Warn
 
 func (s *Server) configure(t testing.TB, port int) {
 	t.Helper()
-	static, err := filepath.EvalSymlinks(filepath.Join(filepath.Dir(s.program), "static"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	// A build from source has a link to its templates beside it. A release has them built in.
+	static, _ := filepath.EvalSymlinks(filepath.Join(filepath.Dir(s.program), "static"))
 	s.config = filepath.Join(s.folder, "app.ini")
 	if err := os.WriteFile(s.config, fmt.Appendf(nil, settings, s.folder, port, static), 0o600); err != nil {
 		t.Fatal(err)

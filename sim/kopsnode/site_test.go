@@ -31,6 +31,7 @@ import (
 	"github.com/quorate/quorate/sim/keyset"
 	"github.com/quorate/quorate/sim/kopsfiles"
 	"github.com/quorate/quorate/sim/simnet"
+	"github.com/quorate/quorate/sim/testprocess"
 )
 
 func TestMain(m *testing.M) {
@@ -57,6 +58,7 @@ type site struct {
 
 func newSite(t *testing.T, members int) *site {
 	t.Helper()
+	testprocess.Schedule(t)
 	network, release, err := simnet.Reserve()
 	if err != nil {
 		t.Fatal(err)

@@ -3,6 +3,5 @@
 // [Start] serves a simulated region in which the kops command works, with a bucket as its state store. [World.Run] runs
 // kops there, and [World.Make] makes a whole cluster.
 //
-// The program comes from the module in tools/kops, built by `make kops`. Tests of this sort are called TestKops…, are
-// skipped where it is missing, and fail there under CI.
+// The program comes from the module in tools/kops. Its tests have the build tag integration.
 package kopstest

@@ -44,7 +44,7 @@ type World struct {
 // Start serves a region until the test ends.
 func Start(t testing.TB, config awssim.Config) *World {
 	t.Helper()
-	program := testprocess.Built(t, "kops/kops", "kops")
+	program := testprocess.Kops(t)
 	if config.Region == "" {
 		config.Region = "us-east-1"
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package kopstest_test
 
 import (
@@ -28,7 +30,7 @@ func TestKopsAndQuorateMakeTheSameOfGeneratedManifests(t *testing.T) {
 			manifest := c.manifest(t, ofKops)
 			defer func() {
 				if t.Failed() {
-					t.Logf("make kops-many MANIFESTS=1 SEED=%d plays it alone%s\n%s", seed, c.name, manifest)
+					t.Logf("make soak ONLY=kops-manifests MANIFESTS=1 SEED=%d plays it alone%s\n%s", seed, c.name, manifest)
 				}
 			}()
 			ofKops.Make(t, name, manifest)

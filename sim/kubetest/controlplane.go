@@ -48,7 +48,8 @@ type ControlPlane struct {
 // Start runs a control plane until the test ends.
 func Start(t testing.TB) *ControlPlane {
 	t.Helper()
-	c := &ControlPlane{programs: filepath.Dir(testprocess.Built(t, "kubernetes/kube-apiserver", "kubernetes")), folder: t.TempDir()}
+	testprocess.Schedule(t)
+	c := &ControlPlane{programs: filepath.Dir(testprocess.Require(t, "kubernetes/kube-apiserver")), folder: t.TempDir()}
 	c.start(t, "--etcd-servers="+startEtcd(t, c.folder))
 	return c
 }
@@ -56,7 +57,7 @@ func Start(t testing.TB) *ControlPlane {
 // StartOn runs one on etcd clusters that are there already. Events have one of their own, as kops has it.
 func StartOn(t testing.TB, main, events []string) *ControlPlane {
 	t.Helper()
-	c := &ControlPlane{programs: filepath.Dir(testprocess.Built(t, "kubernetes/kube-apiserver", "kubernetes")), folder: t.TempDir()}
+	c := &ControlPlane{programs: filepath.Dir(testprocess.Require(t, "kubernetes/kube-apiserver")), folder: t.TempDir()}
 	c.start(t, "--etcd-servers="+strings.Join(main, ","), "--etcd-servers-overrides=/events#"+strings.Join(events, ";"))
 	return c
 }

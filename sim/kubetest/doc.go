@@ -4,6 +4,5 @@
 // place of instances it has [Kubelet]s. They register nodes, and start and end the pods that the scheduler puts there,
 // all through the API, as a kubelet does. So budgets, evictions, owners and readiness are Kubernetes' own.
 //
-// The binaries come from the module in controlplane, built by `make kubernetes`. Tests of this sort are called
-// TestKubernetes…, are skipped where the binaries are missing, and fail there under CI.
+// `make integration-programs` installs the binaries. Tests that use them have the build tag integration.
 package kubetest

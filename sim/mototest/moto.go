@@ -18,7 +18,11 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/sim/testprocess"
 )
+
+const program = "moto_server"
 
 // listening is how moto's web server says where it can be reached.
 var listening = regexp.MustCompile(`Running on (http://127\.0\.0\.1:\d+)`)
@@ -36,8 +40,13 @@ type Server struct {
 	stop func()
 }
 
-// URL is where an empty server is. The test is skipped if moto is not installed, and
-// fails if that happens where moto is required: in CI and in the contract tests.
+// Enabled reports whether tests also run against moto: in the integration tier, if it is installed.
+func Enabled() bool {
+	_, err := exec.LookPath(program)
+	return testprocess.Integration && err == nil
+}
+
+// URL is where an empty server is. The test is skipped unless moto is [Enabled].
 func (s *Server) URL(t testing.TB) string {
 	t.Helper()
 	if s.url == "" {
@@ -65,11 +74,7 @@ func (s *Server) Stop() {
 
 func (s *Server) start(t testing.TB) {
 	t.Helper()
-	path, err := exec.LookPath("moto_server")
-	if err != nil {
-		if os.Getenv("CI") == "true" || os.Getenv("QUORATE_CONTRACT") == "required" {
-			t.Fatal("moto is required here: pip install 'moto[server]'")
-		}
+	if !Enabled() {
 		t.Skip("moto is not installed: pip install 'moto[server]'")
 	}
 	// The folder outlives the test that starts the server: moto reads the file at its first EC2 call.
@@ -78,7 +83,7 @@ func (s *Server) start(t testing.TB) {
 		t.Fatal(err)
 	}
 	output, write := io.Pipe()
-	server := exec.Command(path, "-H", "127.0.0.1", "-p", "0")
+	server := exec.Command(program, "-H", "127.0.0.1", "-p", "0")
 	server.Env = append(os.Environ(), "MOTO_AMIS_PATH="+catalogue(t, folder, s.Images))
 	server.Stdout, server.Stderr = write, write
 	server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // it may run behind a shim

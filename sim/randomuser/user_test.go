@@ -1,3 +1,5 @@
+//go:build integration
+
 package randomuser
 
 import (
@@ -20,7 +22,7 @@ import (
 
 var (
 	first    = flag.Int("first", 1, "the first seed")
-	seeds    = flag.Int("seeds", 1, "how many seeds to play")
+	seeds    = flag.Int("seeds", 3, "how many seeds to play")
 	worlds   = flag.Int("worlds", 1, "how many clusters play seeds at the same time")
 	patience = flag.Duration("patience", 3*time.Minute, "how long the user waits for anything before the seed fails")
 )
@@ -220,6 +222,6 @@ func (w *world) report(t *testing.T, seed int) {
 		w.stop()
 		lines := strings.Split(w.readLog(), "\n")
 		t.Logf("the last statuses:\n%s\nthe end of the service's log:\n%s", w.shown, strings.Join(lines[max(0, len(lines)-25):], "\n"))
-		t.Logf("to replay: make random-user SEEDS=1 FIRST=%d", seed)
+		t.Logf("to replay: make soak ONLY=random-user SEEDS=1 FIRST=%d", seed)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package randomuser
 
 import (
@@ -22,7 +24,6 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/kopstest"
-	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/simnet"
 	"github.com/quorate/quorate/sim/standalone"
 	"github.com/quorate/quorate/sim/testprocess"
@@ -70,8 +71,9 @@ type world struct {
 
 // create builds the cluster. Everything ends with owner, or with stop.
 func (w *world) create(owner *testing.T) {
-	w.dir, w.bin, w.kops = owner.TempDir(), testprocess.BuildQuorate(w.t), testprocess.Built(w.t, "kops/kops", "kops")
-	rendertest.Require(w.t)
+	w.dir, w.bin, w.kops = owner.TempDir(), testprocess.Quorate(w.t), testprocess.Kops(w.t)
+	testprocess.Kops(w.t)
+	testprocess.Schedule(owner)
 	network, release, err := simnet.Reserve()
 	w.must(err)
 	w.stop = sync.OnceFunc(func() { w.close(); release() })

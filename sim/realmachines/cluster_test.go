@@ -1,3 +1,5 @@
+//go:build machines
+
 package realmachines
 
 import (
@@ -19,7 +21,7 @@ import (
 // TestWholeCluster lets quorate run create a cluster from one commit, and then commits changes while one client writes to
 // the API and another calls a Service. Each scenario leaves a healthy cluster, so any of them can be run alone.
 func TestWholeCluster(t *testing.T) {
-	if skipIfUnsupported(t); rerunInNamespaces(t) {
+	if requireSupportedHost(t); rerunInNamespaces(t) {
 		return
 	}
 	c := &cluster{world: newWorld(t), spec: clusterSpec{Zones: strings.Split(*zones, ","), KubernetesVersion: oldVersion, WorkerImage: goodImage}}

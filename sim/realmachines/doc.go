@@ -12,5 +12,5 @@
 // etcd-manager is not available as a module, so sim/etcdmanager runs etcd unless the test is given a build of the real one.
 // There is no EBS driver and no node termination handler.
 //
-// The tests need root, cgroup v1, and the programs that `make real-machines` builds. Start with TestWholeCluster.
+// The tests need root, cgroup v1, and the programs that `make bin/machines` builds. Start with TestWholeCluster.
 package realmachines

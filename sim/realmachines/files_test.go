@@ -1,3 +1,5 @@
+//go:build machines
+
 package realmachines
 
 // programsMount is where instances see the folder of -machines.

@@ -1,3 +1,5 @@
+//go:build machines
+
 package realmachines
 
 import (
@@ -132,7 +134,7 @@ func (n *internet) checksum(file string) any {
 	}
 	data, err := os.ReadFile(file)
 	if err != nil {
-		panic(fmt.Errorf("%w: run make real-machines", err))
+		panic(fmt.Errorf("%w: run make bin/machines", err))
 	}
 	sum, _ := n.checksums.LoadOrStore(file, fmt.Sprintf("%x", sha256.Sum256(data)))
 	return sum

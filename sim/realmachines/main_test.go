@@ -1,3 +1,5 @@
+//go:build machines
+
 package realmachines
 
 import (
@@ -13,10 +15,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/sim/etcdmanager"
+	"github.com/quorate/quorate/sim/testprocess"
 )
 
 var (
-	programs    = flag.String("machines", "", "folder with the programs and the root file system of instances; make real-machines fills it")
+	programs    = flag.String("machines", testprocess.Path("machines"), "folder with the programs and the root file system of instances; make bin/machines fills it")
 	realManager = flag.Bool("etcd-manager", false, "run the etcd-manager and etcd in that folder, instead of sim/etcdmanager")
 	zones       = flag.String("zones", "a,b,c", "zones that have a control-plane node")
 	keep        = flag.Bool("keep", false, "at the end, keep the cluster running until the file named in the log is removed")
@@ -39,16 +42,14 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// skipIfUnsupported skips the test where instances cannot boot.
-func skipIfUnsupported(t *testing.T) {
+// requireSupportedHost fails the test where instances cannot boot.
+func requireSupportedHost(t *testing.T) {
 	t.Helper()
 	switch {
-	case *programs == "":
-		t.Skip("run make real-machines")
 	case os.Geteuid() != 0:
-		t.Skip("instances need root")
+		t.Fatal("instances need root")
 	case len(cgroupHierarchies()) == 0:
-		t.Skip("instances need cgroup v1")
+		t.Fatal("instances need cgroup v1")
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package rendertest answers one question: how does a test run the kops that make has built?
+// Package rendertest answers one question: how does a test run the default kops?
 //
 // [Config] configures a renderer. All tests share one cache, also from one run to the next.
 package rendertest
@@ -6,6 +6,7 @@ package rendertest
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -16,23 +17,15 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-const program = "kops/kops"
-
-// Require returns the path of the default kops. A test without it is skipped, and fails under CI.
-func Require(t testing.TB) string {
-	t.Helper()
-	return testprocess.Built(t, program, "build")
-}
-
 // CacheDir is $QUORATE_TEST_CACHE, or else a directory that outlives the test.
 func CacheDir() string {
-	return cmp.Or(os.Getenv("QUORATE_TEST_CACHE"), filepath.Join(os.TempDir(), "quorate-test-cache"))
+	return cmp.Or(os.Getenv("QUORATE_TEST_CACHE"), filepath.Join(os.TempDir(), fmt.Sprint("quorate-test-cache-", os.Getuid())))
 }
 
 // Config finds the kops binaries in bin/kops, and needs no internet: checksums and the channel are the simulated region's.
 func Config() rendering.Config {
 	return rendering.Config{
-		Kops:  kopsbin.NewFinder(kopsbin.Config{Dirs: []string{filepath.Dir(testprocess.Find(program))}, Cache: CacheDir()}),
+		Kops:  kopsbin.NewFinder(kopsbin.Config{Dirs: []string{filepath.Dir(testprocess.Path(testprocess.KopsProgram))}, Cache: CacheDir()}),
 		Cache: CacheDir(), Checksum: kopsnode.Checksum,
 		Channel: func(context.Context, string) (string, error) { return kopsnode.StableChannel, nil },
 	}
@@ -41,6 +34,6 @@ func Config() rendering.Config {
 // New is a renderer with [Config].
 func New(t testing.TB) *rendering.Renderer {
 	t.Helper()
-	Require(t)
+	testprocess.Kops(t)
 	return rendering.New(Config())
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package resizing
 
 import (
@@ -24,12 +26,15 @@ import (
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
 // Each part begins where the one before it ended.
 func TestAMemberIsReplaced(t *testing.T) {
-	s, err := chaos.NewStage(chaos.Kops{Programs: filepath.Dir(rendertest.Require(t)), Cache: rendertest.CacheDir()})
+	t.Parallel()
+	testprocess.Schedule(t)
+	s, err := chaos.NewStage(chaos.Kops{Programs: filepath.Dir(testprocess.Kops(t)), Cache: rendertest.CacheDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package resizing
 
 import (
@@ -21,6 +23,7 @@ import (
 	"github.com/quorate/quorate/sim/chaos"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/sim/testprocess"
 )
 
 func TestMain(m *testing.M) {
@@ -38,7 +41,9 @@ func TestMain(m *testing.M) {
 
 // One control plane lives through all of it: each part begins where the one before it ended.
 func TestAControlPlane(t *testing.T) {
-	s, err := chaos.NewStage(chaos.Kops{Programs: filepath.Dir(rendertest.Require(t)), Cache: rendertest.CacheDir()})
+	t.Parallel()
+	testprocess.Schedule(t)
+	s, err := chaos.NewStage(chaos.Kops{Programs: filepath.Dir(testprocess.Kops(t)), Cache: rendertest.CacheDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,13 +9,13 @@ import (
 	"github.com/quorate/quorate/desired/kopsfields"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/sim/testprocess"
 )
 
 // Schema asks the default kops about fields, whatever version is named.
 func Schema(t testing.TB) desired.SchemaFunc {
 	t.Helper()
-	binary := kopsbin.Binary{Path: rendertest.Require(t), Version: kopsbin.DefaultVersion, Digest: "default"}
+	binary := kopsbin.Binary{Path: testprocess.Kops(t), Version: kopsbin.DefaultVersion, Digest: "default"}
 	prober := &kopsfields.Prober{Cache: new(durable.Cache), Find: func(context.Context, string) (kopsbin.Binary, error) { return binary, nil }}
 	return func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
 		return prober.Schema(t.Context(), version, documents)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
@@ -22,10 +23,10 @@ type Kops struct{ *rendering.Renderer }
 // shared is made before any test begins: one that plays with time could not share what another one made.
 var shared = Kops{rendering.New(rendertest.Config())}
 
-// New is the one beside the other programs in bin. A test without it is skipped, and fails under CI.
+// New is the one beside the other programs in bin.
 func New(t testing.TB) Kops {
 	t.Helper()
-	rendertest.Require(t)
+	testprocess.Kops(t)
 	return shared
 }
 

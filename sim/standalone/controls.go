@@ -1,9 +1,12 @@
 package standalone
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
@@ -19,6 +22,9 @@ const (
 	ChannelPath = "/_channel"
 	// callsPath lists how often each AWS operation was called (GET), or starts counting anew (DELETE).
 	callsPath = "/_calls"
+	// SavePath takes a POST, which writes the region into its folder. A region that starts in a copy of that folder continues
+	// from there. Stop this one before copying, so that its volumes no longer change.
+	SavePath = "/_save"
 	// kubernetesPath, followed by a cluster's name, leads to its Kubernetes API without a certificate.
 	kubernetesPath = "/_kubernetes/"
 )
@@ -68,4 +74,32 @@ func (r *Running) serveChannel(w http.ResponseWriter, req *http.Request) {
 	} else {
 		fmt.Fprint(w, kopsnode.StableChannel)
 	}
+}
+
+func (r *Running) serveSave(w http.ResponseWriter, req *http.Request) {
+	if req.Method != http.MethodPost {
+		http.Error(w, "save: use POST", http.StatusMethodNotAllowed)
+		return
+	}
+	data, err := r.Region.Save()
+	if err == nil {
+		err = os.WriteFile(r.savedRegion, data, 0o600)
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusConflict)
+		return
+	}
+	fmt.Fprintln(w, "saved")
+}
+
+// restoreRegion loads what [SavePath] has written, if anything.
+func (r *Running) restoreRegion() error {
+	data, err := os.ReadFile(r.savedRegion)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return r.Region.Restore(data)
 }

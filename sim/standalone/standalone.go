@@ -26,6 +26,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
+// etcdHeartbeat is the longest that etcd allows with its election timeout of a second. Heartbeats are most of what an idle member does.
+const etcdHeartbeat = 200 * time.Millisecond
+
 // A Simulation is one simulated region, served alone.
 type Simulation struct {
 	// Listen is the address of AWS's APIs. Socks is that of the proxy to the instances; empty for none.
@@ -64,6 +67,8 @@ type Running struct {
 	channel atomic.Pointer[[]byte]
 	// blockTransfers is the file that switches [Faults.BlockTransfers] on for the etcd members, which are other processes.
 	blockTransfers string
+	// savedRegion is the file of [SavePath].
+	savedRegion string
 }
 
 // Run serves until ctx ends, and says on out where.
@@ -87,7 +92,7 @@ func (s Simulation) Start() (*Running, error) {
 		s.Zones = []string{s.Region + "a", s.Region + "b", s.Region + "c"}
 	}
 	r := &Running{Network: s.Network}
-	for _, step := range []func(*Running) error{s.createRegion, s.createAccount, s.serve} {
+	for _, step := range []func(*Running) error{s.createRegion, s.createAccount, (*Running).restoreRegion, s.serve} {
 		if err := step(r); err != nil {
 			r.Close()
 			return nil, err
@@ -118,7 +123,8 @@ func (s Simulation) createRegion(r *Running) (err error) {
 		r.cleanups = append(r.cleanups, release)
 	}
 	r.blockTransfers = filepath.Join(s.Dir, "block-transfers")
-	nodes := kopsnode.Config{Network: r.Network, Speed: s.Speed, BlockTransfers: r.blockTransfers}
+	r.savedRegion = filepath.Join(s.Dir, "region.json")
+	nodes := kopsnode.Config{Network: r.Network, Speed: s.Speed, BlockTransfers: r.blockTransfers, Heartbeat: etcdHeartbeat}
 	if s.EtcdLog != "" {
 		log, err := os.Create(s.EtcdLog)
 		if err != nil {
@@ -204,6 +210,8 @@ func (s Simulation) serve(r *Running) error {
 			switches.ServeHTTP(w, req)
 		case path == callsPath:
 			r.serveCalls(w, req)
+		case path == SavePath:
+			r.serveSave(w, req)
 		case path == agePath:
 			r.serveAge(w, req)
 		case strings.HasPrefix(path, kubernetesPath):

@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,7 +16,6 @@ import (
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sim/kubetest"
 )
 
 // exampleCluster is the cluster of the examples.
@@ -58,42 +56,6 @@ func stateBucket(t *testing.T, objects map[string]string) *awssim.Region {
 	}
 	region.ResetCalls()
 	return region
-}
-
-func TestKubernetesIsOpenedWithTheAuthorityInTheStateStoreOnlyWhenAsked(t *testing.T) {
-	k8s := kubetest.Start(t)
-	k8s.Join(t, "one", "us-east-1a", "i-1", nil)
-	region := stateBucket(t, map[string]string{"pki/private/kubernetes-ca/keyset.yaml": string(k8s.Authority.Keyset(true))})
-	cluster := exampleCluster(t)
-	var asked []string
-	r := New(Config{Environment: Environment{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
-		asked = append(asked, address)
-		var d net.Dialer
-		return d.DialContext(ctx, network, strings.TrimPrefix(k8s.Config.Host, "https://"))
-	}}})
-
-	if k, err := r.kubernetes(t.Context(), cluster); k != nil || err != nil || len(region.Calls()) > 0 {
-		t.Fatalf("nobody asked for it: %v, %v, %v", k, err, region.Calls())
-	}
-	r.cfg.UseKeys = true
-	for range 2 {
-		k, err := r.kubernetes(t.Context(), cluster)
-		if err != nil {
-			t.Fatal(err)
-		}
-		nodes, err := k.Nodes(t.Context())
-		if err != nil || nodes["i-1"].Name != "one" {
-			t.Fatalf("nodes %v, %v", nodes, err)
-		}
-	}
-	if len(asked) != 1 || asked[0] != "api.ha.example.com:443" {
-		t.Errorf("dialled %v, want the API's name once", asked)
-	}
-	for _, call := range region.Calls() {
-		if call.Count != 1 || call.Operation != "GetBucketLocation" && call.Operation != "GetObject" {
-			t.Errorf("%d calls of %s; the key is read once, and nothing else", call.Count, call.Operation)
-		}
-	}
 }
 
 func TestAKeyThatIsNotMadeYetOpensNothing(t *testing.T) {

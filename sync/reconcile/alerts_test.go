@@ -1,3 +1,5 @@
+//go:build integration
+
 package reconcile_test
 
 import (
@@ -56,7 +58,7 @@ func (s *scraper) minute() {
 // alerts are those of the chart that Prometheus raises on what was scraped.
 func (s *scraper) alerts(t *testing.T) []string {
 	t.Helper()
-	firing := exec.CommandContext(t.Context(), testprocess.Built(t, "prometheus/firing", "alerts"), "../../charts/quorate/rules.yaml")
+	firing := exec.CommandContext(t.Context(), testprocess.Require(t, "prometheus/firing"), "../../charts/quorate/rules.yaml")
 	firing.Stdin = strings.NewReader(s.recording.String())
 	said, err := firing.CombinedOutput()
 	if err != nil {
@@ -86,7 +88,7 @@ func (n *scenario) lives(s *scraper, minutes int) {
 // TestADayRaisesTheAlertsThatItIsFor lives through bad days in the simulated region, and asks Prometheus's own code which
 // alerts they raise. Any other one is as wrong as one that stays away.
 func TestADayRaisesTheAlertsThatItIsFor(t *testing.T) {
-	testprocess.Built(t, "prometheus/firing", "alerts")
+	testprocess.Require(t, "prometheus/firing")
 	boots := func(zones ...string) func(awssim.Launch) bool {
 		return func(l awssim.Launch) bool { return !slices.Contains(zones, l.Zone) }
 	}
@@ -121,17 +123,19 @@ func TestADayRaisesTheAlertsThatItIsFor(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := newWatch(t, day.manifest)
-			s := newScraper(n.clock.Now())
-			n.lives(s, 5)
-			day.begins(n)
-			n.lives(s, 100)
-			if day.want == nil {
-				n.until("it has come to its end", 3*time.Hour, n.well)
-			}
-			if d := cmp.Diff(day.want, s.alerts(t)); d != "" {
-				t.Errorf("alerts (-want +got):\n%s\nit was said:\n%s", d, strings.Join(n.said, "\n"))
-			}
+			simulate(t, func(t *testing.T) {
+				n := newWatch(t, day.manifest)
+				s := newScraper(time.Now())
+				n.lives(s, 5)
+				day.begins(n)
+				n.lives(s, 100)
+				if day.want == nil {
+					n.until("it has come to its end", 3*time.Hour, n.well)
+				}
+				if d := cmp.Diff(day.want, s.alerts(t)); d != "" {
+					t.Errorf("alerts (-want +got):\n%s\nit was said:\n%s", d, strings.Join(n.said, "\n"))
+				}
+			})
 		})
 	}
 }

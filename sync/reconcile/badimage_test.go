@@ -35,19 +35,20 @@ func (n *scenario) wantExplained(when, pattern string) {
 // TestABadImageIsExplainedUntilTheNextCommitRepairsIt asks at every turn what an operator at night would ask.
 func TestABadImageIsExplainedUntilTheNextCommitRepairsIt(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.sim.region.SetBoots(notVersion(2))
-	n.commits(newer, "newer")
-	n.until("the first zone is in progress", time.Hour, func() bool { return n.heard("is being replaced") })
-	n.minute()
-	if text := n.explained(); !strings.Contains(text, "no action needed before ") {
-		t.Errorf("while the first zone has its time it is explained:\n%s", text)
-	}
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.sim.region.SetBoots(notVersion(2))
+		n.commits(newer, "newer")
+		n.until("the first zone is in progress", time.Hour, func() bool { return n.heard("is being replaced") })
+		n.minute()
+		if text := n.explained(); !strings.Contains(text, "no action needed before ") {
+			t.Errorf("while the first zone has its time it is explained:\n%s", text)
+		}
 
-	n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
-	halted := "halted: us-east-1a did not recover within 15 min with template version 2 (image …): instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; nothing else is changed: commit a fix, or set quorate.dev/resume"
-	n.wantHeard(halted)
-	n.wantExplained("halted,", `ha.example.com waits for one thing
+		n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
+		halted := "halted: us-east-1a did not recover within 15 min with template version 2 (image …): instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; nothing else is changed: commit a fix, or set quorate.dev/resume"
+		n.wantHeard(halted)
+		n.wantExplained("halted,", `ha.example.com waits for one thing
 
   `+halted+`
     since … (… min)
@@ -55,31 +56,34 @@ func TestABadImageIsExplainedUntilTheNextCommitRepairsIt(t *testing.T) {
     code: RollHalted
 `)
 
-	n.commits(newest, "newest")
-	n.reconcile()
-	if text := n.explained(); strings.Contains(text, "halted") || !strings.Contains(text, "control plane: 0 of 3 instances are up to date") {
-		t.Errorf("with the next commit it is explained:\n%s", text)
-	}
-	n.until("the next commit rolls", 3*time.Hour, n.well)
-	n.wantExplained("in the end", "ha.example.com waits for nothing: it is as its manifest says, and works\n")
-	n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
-	n.wantQuorum()
+		n.commits(newest, "newest")
+		n.reconcile()
+		if text := n.explained(); strings.Contains(text, "halted") || !strings.Contains(text, "control plane: 0 of 3 instances are up to date") {
+			t.Errorf("with the next commit it is explained:\n%s", text)
+		}
+		n.until("the next commit rolls", 3*time.Hour, n.well)
+		n.wantExplained("in the end", "ha.example.com waits for nothing: it is as its manifest says, and works\n")
+		n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
+		n.wantQuorum()
+	})
 }
 
 func TestALostQuorumIsExplainedAsTheOperatorsToRestore(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	for range 20 {
-		n.minute()
-	}
-	n.sim.region.SetBoots(notVersion(1))
-	for i, zone := range []string{"a", "b"} {
-		n.terminate(n.instanceOf(masterIn(zone)))
-		for range 4 {
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		for range 20 {
 			n.minute()
 		}
-		if text := n.explained(); strings.Contains(text, "operator: follow docs/restoring.md") != (i == 1) {
-			t.Errorf("with %d zones down it is explained:\n%s", i+1, text)
+		n.sim.region.SetBoots(notVersion(1))
+		for i, zone := range []string{"a", "b"} {
+			n.terminate(n.instanceOf(masterIn(zone)))
+			for range 4 {
+				n.minute()
+			}
+			if text := n.explained(); strings.Contains(text, "operator: follow docs/restoring.md") != (i == 1) {
+				t.Errorf("with %d zones down it is explained:\n%s", i+1, text)
+			}
 		}
-	}
+	})
 }

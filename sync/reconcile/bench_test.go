@@ -36,27 +36,29 @@ func TestAPlanWithNothingToChangeCostsFewCalls(t *testing.T) {
 		most     int
 	}{"with the termination queue": {threeGroups(), 65}, "without it": {without, 51}} {
 		t.Run(name, func(t *testing.T) {
-			sim := newSim(t)
-			never.commit(t, sim, c.manifest, "calls")
-			looking := &life{region: sim.region}
-			planner := looking.planner(t, clusterOf(t, c.manifest))
-			planned, err := planner.Plan(t.Context(), clusterOf(t, c.manifest))
-			if err != nil || !planned.Plan.Empty() {
-				t.Fatalf("plan: %v, %v", planned.Plan.Changes, err)
-			}
-			if n := looking.calls.Total(); n > c.most {
-				t.Errorf("it cost %d calls, more than %d: %v", n, c.most, looking.calls.ByOperation())
-			} else {
-				t.Logf("%d calls", n)
-			}
-			cold := looking.calls.Total()
-			if planned, err = planner.Plan(t.Context(), clusterOf(t, c.manifest)); err != nil || !planned.Plan.Empty() {
-				t.Fatalf("plan with a warm cache: %v, %v", planned.Plan.Changes, err)
-			}
-			// The cache has the versions of six launch templates, the account and the region of the bucket.
-			if n, most := looking.calls.Total()-cold, c.most-8; n > most {
-				t.Errorf("with a warm cache it cost %d calls, more than %d: %v", n, most, looking.calls.ByOperation())
-			}
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				sim := newSimWithCluster(t, c.manifest)
+				looking := &life{region: sim.region}
+				planner := looking.planner(t, clusterOf(t, c.manifest))
+				planned, err := planner.Plan(t.Context(), clusterOf(t, c.manifest))
+				if err != nil || !planned.Plan.Empty() {
+					t.Fatalf("plan: %v, %v", planned.Plan.Changes, err)
+				}
+				if n := looking.calls.Total(); n > c.most {
+					t.Errorf("it cost %d calls, more than %d: %v", n, c.most, looking.calls.ByOperation())
+				} else {
+					t.Logf("%d calls", n)
+				}
+				cold := looking.calls.Total()
+				if planned, err = planner.Plan(t.Context(), clusterOf(t, c.manifest)); err != nil || !planned.Plan.Empty() {
+					t.Fatalf("plan with a warm cache: %v, %v", planned.Plan.Changes, err)
+				}
+				// The cache has the versions of six launch templates, the account and the region of the bucket.
+				if n, most := looking.calls.Total()-cold, c.most-8; n > most {
+					t.Errorf("with a warm cache it cost %d calls, more than %d: %v", n, most, looking.calls.ByOperation())
+				}
+			})
 		})
 	}
 }
@@ -64,7 +66,7 @@ func TestAPlanWithNothingToChangeCostsFewCalls(t *testing.T) {
 // BenchmarkPlanWithNothingToChange checks a converged cluster of three control-plane nodes and
 // three worker groups.
 func BenchmarkPlanWithNothingToChange(b *testing.B) {
-	sim := newSim(b)
+	sim := newRealTimeSim(b)
 	never.commit(b, sim, threeGroups(), "bench")
 	c := clusterOf(b, threeGroups())
 	looking := &life{region: sim.region, latency: awsLatency}
@@ -86,7 +88,7 @@ func BenchmarkCreation(b *testing.B) {
 	calls, mutations := 0, 0
 	for b.Loop() {
 		b.StopTimer()
-		sim := newSim(b)
+		sim := newRealTimeSim(b)
 		builder := &life{region: sim.region, latency: awsLatency}
 		b.StartTimer()
 		if !builder.converge(b, sim, c, "bench") {
@@ -94,7 +96,7 @@ func BenchmarkCreation(b *testing.B) {
 		}
 		b.StopTimer()
 		calls, mutations = builder.calls.Total(), sim.region.MutatingCalls()
-		sim.close()
+		sim.region.Close()
 		b.StartTimer()
 	}
 	b.ReportMetric(float64(calls), "calls/op")

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/google/go-cmp/cmp"
@@ -49,28 +48,27 @@ func TestChangesAreConversations(t *testing.T) {
 	for _, name := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(name), ".txtar"), func(t *testing.T) {
 			t.Parallel()
-			archive, err := txtar.ParseFile(name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			sim := newSim(t)
-			c := &conversation{T: t, sim: sim, life: &life{region: sim.region}, manifest: small}
-			if !c.life.converge(t, sim, clusterOf(t, small), "base") {
-				t.Fatal("no cluster")
-			}
-			for i, f := range archive.Files {
-				got := c.say(f.Name, string(f.Data))
-				if *update {
-					archive.Files[i].Data = []byte(got)
-				} else if d := cmp.Diff(string(f.Data), got); d != "" {
-					t.Errorf("file %d, %s (-want +got):\n%s", i+1, f.Name, d)
-				}
-			}
-			if *update {
-				if err := os.WriteFile(name, txtar.Format(archive), 0o644); err != nil {
+			simulate(t, func(t *testing.T) {
+				archive, err := txtar.ParseFile(name)
+				if err != nil {
 					t.Fatal(err)
 				}
-			}
+				sim := newSimWithCluster(t, small)
+				c := &conversation{T: t, sim: sim, life: &life{region: sim.region}, manifest: small}
+				for i, f := range archive.Files {
+					got := c.say(f.Name, string(f.Data))
+					if *update {
+						archive.Files[i].Data = []byte(got)
+					} else if d := cmp.Diff(string(f.Data), got); d != "" {
+						t.Errorf("file %d, %s (-want +got):\n%s", i+1, f.Name, d)
+					}
+				}
+				if *update {
+					if err := os.WriteFile(name, txtar.Format(archive), 0o644); err != nil {
+						t.Fatal(err)
+					}
+				}
+			})
 		})
 	}
 }
@@ -119,7 +117,8 @@ func (c *conversation) edit(text string) {
 
 func (c *conversation) plan() string {
 	c.Helper()
-	planned, err := c.life.planHurried(c, clusterOf(c, c.manifest))
+	want := clusterOf(c, c.manifest)
+	planned, err := c.life.planner(c, want).Plan(c.Context(), want)
 	if err != nil {
 		c.Fatal(err)
 	}
@@ -161,7 +160,7 @@ func (c *conversation) world() string {
 func (c *conversation) balanced() {
 	c.Helper()
 	o := newOperator(c.T, c.sim)
-	for deadline := time.Now().Add(crashLimit); time.Now().Before(deadline); <-time.After(crashPause) {
+	balanced := c.sim.until(func() bool {
 		out, err := o.AutoScaling.DescribeAutoScalingGroups(c.Context(), &autoscaling.DescribeAutoScalingGroupsInput{})
 		o.must(err)
 		want, have := 0, 0
@@ -173,24 +172,25 @@ func (c *conversation) balanced() {
 				have += n
 			}
 		}
-		if want == have {
-			return
-		}
+		return want == have
+	})
+	if !balanced {
+		c.Fatal("AWS never has the instances that the groups want")
 	}
-	c.Fatal("AWS never has the instances that the groups want")
 }
 
 // waits makes passes until nothing moves, and something waits.
 func (c *conversation) waits() string {
 	c.Helper()
-	for deadline := time.Now().Add(crashLimit); time.Now().Before(deadline); <-time.After(crashPause) {
-		result := c.reconcile()
-		if result.Report.State() == apply.Waiting && !result.Report.Acted() {
-			return result.Report.Reason() + "\n"
-		}
+	var result reconcile.Result
+	waits := c.sim.until(func() bool {
+		result = c.reconcile()
+		return result.Report.State() == apply.Waiting && !result.Report.Acted()
+	})
+	if !waits {
+		c.Fatal("it never waits")
 	}
-	c.Fatal("it never waits")
-	return ""
+	return result.Report.Reason() + "\n"
 }
 
 func (c *conversation) refused() string {

@@ -39,31 +39,33 @@ var churnWorkloads = []struct {
 
 func TestChurnHaltsNoRollout(t *testing.T) {
 	t.Parallel()
-	c := &churn{scenario: newScenario(t, string(examples.HA)), nodeOf: map[string]string{}, readyAt: map[string]time.Time{}, failsUntil: map[string]time.Time{}, counts: map[string]int{}}
-	c.sim.pods = c.listPods
-	types := []string{"t3.medium", "m5.large", "t3.large"}
-	for seed := 1; seed <= *rollouts; seed++ {
-		c.random, c.said = rand.New(rand.NewPCG(uint64(seed), 0)), nil
-		pace := []string{"{maxSurge: 1}", "{maxSurge: 0}", "{maxSurge: 2, maxUnavailable: 1}"}[c.random.IntN(3)]
-		controlPlane, nodes, _ := strings.Cut(string(examples.HA), "  role: Node\n")
-		controlPlane = strings.ReplaceAll(controlPlane, "t3.medium", types[seed/3%3])
-		nodes = strings.Replace(nodes, "t3.medium", types[seed%3], 1)
-		c.commits(controlPlane+"  role: Node\n  rollingUpdate: "+pace+"\n"+nodes, fmt.Sprint("rollout-", seed))
-		warned := false
-		c.until(fmt.Sprint("rollout ", seed), 8*time.Hour, func() bool {
-			if c.last.Report.Halted || c.heard("did not recover") {
-				t.Fatalf("rollout %d halted:\n%s", seed, strings.Join(c.said, "\n"))
+	simulate(t, func(t *testing.T) {
+		c := &churn{scenario: newScenario(t, string(examples.HA)), nodeOf: map[string]string{}, readyAt: map[string]time.Time{}, failsUntil: map[string]time.Time{}, counts: map[string]int{}}
+		c.sim.pods = c.listPods
+		types := []string{"t3.medium", "m5.large", "t3.large"}
+		for seed := 1; seed <= *rollouts; seed++ {
+			c.random, c.said = rand.New(rand.NewPCG(uint64(seed), 0)), nil
+			pace := []string{"{maxSurge: 1}", "{maxSurge: 0}", "{maxSurge: 2, maxUnavailable: 1}"}[c.random.IntN(3)]
+			controlPlane, nodes, _ := strings.Cut(string(examples.HA), "  role: Node\n")
+			controlPlane = strings.ReplaceAll(controlPlane, "t3.medium", types[seed/3%3])
+			nodes = strings.Replace(nodes, "t3.medium", types[seed%3], 1)
+			c.commits(controlPlane+"  role: Node\n  rollingUpdate: "+pace+"\n"+nodes, fmt.Sprint("rollout-", seed))
+			warned := false
+			c.until(fmt.Sprint("rollout ", seed), 8*time.Hour, func() bool {
+				if c.last.Report.Halted || c.heard("did not recover") {
+					t.Fatalf("rollout %d halted:\n%s", seed, strings.Join(c.said, "\n"))
+				}
+				warned = warned || len(c.last.Report.Health.Warnings) > 0
+				c.disturb()
+				return c.well()
+			})
+			if !warned {
+				t.Errorf("rollout %d does not warn of the critical pod that was broken before", seed)
 			}
-			warned = warned || len(c.last.Report.Health.Warnings) > 0
-			c.disturb()
-			return c.well()
-		})
-		if !warned {
-			t.Errorf("rollout %d does not warn of the critical pod that was broken before", seed)
 		}
-	}
-	c.wantQuorum()
-	t.Logf("%d rollouts without a halt: %v", *rollouts, c.counts)
+		c.wantQuorum()
+		t.Logf("%d rollouts without a halt: %v", *rollouts, c.counts)
+	})
 }
 
 // disturb is called once a simulated minute.
@@ -82,7 +84,7 @@ func (c *churn) disturb() {
 		}
 	case 3:
 		c.counts["passing failures of a critical pod"]++
-		c.failsUntil[node] = c.clock.Now().Add(time.Duration(1+c.random.IntN(5)) * time.Minute)
+		c.failsUntil[node] = time.Now().Add(time.Duration(1+c.random.IntN(5)) * time.Minute)
 	}
 }
 
@@ -94,7 +96,7 @@ func (c *churn) workerNodes() []string {
 
 // listPods also plays the scheduler: a pod leaves a node that is drained or gone, and needs up to three minutes on another.
 func (c *churn) listPods() (pods []kube.Pod) {
-	now, nodes := c.clock.Now(), c.workerNodes()
+	now, nodes := time.Now(), c.workerNodes()
 	for _, node := range nodes {
 		pods = append(pods, churnPod(kube.Pod{Name: "kube-system/agent-" + node, Node: node, Workload: "kube-system/DaemonSet/agent", PerNode: true, Critical: true}, now.Before(c.failsUntil[node])))
 	}

@@ -88,37 +88,41 @@ func (g *sim) leaders(main, events string) {
 
 func TestLeadersGoLastAndLeadNoMoreWhenTheyGo(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.sim.leaders("a", "a")
-	n.commits(large, "large")
-	n.reconcile()
-	if got, want := n.order(), []string{"us-east-1b", "us-east-1c", "us-east-1a"}; !slices.Equal(got, want) {
-		t.Errorf("the plan says %v, want %v", got, want)
-	}
-	last := n.last.Planned.Steps[slices.IndexFunc(n.last.Planned.Steps, func(s order.Step) bool { return s.Zone == "us-east-1a" })]
-	if !strings.Contains(last.Why, "it leads etcd events and main") {
-		t.Errorf("the plan says of the leader %q", last.Why)
-	}
-	n.until("the roll is done", 2*time.Hour, n.well)
-	n.sim.check(t, "us-east-1b", "us-east-1c", "us-east-1a")
-	if len(n.sim.fallen) > 0 {
-		t.Errorf("instances ended while they led: %v", n.sim.fallen)
-	}
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.sim.leaders("a", "a")
+		n.commits(large, "large")
+		n.reconcile()
+		if got, want := n.order(), []string{"us-east-1b", "us-east-1c", "us-east-1a"}; !slices.Equal(got, want) {
+			t.Errorf("the plan says %v, want %v", got, want)
+		}
+		last := n.last.Planned.Steps[slices.IndexFunc(n.last.Planned.Steps, func(s order.Step) bool { return s.Zone == "us-east-1a" })]
+		if !strings.Contains(last.Why, "it leads etcd events and main") {
+			t.Errorf("the plan says of the leader %q", last.Why)
+		}
+		n.until("the roll is done", 2*time.Hour, n.well)
+		n.sim.check(t, "us-east-1b", "us-east-1c", "us-east-1a")
+		if len(n.sim.fallen) > 0 {
+			t.Errorf("instances ended while they led: %v", n.sim.fallen)
+		}
+	})
 }
 
 func TestAnUnhealthyControlPlaneNodeGoesFirst(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.sim.mu.Lock()
-	delete(n.sim.up, "main/c")
-	n.sim.mu.Unlock()
-	n.commits(large, "large")
-	n.reconcile()
-	if got, want := n.order(), []string{"us-east-1c", "us-east-1a", "us-east-1b"}; !slices.Equal(got, want) {
-		t.Errorf("the plan says %v, want %v", got, want)
-	}
-	n.until("the roll is done", 2*time.Hour, n.well)
-	n.sim.check(t, "us-east-1c", "us-east-1a", "us-east-1b")
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.sim.mu.Lock()
+		delete(n.sim.up, "main/c")
+		n.sim.mu.Unlock()
+		n.commits(large, "large")
+		n.reconcile()
+		if got, want := n.order(), []string{"us-east-1c", "us-east-1a", "us-east-1b"}; !slices.Equal(got, want) {
+			t.Errorf("the plan says %v, want %v", got, want)
+		}
+		n.until("the roll is done", 2*time.Hour, n.well)
+		n.sim.check(t, "us-east-1c", "us-east-1a", "us-east-1b")
+	})
 }
 
 // wantNotNeeded asks of an instance that was told to end a moment ago that it bears its mark, that no load
@@ -133,7 +137,7 @@ func (n *scenario) wantNotNeeded(instance string) {
 	}
 	for _, etcd := range []string{"main", "events"} {
 		if !slices.ContainsFunc(n.snapshots(etcd), func(s ec2types.Snapshot) bool {
-			return s.State == ec2types.SnapshotStateCompleted && n.clock.Now().Sub(*s.StartTime) <= 30*time.Minute
+			return s.State == ec2types.SnapshotStateCompleted && time.Since(*s.StartTime) <= 30*time.Minute
 		}) {
 			n.Errorf("%s was told to end without a fresh snapshot of etcd %s", instance, etcd)
 		}
@@ -150,78 +154,84 @@ func TestAControlPlaneNodeGoesOnlyWhenNothingNeedsItAnyMore(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := newScenario(t, manifests[0])
-			n.commits(manifests[1], "large")
-			ended := 0
-			n.until("the roll is done", 2*time.Hour, func() bool {
-				for _, zone := range []string{"a", "b", "c"} {
-					for _, i := range n.group(masterIn(zone)).Instances {
-						instance := aws.ToString(i.InstanceId)
-						if told := n.last.Report.Reason(); strings.Contains(told, "instance "+instance) && strings.HasSuffix(told, "is being replaced") {
-							ended++
-							n.wantNotNeeded(instance)
+			simulate(t, func(t *testing.T) {
+				n := newScenario(t, manifests[0])
+				n.commits(manifests[1], "large")
+				ended := 0
+				n.until("the roll is done", 2*time.Hour, func() bool {
+					for _, zone := range []string{"a", "b", "c"} {
+						for _, i := range n.group(masterIn(zone)).Instances {
+							instance := aws.ToString(i.InstanceId)
+							if told := n.last.Report.Reason(); strings.Contains(told, "instance "+instance) && strings.HasSuffix(told, "is being replaced") {
+								ended++
+								n.wantNotNeeded(instance)
+							}
 						}
 					}
+					return n.well()
+				})
+				if ended != 3 {
+					t.Errorf("%d instances were told to end", ended)
 				}
-				return n.well()
+				n.sim.check(t, rolledZones...)
+				for _, zone := range []string{"a", "b", "c"} {
+					if took, err := time.ParseDuration(n.tagsOf(n.instanceOf(masterIn(zone)))[topology.TagReadyAfter]); err != nil || took <= 0 || took > 30*time.Minute {
+						t.Errorf("the instance in %s was back after %v (%v)", zone, took, err)
+					}
+				}
 			})
-			if ended != 3 {
-				t.Errorf("%d instances were told to end", ended)
-			}
-			n.sim.check(t, rolledZones...)
-			for _, zone := range []string{"a", "b", "c"} {
-				if took, err := time.ParseDuration(n.tagsOf(n.instanceOf(masterIn(zone)))[topology.TagReadyAfter]); err != nil || took <= 0 || took > 30*time.Minute {
-					t.Errorf("the instance in %s was back after %v (%v)", zone, took, err)
-				}
-			}
 		})
 	}
 }
 
 func TestAControlPlaneNodeIsGivenBackWhenTheCommitIsTakenBack(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	instance := n.instanceOf(masterIn("a"))
-	n.commits(large, "large")
-	n.until("the first instance leaves", 10*time.Minute, func() bool { return n.tagsOf(instance)[topology.TagLeaving] != "" })
-	n.commits(small, "back")
-	n.until("all is as before", 30*time.Minute, n.well)
-	if got := n.instanceOf(masterIn("a")); got != instance {
-		t.Errorf("%s took the place of %s", got, instance)
-	}
-	if states := n.targets(instance); !slices.Equal(states, []string{string(elbtypes.TargetHealthStateEnumHealthy)}) {
-		t.Errorf("its targets are %v", states)
-	}
-	if tags := n.tagsOf(instance); tags[topology.TagLeaving] != "" {
-		t.Errorf("it bears the mark still: %v", slices.Sorted(maps.Keys(tags)))
-	}
-	n.sim.check(t)
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		instance := n.instanceOf(masterIn("a"))
+		n.commits(large, "large")
+		n.until("the first instance leaves", 10*time.Minute, func() bool { return n.tagsOf(instance)[topology.TagLeaving] != "" })
+		n.commits(small, "back")
+		n.until("all is as before", 30*time.Minute, n.well)
+		if got := n.instanceOf(masterIn("a")); got != instance {
+			t.Errorf("%s took the place of %s", got, instance)
+		}
+		if states := n.targets(instance); !slices.Equal(states, []string{string(elbtypes.TargetHealthStateEnumHealthy)}) {
+			t.Errorf("its targets are %v", states)
+		}
+		if tags := n.tagsOf(instance); tags[topology.TagLeaving] != "" {
+			t.Errorf("it bears the mark still: %v", slices.Sorted(maps.Keys(tags)))
+		}
+		n.sim.check(t)
+	})
 }
 
 func TestWorkersLaunchedMeanwhileAreOfTheOldTemplate(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, sixWorkers)
-	n.commits(strings.ReplaceAll(sixLarge, "machineType: t3.medium\n  minSize: 1\n", "machineType: m5.large\n  minSize: 1\n"), "large")
-	n.until("the control plane rolls", 2*time.Hour, func() bool { return strings.HasPrefix(n.versions(masterIn("a"))[0], "2 [") })
-	_, err := n.AutoScaling.SetDesiredCapacity(n.Context(), &autoscaling.SetDesiredCapacityInput{AutoScalingGroupName: aws.String(workers), DesiredCapacity: aws.Int32(7)})
-	n.must(err)
-	seventh := false
-	n.until("the last control-plane node is made anew", 2*time.Hour, func() bool {
-		got := n.versions(workers)[0] // checked first: what is done of the control-plane nodes then stays done
-		done := n.versions(masterIn("c"))[0] == "2 [2]"
-		if !done && !strings.HasPrefix(got, "1 [1 1 1 1 1 1") {
-			t.Fatalf("the workers are %s before the control plane is done", got)
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, sixWorkers)
+		n.commits(strings.ReplaceAll(sixLarge, "machineType: t3.medium\n  minSize: 1\n", "machineType: m5.large\n  minSize: 1\n"), "large")
+		n.until("the control plane rolls", 2*time.Hour, func() bool { return strings.HasPrefix(n.versions(masterIn("a"))[0], "2 [") })
+		_, err := n.AutoScaling.SetDesiredCapacity(n.Context(), &autoscaling.SetDesiredCapacityInput{AutoScalingGroupName: aws.String(workers), DesiredCapacity: aws.Int32(7)})
+		n.must(err)
+		seventh := false
+		n.until("the last control-plane node is made anew", 2*time.Hour, func() bool {
+			got := n.versions(workers)[0] // checked first: what is done of the control-plane nodes then stays done
+			done := n.versions(masterIn("c"))[0] == "2 [2]"
+			if !done && !strings.HasPrefix(got, "1 [1 1 1 1 1 1") {
+				t.Fatalf("the workers are %s before the control plane is done", got)
+			}
+			seventh = seventh || got == "1 [1 1 1 1 1 1 1]"
+			return done
+		})
+		if !seventh {
+			t.Error("no worker was launched meanwhile")
 		}
-		seventh = seventh || got == "1 [1 1 1 1 1 1 1]"
-		return done
+		n.until("the roll is done", 3*time.Hour, n.well)
+		if attached, _ := n.running(); attached != 7 || !strings.HasPrefix(n.versions(workers)[0], "2 ") {
+			t.Errorf("%d workers run at the end: %s", attached, n.versions(workers)[0])
+		}
 	})
-	if !seventh {
-		t.Error("no worker was launched meanwhile")
-	}
-	n.until("the roll is done", 3*time.Hour, n.well)
-	if attached, _ := n.running(); attached != 7 || !strings.HasPrefix(n.versions(workers)[0], "2 ") {
-		t.Errorf("%d workers run at the end: %s", attached, n.versions(workers)[0])
-	}
 }
 
 // twoZones puts the third control-plane node into the zone of the second.
@@ -238,8 +248,10 @@ func twoZones(t *testing.T, manifest string) string {
 
 func TestTwoControlPlaneNodesInOneOfTwoZonesAreReplacedOneByOne(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, twoZones(t, small))
-	n.commits(twoZones(t, large), "large")
-	n.until("the roll is done", 2*time.Hour, n.well)
-	n.sim.check(t, "us-east-1a", "us-east-1b", "us-east-1b")
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, twoZones(t, small))
+		n.commits(twoZones(t, large), "large")
+		n.until("the roll is done", 2*time.Hour, n.well)
+		n.sim.check(t, "us-east-1a", "us-east-1b", "us-east-1b")
+	})
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"math"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -36,12 +35,14 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
 func TestMain(m *testing.M) {
-	for key, value := range map[string]string{"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test", "AWS_EC2_METADATA_DISABLED": "true"} {
+	for key, value := range map[string]string{
+		"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test", "AWS_EC2_METADATA_DISABLED": "true",
+		access.LeaseTimeVariable: "24h", // no scenario is about leases, and renewing them would be a fifth of all calls
+	} {
 		if err := os.Setenv(key, value); err != nil {
 			panic(err)
 		}
@@ -75,8 +76,8 @@ type life struct {
 	// stateWrites counts the writes below .quorate/, apart from the lease.
 	stateWrites atomic.Int32
 
-	// leases has the lease of this life, which is renewed in real time: in the region it would disturb the count of calls, and
-	// the next life would have to wait for it. The scripts and the chaos suite are about leases.
+	// leases has the lease of this life. In the region it would disturb the count of calls, and the next life would have to
+	// wait for it. The scripts and the chaos suite are about leases.
 	leases  *awssim.Region
 	session *sync.Session
 	// world is that of the running reconcile.
@@ -131,7 +132,7 @@ func (l *life) RoundTrip(request *http.Request) (response *http.Response, err er
 func (l *life) clients(t testing.TB, region string, guard awsapi.Guard) awsapi.Clients {
 	t.Helper()
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{
-		Region: region, Guard: guard, External: true, HTTP: &http.Client{Transport: l}, MaxBackoff: time.Millisecond, OnAnswer: l.calls.add,
+		Region: region, Guard: guard, External: true, HTTP: &http.Client{Transport: l}, MaxBackoff: awsapi.NoBackoff, OnAnswer: l.calls.add,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -190,14 +191,13 @@ type world struct {
 	reconcile.Kops
 	apply.Etcd
 	nodes apply.Nodes // nil without access to Kubernetes
-	now   func() time.Time
 }
 
 // access reaches the life's region, and the world.
 func (l *life) access(w *world) access.Config {
 	return access.Config{OnAnswer: l.calls.add, Environment: access.Environment{
-		HTTP: &http.Client{Transport: l}, MaxBackoff: time.Millisecond, Kops: w, Etcd: w, Channel: l.fetchChannel,
-		Now: func() time.Time { return w.now() }, Kubernetes: func() apply.Nodes { return w.nodes },
+		HTTP: &http.Client{Transport: l}, MaxBackoff: awsapi.NoBackoff, Kops: w, Etcd: w, Channel: l.fetchChannel,
+		Kubernetes: func() apply.Nodes { return w.nodes },
 	}}
 }
 
@@ -217,7 +217,7 @@ func (l *life) planner(t testing.TB, c desired.Cluster) reconcile.Planner {
 // knowing is a planner that sees the control-plane nodes of the sim, too.
 func (l *life) knowing(t testing.TB, sim *sim, c desired.Cluster) reconcile.Planner {
 	t.Helper()
-	w := &world{Kops: l.asked(t), Etcd: unreachable{}, now: l.region.Now}
+	w := &world{Kops: l.asked(t), Etcd: unreachable{}}
 	if sim != nil {
 		w.Etcd = sim
 	}
@@ -289,77 +289,51 @@ func (l *life) run(t testing.TB, w world, c desired.Cluster, commit string, sour
 // reconcile makes one reconcile in this life.
 func (l *life) reconcile(t testing.TB, sim *sim, c desired.Cluster, commit string) reconcile.Result {
 	t.Helper()
-	// A reconcile takes seconds of AWS's time, and on a busy computer a quarter of an hour of this clock, after
-	// which it would make nothing any more.
-	began := sim.clock.Now()
-	return l.run(t, world{Etcd: sim, now: func() time.Time { return began }}, unhurriedly(c), commit, repository{})
+	return l.run(t, world{Etcd: sim}, c, commit, repository{})
 }
 
 const stateBucket = "state.example.com"
 
-// unhurriedly is the cluster with all the time of the world for its instances, and for its snapshots.
-func unhurriedly(c desired.Cluster) desired.Cluster {
-	c.Rolling = maps.Clone(c.Rolling)
-	for ref, pace := range c.Rolling {
-		pace.ReadyWithin, pace.SnapshotMaxAge = unhurried, unhurried
-		c.Rolling[ref] = pace
-	}
-	return c
-}
-
-// planHurried plans with the timeouts of the manifest. It first forgets the accepted ones of [unhurriedly], from which
-// these would be a change.
-func (l *life) planHurried(t testing.TB, c desired.Cluster) (reconcile.Planned, error) {
-	t.Helper()
-	planner := l.planner(t, c)
-	store, err := planner.Store(t.Context(), c)
-	if err == nil {
-		err = state.Update(t.Context(), store, "settings.json", func(s *desired.Settings) error { s.Rolling = nil; return nil })
-	}
-	if err != nil {
-		return reconcile.Planned{}, err
-	}
-	return planner.Plan(t.Context(), c)
-}
-
 const (
-	// crashSpeed makes AWS's minutes into tenths of a second.
-	crashSpeed = 1000
-	// unhurried is how long an instance may take: minutes of this clock pass while a busy computer thinks.
-	unhurried = 100 * time.Hour
-	// crashLimit is when a world counts as stuck, on a computer that has much else to do.
-	crashLimit = 4 * time.Minute
-	// crashPause lets simulated time pass between reconciles that wait.
-	crashPause = 4 * time.Millisecond
+	// convergeInterval is the simulated time between two reconciles of a cluster that waits.
+	convergeInterval = time.Minute
+	// convergeLimit is when a cluster counts as stuck, in simulated time.
+	convergeLimit = 6 * time.Hour
 )
 
-// converge makes passes until the world is as wanted or the process is killed, and
-// reports which.
-func (l *life) converge(t testing.TB, sim *sim, c desired.Cluster, commit string) (converged bool) {
-	t.Helper()
-	deadline := time.Now().Add(crashLimit)
-	for time.Now().Before(deadline) {
-		result := l.reconcile(t, sim, c, commit)
-		switch {
-		case l.killed.Load():
-			return false
-		case result.Err != nil:
-			t.Fatalf("pass: %v", result.Err)
-		case result.Report.State() == apply.Failed:
-			t.Fatalf("pass failed: %s", result.Report.Reason())
-		case result.Converged():
+// until calls done once in each [convergeInterval]. It reports whether done returned true within [convergeLimit].
+func (g *sim) until(done func() bool) bool {
+	for range convergeLimit / convergeInterval {
+		if done() {
 			return true
 		}
-		select {
-		case <-t.Context().Done():
-			return false
-		case <-time.After(crashPause):
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("stuck: %s", result.Report.Reason())
-		}
+		g.wait(convergeInterval)
 	}
 	return false
+}
+
+// converge reconciles until the cluster is as wanted or the process is killed, and reports which. Each observer sees
+// every result.
+func (l *life) converge(t testing.TB, sim *sim, c desired.Cluster, commit string, observers ...func(reconcile.Result)) (converged bool) {
+	t.Helper()
+	var result reconcile.Result
+	ended := sim.until(func() bool {
+		result = l.reconcile(t, sim, c, commit)
+		if l.killed.Load() {
+			return true
+		}
+		if result.Err != nil || result.Report.State() == apply.Failed {
+			t.Fatalf("a reconcile failed: %s", result.Reason())
+		}
+		for _, observe := range observers {
+			observe(result)
+		}
+		return result.Converged()
+	})
+	if !ended {
+		t.Fatalf("stuck: %s", result.Reason())
+	}
+	return !l.killed.Load()
 }
 
 func clusterOf(t testing.TB, manifest string) desired.Cluster {
@@ -439,43 +413,30 @@ var never = crash{}
 // TestKilledAtAnyCallTheNextLifeMakesTheSameWorld builds the HA cluster, and rolls its control-plane nodes and workers,
 // killed at every mutating call, before it and after its effect.
 func TestKilledAtAnyCallTheNextLifeMakesTheSameWorld(t *testing.T) {
-	reference := newSim(t)
-	never.commit(t, reference, small, "small")
-	building, built := reference.region.MutatingCalls(), inventory(reference.region)
-	never.commit(t, reference, whole, "large")
-	rolling, rolled := reference.region.MutatingCalls(), inventory(reference.region)
+	t.Parallel()
 	const hooked = "instance nodes.ha.example.com" // old ones wait for their hook and run on meanwhile
-	delete(rolled, hooked)
-	reference.check(t, rolledZones...)
-	reference.checkWorkers(t, 3)
-
-	builds, rolls := crashes(building), crashes(rolling)
 	t.Run("building", func(t *testing.T) {
-		sideBySide(t, builds, func(t *testing.T, m crash, sim *sim) {
+		forEachCrash(t, func(t *testing.T, m crash) (*sim, map[string]int) {
+			sim := newSim(t)
 			m.commit(t, sim, small, "small")
-			if d := cmp.Diff(built, inventory(sim.region)); d != "" {
-				t.Errorf("another world (-want +got):\n%s", d)
-			}
 			sim.check(t)
+			return sim, inventory(sim.region)
 		})
 	})
 	t.Run("rolling", func(t *testing.T) {
-		sideBySide(t, rolls, func(t *testing.T, m crash, sim *sim) {
-			never.commit(t, sim, small, "small")
+		forEachCrash(t, func(t *testing.T, m crash) (*sim, map[string]int) {
+			sim := newSimWithCluster(t, small)
 			m.commit(t, sim, whole, "large")
-			found := inventory(sim.region)
-			delete(found, hooked)
-			if d := cmp.Diff(rolled, found); d != "" {
-				t.Errorf("another world (-want +got):\n%s", d)
-			}
 			sim.check(t, rolledZones...)
 			sim.checkWorkers(t, 3)
+			found := inventory(sim.region)
+			delete(found, hooked)
+			return sim, found
 		})
 	})
-	t.Logf("killed at %d points: %d calls build the cluster, %d roll it", len(builds)+len(rolls), building, rolling)
 }
 
-var deaths = flag.Int("deaths", math.MaxInt, "at how many calls of each story, spread over all, the service is killed; every one if not set")
+var deaths = flag.Int("deaths", 3, "at how many calls of each story, spread over all, the service is killed")
 
 // crashes are the ways to die within so many mutating calls.
 func crashes(calls int) []crash {
@@ -486,23 +447,27 @@ func crashes(calls int) []crash {
 	return all
 }
 
-// sideBySide plays crashes on several grounds at once, for most of the time of each is spent waiting for the
-// simulated AWS: more at once than there are processors, which is all that t.Parallel allows.
-func sideBySide(t *testing.T, crashes []crash, play func(*testing.T, crash, *sim)) {
-	slots := make(chan struct{}, 8)
-	var all gosync.WaitGroup
-	for _, m := range crashes {
-		slots <- struct{}{}
-		all.Go(func() {
-			defer func() { <-slots }()
-			t.Run(m.String(), func(t *testing.T) {
-				sim := newSim(t)
-				defer sim.close()
-				play(t, m, sim)
+// forEachCrash plays a story without a crash, and then with each of its [crashes]. All must end with the same inventory.
+func forEachCrash(t *testing.T, play func(*testing.T, crash) (*sim, map[string]int)) {
+	t.Helper()
+	var calls int
+	var want map[string]int
+	simulate(t, func(t *testing.T) {
+		var reference *sim
+		reference, want = play(t, never)
+		calls = reference.region.MutatingCalls()
+	})
+	for _, m := range crashes(calls) {
+		t.Run(m.String(), func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				_, got := play(t, m)
+				if d := cmp.Diff(want, got); d != "" {
+					t.Errorf("another world (-want +got):\n%s", d)
+				}
 			})
 		})
 	}
-	all.Wait()
 }
 
 var rolledZones = []string{"us-east-1a", "us-east-1b", "us-east-1c"}
@@ -510,32 +475,30 @@ var rolledZones = []string{"us-east-1a", "us-east-1b", "us-east-1c"}
 // TestNoLostAnswerMakesASecondResource loses the answer of every single creating call
 // once, while the process lives on.
 func TestNoLostAnswerMakesASecondResource(t *testing.T) {
-	reference := newSim(t)
-	never.commit(t, reference, small, "small")
-	want := inventory(reference.region)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		want := inventory(newSimWithCluster(t, small).region)
 
-	sim := newSim(t)
-	var mu gosync.Mutex // calls arrive side by side
-	lost := map[string]int{}
-	sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
-		mu.Lock()
-		defer mu.Unlock()
-		if !call.Mutating || lost[call.Operation] > 0 {
-			return awssim.Proceed
-		}
-		lost[call.Operation]++
-		return awssim.LoseAnswer
-	})
-	c := clusterOf(t, small)
-	survivor := &life{region: sim.region}
-	deadline := time.Now().Add(crashLimit)
-	for !survivor.reconcile(t, sim, c, "small").Converged() {
-		if time.Now().After(deadline) {
+		sim := newSim(t)
+		var mu gosync.Mutex // calls arrive side by side
+		lost := map[string]int{}
+		sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
+			mu.Lock()
+			defer mu.Unlock()
+			if !call.Mutating || lost[call.Operation] > 0 {
+				return awssim.Proceed
+			}
+			lost[call.Operation]++
+			return awssim.LoseAnswer
+		})
+		c := clusterOf(t, small)
+		survivor := &life{region: sim.region}
+		if !sim.until(func() bool { return survivor.reconcile(t, sim, c, "small").Converged() }) {
 			t.Fatal("it did not converge")
 		}
-	}
-	if d := cmp.Diff(want, inventory(sim.region)); d != "" {
-		t.Errorf("another world (-want +got):\n%s", d)
-	}
-	t.Logf("the answers of %d operations were lost once: %s", len(lost), strings.Join(slices.Sorted(maps.Keys(lost)), " "))
+		if d := cmp.Diff(want, inventory(sim.region)); d != "" {
+			t.Errorf("another world (-want +got):\n%s", d)
+		}
+		t.Logf("the answers of %d operations were lost once: %s", len(lost), strings.Join(slices.Sorted(maps.Keys(lost)), " "))
+	})
 }

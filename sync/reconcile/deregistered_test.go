@@ -22,28 +22,32 @@ func (n *scenario) deregisterImageOf(instance string) {
 // An operator may still revive a broken node. Its group could not replace it.
 func TestNoRepairTerminatesAnInstanceWhoseImageIsDeregistered(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	broken := n.instanceOf(masterIn("b"))
-	n.deregisterImageOf(broken)
-	n.sim.region.KillInstance(broken)
-	n.reconciles(30)
-	if n.tagsOf(broken)[topology.TagLeaving] != "" || n.instanceOf(masterIn("b")) != broken {
-		t.Fatalf("the instance was terminated: %s", strings.Join(n.said, "\n"))
-	}
-	n.wantHeard("a repair waits for that")
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		broken := n.instanceOf(masterIn("b"))
+		n.deregisterImageOf(broken)
+		n.sim.region.KillInstance(broken)
+		n.reconciles(30)
+		if n.tagsOf(broken)[topology.TagLeaving] != "" || n.instanceOf(masterIn("b")) != broken {
+			t.Fatalf("the instance was terminated: %s", strings.Join(n.said, "\n"))
+		}
+		n.wantHeard("a repair waits for that")
 
-	n.sim.region.SetCatalog(awssim.Catalog{})
-	n.until("the broken node is replaced", time.Hour, n.well)
-	n.wantQuorum()
+		n.sim.region.SetCatalog(awssim.Catalog{})
+		n.until("the broken node is replaced", time.Hour, n.well)
+		n.wantQuorum()
+	})
 }
 
 func TestAClusterThatCouldNotStartAgainIsNotStopped(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.deregisterImageOf(n.instanceOf(masterIn("b")))
-	stopped := strings.NewReplacer("minSize: 1", "minSize: 0", "maxSize: 1", "maxSize: 0", "minSize: 3", "minSize: 0").Replace(whereDowntimeIsAllowed(small))
-	n.commits(stopped, "stop")
-	n.reconciles(10)
-	n.wantHeard("is deregistered")
-	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.deregisterImageOf(n.instanceOf(masterIn("b")))
+		stopped := strings.NewReplacer("minSize: 1", "minSize: 0", "maxSize: 1", "maxSize: 0", "minSize: 3", "minSize: 0").Replace(whereDowntimeIsAllowed(small))
+		n.commits(stopped, "stop")
+		n.reconciles(10)
+		n.wantHeard("is deregistered")
+		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+	})
 }

@@ -99,93 +99,102 @@ func items(sim *sim, kind string) map[string]awssim.Item {
 const its = "ha.example.com"
 
 func TestTwoResourcesOfOneNameStopTheReconcileBeforeItsFirstChange(t *testing.T) {
-	sim := newSim(t)
-	never.commit(t, sim, small, "small")
-	o := newOperator(t, sim)
-	first := items(sim, "subnet")["us-east-1a."+its]
-	second := o.subnet(items(sim, "vpc")[its].ID, "us-east-1a", "172.20.200.0/24", first.Tags)
-	before := inventory(sim.region)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSimWithCluster(t, small)
+		o := newOperator(t, sim)
+		first := items(sim, "subnet")["us-east-1a."+its]
+		second := o.subnet(items(sim, "vpc")[its].ID, "us-east-1a", "172.20.200.0/24", first.Tags)
+		before := inventory(sim.region)
 
-	l := &life{region: sim.region}
-	sim.region.ResetCalls()
-	result := l.reconcile(t, sim, clusterOf(t, large), "large")
-	for _, part := range []string{"subnet/us-east-1a." + its, first.ID, second} {
-		if result.Err == nil || !strings.Contains(result.Err.Error(), part) {
-			t.Errorf("the error does not say %q: %v", part, result.Err)
+		l := &life{region: sim.region}
+		sim.region.ResetCalls()
+		result := l.reconcile(t, sim, clusterOf(t, large), "large")
+		for _, part := range []string{"subnet/us-east-1a." + its, first.ID, second} {
+			if result.Err == nil || !strings.Contains(result.Err.Error(), part) {
+				t.Errorf("the error does not say %q: %v", part, result.Err)
+			}
 		}
-	}
-	if n := sim.region.MutatingCalls(); n != 0 {
-		t.Errorf("%d mutating calls were made", n)
-	}
-	if d := cmp.Diff(before, inventory(sim.region)); d != "" {
-		t.Errorf("the world moved (-before +after):\n%s", d)
-	}
+		if n := sim.region.MutatingCalls(); n != 0 {
+			t.Errorf("%d mutating calls were made", n)
+		}
+		if d := cmp.Diff(before, inventory(sim.region)); d != "" {
+			t.Errorf("the world moved (-before +after):\n%s", d)
+		}
+	})
 }
 
 // TestAHalfMadeClusterIsFinishedAndNotMadeTwice begins where an interrupted `kops
 // update` might have: a network without options, one subnet of three.
 func TestAHalfMadeClusterIsFinishedAndNotMadeTwice(t *testing.T) {
-	reference := newSim(t)
-	never.commit(t, reference, small, "small")
-	sim := newSim(t)
-	o := newOperator(t, sim)
-	subnet := items(reference, "subnet")["us-east-1b."+its]
-	vpc := o.vpc("172.20.0.0/16", items(reference, "vpc")[its].Tags)
-	o.subnet(vpc, "us-east-1b", "172.20.64.0/19", subnet.Tags)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		reference := newSimWithCluster(t, small)
+		sim := newSim(t)
+		o := newOperator(t, sim)
+		subnet := items(reference, "subnet")["us-east-1b."+its]
+		vpc := o.vpc("172.20.0.0/16", items(reference, "vpc")[its].Tags)
+		o.subnet(vpc, "us-east-1b", "172.20.64.0/19", subnet.Tags)
 
-	never.commit(t, sim, small, "small")
-	if d := cmp.Diff(inventory(reference.region), inventory(sim.region)); d != "" {
-		t.Errorf("another world (-want +got):\n%s", d)
-	}
-	if got := items(sim, "vpc")[its].ID; got != vpc {
-		t.Errorf("the cluster lives in %s, not in the %s that was there", got, vpc)
-	}
+		never.commit(t, sim, small, "small")
+		if d := cmp.Diff(inventory(reference.region), inventory(sim.region)); d != "" {
+			t.Errorf("another world (-want +got):\n%s", d)
+		}
+		if got := items(sim, "vpc")[its].ID; got != vpc {
+			t.Errorf("the cluster lives in %s, not in the %s that was there", got, vpc)
+		}
+	})
 }
 
 // TestTagsThatOthersPutOnOurNetworkAreTheirs plays backup tools, cost reports and another
 // cluster that was let in. On volumes and groups the set of tags is ours alone, as with
 // kops: other tools read orders from them.
 func TestTagsThatOthersPutOnOurNetworkAreTheirs(t *testing.T) {
-	sim := newSim(t)
-	never.commit(t, sim, small, "small")
-	o := newOperator(t, sim)
-	foreign := topology.Tags{"backup": "daily", "kubernetes.io/cluster/other.example.com": "shared"}
-	for _, item := range sim.region.Inventory() {
-		switch item.Type {
-		case "vpc", "subnet", "security-group", "route-table", "internet-gateway":
-			o.tag(item.ID, foreign)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSimWithCluster(t, small)
+		o := newOperator(t, sim)
+		foreign := topology.Tags{"backup": "daily", "kubernetes.io/cluster/other.example.com": "shared"}
+		for _, item := range sim.region.Inventory() {
+			switch item.Type {
+			case "vpc", "subnet", "security-group", "route-table", "internet-gateway":
+				o.tag(item.ID, foreign)
+			}
 		}
-	}
-	l := &life{region: sim.region}
-	result := l.reconcile(t, sim, clusterOf(t, small), "small")
-	if !result.Converged() {
-		t.Errorf("foreign tags are taken for drift: %v", result.Planned.Plan.Changes)
-	}
-	if got := items(sim, "vpc")[its].Tags["backup"]; got != "daily" {
-		t.Errorf("the tag of the VPC is now %q", got)
-	}
+		l := &life{region: sim.region}
+		result := l.reconcile(t, sim, clusterOf(t, small), firstCommit)
+		if !result.Converged() {
+			t.Errorf("foreign tags are taken for drift: %v", result.Planned.Plan.Changes)
+		}
+		if got := items(sim, "vpc")[its].Tags["backup"]; got != "daily" {
+			t.Errorf("the tag of the VPC is now %q", got)
+		}
+	})
 }
 
 // TestWhatOnlyLooksLikeOursIsNotTouched has a network of our cluster's name that
 // another tool tagged as its own.
 func TestWhatOnlyLooksLikeOursIsNotTouched(t *testing.T) {
-	sim := newSim(t)
-	o := newOperator(t, sim)
-	theirs := o.vpc("172.20.0.0/16", topology.Tags{topology.TagName: its, "owner": "terraform"})
-	o.subnet(theirs, "us-east-1a", "172.20.32.0/19", topology.Tags{topology.TagName: "us-east-1a." + its})
-	never.commit(t, sim, small, "small")
-	var networks []string
-	for _, item := range sim.region.Inventory() {
-		if item.Type == "vpc" && item.Tags[topology.TagName] == its {
-			networks = append(networks, item.ID)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSim(t)
+		o := newOperator(t, sim)
+		theirs := o.vpc("172.20.0.0/16", topology.Tags{topology.TagName: its, "owner": "terraform"})
+		o.subnet(theirs, "us-east-1a", "172.20.32.0/19", topology.Tags{topology.TagName: "us-east-1a." + its})
+		never.commit(t, sim, small, "small")
+		var networks []string
+		for _, item := range sim.region.Inventory() {
+			if item.Type == "vpc" && item.Tags[topology.TagName] == its {
+				networks = append(networks, item.ID)
+			}
+			if item.ID == theirs && len(item.Tags) != 2 {
+				t.Errorf("their network is tagged %v now", item.Tags)
+			}
 		}
-		if item.ID == theirs && len(item.Tags) != 2 {
-			t.Errorf("their network is tagged %v now", item.Tags)
+		if len(networks) != 2 {
+			t.Errorf("there are the networks %v, want theirs and ours", networks)
 		}
-	}
-	if len(networks) != 2 {
-		t.Errorf("there are the networks %v, want theirs and ours", networks)
-	}
+	})
 }
 
 // within puts a cluster into a network that exists, with subnets of its own.
@@ -198,27 +207,30 @@ func within(vpc, name, block string) string {
 }
 
 func TestTwoClustersInOneNetworkLeaveEachOtherAlone(t *testing.T) {
-	sim := newSim(t)
-	o := newOperator(t, sim)
-	vpc := o.vpc("172.20.0.0/16", topology.Tags{topology.TagName: "platform"})
-	o.gateway(vpc)
-	one, two := within(vpc, "one.example.com", "1"), within(vpc, "two.example.com", "2")
-	never.commit(t, sim, one, "one")
-	alone := inventory(sim.region)
-	never.commit(t, sim, two, "two")
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSim(t)
+		o := newOperator(t, sim)
+		vpc := o.vpc("172.20.0.0/16", topology.Tags{topology.TagName: "platform"})
+		o.gateway(vpc)
+		one, two := within(vpc, "one.example.com", "1"), within(vpc, "two.example.com", "2")
+		never.commit(t, sim, one, "one")
+		alone := inventory(sim.region)
+		never.commit(t, sim, two, "two")
 
-	l := &life{region: sim.region}
-	if plan, err := l.planner(t, clusterOf(t, one)).Plan(t.Context(), clusterOf(t, one)); err != nil || !plan.Plan.Empty() {
-		t.Errorf("the first cluster sees its neighbour as drift: %v, %v", plan.Plan.Changes, err)
-	}
-	wider := strings.Replace(two, "maxSize: 6", "maxSize: 9", 1)
-	never.commit(t, sim, strings.Replace(wider, "  - 10.0.0.0/8\n", "  - 10.9.0.0/16\n", 1), "wider")
-	for thing, n := range alone {
-		if strings.HasSuffix(thing, "one.example.com") && inventory(sim.region)[thing] != n {
-			t.Errorf("changing the neighbour left %d of %d %s", inventory(sim.region)[thing], n, thing)
+		l := &life{region: sim.region}
+		if plan, err := l.planner(t, clusterOf(t, one)).Plan(t.Context(), clusterOf(t, one)); err != nil || !plan.Plan.Empty() {
+			t.Errorf("the first cluster sees its neighbour as drift: %v, %v", plan.Plan.Changes, err)
 		}
-	}
-	if n := len(items(sim, "internet-gateway")); n != 1 {
-		t.Errorf("the network has %d gateways", n)
-	}
+		wider := strings.Replace(two, "maxSize: 6", "maxSize: 9", 1)
+		never.commit(t, sim, strings.Replace(wider, "  - 10.0.0.0/8\n", "  - 10.9.0.0/16\n", 1), "wider")
+		for thing, n := range alone {
+			if strings.HasSuffix(thing, "one.example.com") && inventory(sim.region)[thing] != n {
+				t.Errorf("changing the neighbour left %d of %d %s", inventory(sim.region)[thing], n, thing)
+			}
+		}
+		if n := len(items(sim, "internet-gateway")); n != 1 {
+			t.Errorf("the network has %d gateways", n)
+		}
+	})
 }

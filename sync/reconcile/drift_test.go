@@ -45,22 +45,24 @@ func (n *scenario) changes() int {
 
 func TestALostEtcdVolumeIsOnlyReplacedWhenTheManifestNamesIt(t *testing.T) {
 	t.Parallel()
-	n := newWatch(t, small)
-	lost := n.id("volume/a.etcd-main.ha.example.com")
-	n.suspend(aMaster, "Launch")
-	n.terminate(n.instanceOf(aMaster))
-	for range 10 {
-		n.minute()
-	}
-	n.did(n.EC2.DeleteVolume(n.Context(), &ec2.DeleteVolumeInput{VolumeId: &lost}))
-	n.did(n.AutoScaling.ResumeProcesses(n.Context(), &autoscaling.ResumeProcessesInput{AutoScalingGroupName: new(aMaster)}))
-	n.reconciles(3)
-	if n.last.Mode.Proceeds() || n.word() != commitstatus.Failure || !strings.Contains(n.last.Hold.String(), lost) {
-		t.Fatalf("mode %s, drift status %s: %s", n.last.Mode, n.word(), n.last.Hold)
-	}
-	n.commits(strings.Replace(small, "metadata:\n", "metadata:\n  annotations:\n    quorate.dev/lost: "+lost+"\n", 1), "give it up")
-	n.until("the member has a new volume", 3*time.Hour, n.well)
-	n.wantQuorum()
+	simulate(t, func(t *testing.T) {
+		n := newWatch(t, small)
+		lost := n.id("volume/a.etcd-main.ha.example.com")
+		n.suspend(aMaster, "Launch")
+		n.terminate(n.instanceOf(aMaster))
+		for range 10 {
+			n.minute()
+		}
+		n.did(n.EC2.DeleteVolume(n.Context(), &ec2.DeleteVolumeInput{VolumeId: &lost}))
+		n.did(n.AutoScaling.ResumeProcesses(n.Context(), &autoscaling.ResumeProcessesInput{AutoScalingGroupName: new(aMaster)}))
+		n.reconciles(3)
+		if n.last.Mode.Proceeds() || n.word() != commitstatus.Failure || !strings.Contains(n.last.Hold.String(), lost) {
+			t.Fatalf("mode %s, drift status %s: %s", n.last.Mode, n.word(), n.last.Hold)
+		}
+		n.commits(strings.Replace(small, "metadata:\n", "metadata:\n  annotations:\n    quorate.dev/lost: "+lost+"\n", 1), "give it up")
+		n.until("the member has a new volume", 3*time.Hour, n.well)
+		n.wantQuorum()
+	})
 }
 
 // guarded is the HA example with a policy.
@@ -75,29 +77,31 @@ func TestEveryKindOfDriftIsFoundAndCorrected(t *testing.T) {
 	for _, m := range meddlings {
 		t.Run(m.name, func(t *testing.T) {
 			t.Parallel()
-			n := newWatch(t, small)
-			before := m.read(n)
-			m.do(n)
-			if m.read(n) == before {
-				t.Fatal("it changed nothing")
-			}
-			n.reconcile()
-			if !n.known() || !slices.Contains(n.found(), m.field) {
-				t.Errorf("found %q, want %q", n.found(), m.field)
-			}
-			for _, f := range n.last.Planned.Drift.Findings {
-				if f.Risk.String() != m.class {
-					t.Errorf("%s %s is %s, want %s", f.Ref, f.Path, f.Risk, m.class)
+			simulate(t, func(t *testing.T) {
+				n := newWatch(t, small)
+				before := m.read(n)
+				m.do(n)
+				if m.read(n) == before {
+					t.Fatal("it changed nothing")
 				}
-			}
-			n.until("it is corrected", 3*time.Hour, n.well)
-			if got := m.read(n); got != before {
-				t.Errorf("afterwards:\n%s\nwant:\n%s", got, before)
-			}
-			n.reconcile()
-			if got := n.found(); n.word() != commitstatus.Success || len(got) > 0 {
-				t.Errorf("%s: %q is left", n.word(), got)
-			}
+				n.reconcile()
+				if !n.known() || !slices.Contains(n.found(), m.field) {
+					t.Errorf("found %q, want %q", n.found(), m.field)
+				}
+				for _, f := range n.last.Planned.Drift.Findings {
+					if f.Risk.String() != m.class {
+						t.Errorf("%s %s is %s, want %s", f.Ref, f.Path, f.Risk, m.class)
+					}
+				}
+				n.until("it is corrected", 3*time.Hour, n.well)
+				if got := m.read(n); got != before {
+					t.Errorf("afterwards:\n%s\nwant:\n%s", got, before)
+				}
+				n.reconcile()
+				if got := n.found(); n.word() != commitstatus.Success || len(got) > 0 {
+					t.Errorf("%s: %q is left", n.word(), got)
+				}
+			})
 		})
 	}
 }
@@ -115,28 +119,30 @@ func TestWhatIsAskedOrReportedIsLeftAsItIsUntilACommit(t *testing.T) {
 		}
 		t.Run(mode+" when "+m.name, func(t *testing.T) {
 			t.Parallel()
-			policy := "fix, " + m.class + "=" + mode
-			n := newWatch(t, guarded(policy))
-			before := m.read(n)
-			m.do(n)
-			drifted := m.read(n)
-			calls := n.changes()
-			for range 3 {
-				n.reconcile()
-				n.minute()
-			}
-			if made := n.changes() - calls; made > 0 || m.read(n) != drifted {
-				t.Errorf("%d calls were made, and it is\n%s", made, m.read(n))
-			}
-			if n.word() != word || !slices.Contains(n.found(), m.field) || n.well() {
-				t.Errorf("%s: found %q, want %s of %q", n.word(), n.found(), word, m.field)
-			}
+			simulate(t, func(t *testing.T) {
+				policy := "fix, " + m.class + "=" + mode
+				n := newWatch(t, guarded(policy))
+				before := m.read(n)
+				m.do(n)
+				drifted := m.read(n)
+				calls := n.changes()
+				for range 3 {
+					n.reconcile()
+					n.minute()
+				}
+				if made := n.changes() - calls; made > 0 || m.read(n) != drifted {
+					t.Errorf("%d calls were made, and it is\n%s", made, m.read(n))
+				}
+				if n.word() != word || !slices.Contains(n.found(), m.field) || n.well() {
+					t.Errorf("%s: found %q, want %s of %q", n.word(), n.found(), word, m.field)
+				}
 
-			n.commits(strings.Replace(guarded(policy), "  annotations:\n", "  annotations:\n    quorate.dev/correct-drift: \"yes, please\"\n", 1), "answer")
-			n.until("the answer is carried out", 3*time.Hour, n.well)
-			if got := m.read(n); got != before {
-				t.Errorf("afterwards:\n%s\nwant:\n%s", got, before)
-			}
+				n.commits(strings.Replace(guarded(policy), "  annotations:\n", "  annotations:\n    quorate.dev/correct-drift: \"yes, please\"\n", 1), "answer")
+				n.until("the answer is carried out", 3*time.Hour, n.well)
+				if got := m.read(n); got != before {
+					t.Errorf("afterwards:\n%s\nwant:\n%s", got, before)
+				}
+			})
 		})
 	}
 }
@@ -147,66 +153,72 @@ func TestAnAnswerPutsBackWhatItNamesAndNothingElse(t *testing.T) {
 	for _, name := range []string{"the maximum of a group is raised", "workers are made from something else", "a managed policy is attached to a role"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m := meddlings[slices.IndexFunc(meddlings, func(m meddling) bool { return m.name == name })]
-			n := newWatch(t, guarded("ask"))
-			before := m.read(n)
-			m.do(n)
-			n.reconcile()
-			answer := n.last.Planned.Drift.Answer()
-			answered := strings.Replace(guarded("ask"), "  annotations:\n", "  annotations:\n    quorate.dev/correct-drift: \""+answer+"\"\n", 1)
-
-			n.commits(answered, "answer")
-			n.until("the answer is carried out", 3*time.Hour, n.well)
-			if got := m.read(n); got != before {
-				t.Errorf("afterwards:\n%s\nwant:\n%s", got, before)
-			}
-			n.wantQuorum()
-
-			m.do(n)
-			calls := n.changes()
-			for range 3 {
+			simulate(t, func(t *testing.T) {
+				m := meddlings[slices.IndexFunc(meddlings, func(m meddling) bool { return m.name == name })]
+				n := newWatch(t, guarded("ask"))
+				before := m.read(n)
+				m.do(n)
 				n.reconcile()
-				n.minute()
-			}
-			if made := n.changes() - calls; made > 0 {
-				t.Errorf("%d calls were made for what drifted later", made)
-			}
-			if again := n.last.Planned.Drift.Answer(); n.word() != commitstatus.Pending || again == "" || again == answer {
-				t.Errorf("%s, answer %q after %q", n.word(), again, answer)
-			}
+				answer := n.last.Planned.Drift.Answer()
+				answered := strings.Replace(guarded("ask"), "  annotations:\n", "  annotations:\n    quorate.dev/correct-drift: \""+answer+"\"\n", 1)
+
+				n.commits(answered, "answer")
+				n.until("the answer is carried out", 3*time.Hour, n.well)
+				if got := m.read(n); got != before {
+					t.Errorf("afterwards:\n%s\nwant:\n%s", got, before)
+				}
+				n.wantQuorum()
+
+				m.do(n)
+				calls := n.changes()
+				for range 3 {
+					n.reconcile()
+					n.minute()
+				}
+				if made := n.changes() - calls; made > 0 {
+					t.Errorf("%d calls were made for what drifted later", made)
+				}
+				if again := n.last.Planned.Drift.Answer(); n.word() != commitstatus.Pending || again == "" || again == answer {
+					t.Errorf("%s, answer %q after %q", n.word(), again, answer)
+				}
+			})
 		})
 	}
 }
 
 func TestAnAnswerCreatesAMissingResourceWithAllItsSettings(t *testing.T) {
 	t.Parallel()
-	n := newWatch(t, guarded("ask"))
-	before := queueField(n)
-	n.did(n.SQS.DeleteQueue(n.Context(), &sqs.DeleteQueueInput{QueueUrl: n.queueURL()}))
-	table, err := n.EC2.DescribeRouteTables(n.Context(), &ec2.DescribeRouteTablesInput{RouteTableIds: []string{n.id("route-table/ha.example.com")}})
-	n.must(err)
-	for _, a := range table.RouteTables[0].Associations {
-		n.did(n.EC2.DisassociateRouteTable(n.Context(), &ec2.DisassociateRouteTableInput{AssociationId: a.RouteTableAssociationId}))
-	}
-	n.did(n.EC2.DeleteRouteTable(n.Context(), &ec2.DeleteRouteTableInput{RouteTableId: table.RouteTables[0].RouteTableId}))
-	n.reconciles(2)
-	n.commits(strings.Replace(guarded("ask"), "  annotations:\n", "  annotations:\n    quorate.dev/correct-drift: \""+n.last.Planned.Drift.Answer()+"\"\n", 1), "answer")
-	n.sim.region.SetStaleReads(20 * time.Second) // so that creating takes several reconciles
-	n.until("the answer is carried out", time.Hour, n.well)
-	if after := queueField(n); after != before {
-		t.Errorf("the queue is %s, want %s", after, before)
-	}
+	simulate(t, func(t *testing.T) {
+		n := newWatch(t, guarded("ask"))
+		before := queueField(n)
+		n.did(n.SQS.DeleteQueue(n.Context(), &sqs.DeleteQueueInput{QueueUrl: n.queueURL()}))
+		table, err := n.EC2.DescribeRouteTables(n.Context(), &ec2.DescribeRouteTablesInput{RouteTableIds: []string{n.id("route-table/ha.example.com")}})
+		n.must(err)
+		for _, a := range table.RouteTables[0].Associations {
+			n.did(n.EC2.DisassociateRouteTable(n.Context(), &ec2.DisassociateRouteTableInput{AssociationId: a.RouteTableAssociationId}))
+		}
+		n.did(n.EC2.DeleteRouteTable(n.Context(), &ec2.DeleteRouteTableInput{RouteTableId: table.RouteTables[0].RouteTableId}))
+		n.reconciles(2)
+		n.commits(strings.Replace(guarded("ask"), "  annotations:\n", "  annotations:\n    quorate.dev/correct-drift: \""+n.last.Planned.Drift.Answer()+"\"\n", 1), "answer")
+		n.sim.region.SetStaleReads(20 * time.Second) // so that creating takes several reconciles
+		n.until("the answer is carried out", time.Hour, n.well)
+		if after := queueField(n); after != before {
+			t.Errorf("the queue is %s, want %s", after, before)
+		}
+	})
 }
 
 func TestARevertedDeletionIsNoDrift(t *testing.T) {
 	t.Parallel()
-	n := newWatch(t, guarded("report"))
-	n.did(n.EC2.CreateSecurityGroup(n.Context(), &ec2.CreateSecurityGroupInput{GroupName: new("rds"), Description: new("rds"), VpcId: new(n.id("vpc/ha.example.com"))}))
-	n.commits(strings.Replace(guarded("report"), "  annotations:\n", "  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
-	n.reconcile()
-	if text := n.explained(); !strings.Contains(text, "code: LeftoversInTheWay") {
-		t.Errorf("it is explained:\n%s", text)
-	}
-	n.commits(guarded("report"), "revert")
-	n.until("the cluster is built again", 2*time.Hour, n.well)
+	simulate(t, func(t *testing.T) {
+		n := newWatch(t, guarded("report"))
+		n.did(n.EC2.CreateSecurityGroup(n.Context(), &ec2.CreateSecurityGroupInput{GroupName: new("rds"), Description: new("rds"), VpcId: new(n.id("vpc/ha.example.com"))}))
+		n.commits(strings.Replace(guarded("report"), "  annotations:\n", "  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
+		n.reconcile()
+		if text := n.explained(); !strings.Contains(text, "code: LeftoversInTheWay") {
+			t.Errorf("it is explained:\n%s", text)
+		}
+		n.commits(guarded("report"), "revert")
+		n.until("the cluster is built again", 2*time.Hour, n.well)
+	})
 }

@@ -35,16 +35,18 @@ func lists(t *testing.T, manifest string) []string {
 	t.Helper()
 	var mu gosync.Mutex
 	seen := map[string]bool{}
-	n := recording(t, manifest)
-	n.life.answer = func(body string) string {
-		mu.Lock()
-		defer mu.Unlock()
-		if m := answerTo.FindStringSubmatch(body); m != nil && listEntries.MatchString(body) {
-			seen[m[1]] = true
+	simulate(t, func(t *testing.T) {
+		n := recording(t, manifest)
+		n.life.answer = func(body string) string {
+			mu.Lock()
+			defer mu.Unlock()
+			if m := answerTo.FindStringSubmatch(body); m != nil && listEntries.MatchString(body) {
+				seen[m[1]] = true
+			}
+			return body
 		}
-		return body
-	}
-	n.reconciles(1)
+		n.reconciles(1)
+	})
 	return slices.Sorted(maps.Keys(seen))
 }
 
@@ -58,25 +60,27 @@ func TestAListThatStaysEmptyMakesNothingTwiceAndTakesNothingOutOfService(t *test
 	for _, operation := range lists(t, manifest) {
 		t.Run(operation, func(t *testing.T) {
 			t.Parallel()
-			n := recording(t, manifest)
-			before := inventory(n.sim.region)
-			n.life.answer = func(body string) string {
-				if strings.Contains(body, "<"+operation+"Response") {
-					return listEntries.ReplaceAllString(body, "")
+			simulate(t, func(t *testing.T) {
+				n := recording(t, manifest)
+				before := inventory(n.sim.region)
+				n.life.answer = func(body string) string {
+					if strings.Contains(body, "<"+operation+"Response") {
+						return listEntries.ReplaceAllString(body, "")
+					}
+					return body
 				}
-				return body
-			}
-			for range 3 {
-				n.minute()
-				n.life.reconcile(t, n.sim, n.want, "another commit") // under which no client token is the same
-			}
-			n.life.answer = nil
-			if n.reconcile(); !n.well() {
-				t.Errorf("when AWS answers again, the cluster is not as it was: %s", n.last.Reason())
-			}
-			if d := cmp.Diff(before, inventory(n.sim.region)); d != "" {
-				t.Errorf("another world (-want +got):\n%s", d)
-			}
+				for range 3 {
+					n.minute()
+					n.life.reconcile(t, n.sim, n.want, "another commit") // under which no client token is the same
+				}
+				n.life.answer = nil
+				if n.reconcile(); !n.well() {
+					t.Errorf("when AWS answers again, the cluster is not as it was: %s", n.last.Reason())
+				}
+				if d := cmp.Diff(before, inventory(n.sim.region)); d != "" {
+					t.Errorf("another world (-want +got):\n%s", d)
+				}
+			})
 		})
 	}
 }
@@ -86,22 +90,24 @@ func TestOneEmptyListOfAnyKindMakesNothingTwiceAndEndsNothing(t *testing.T) {
 	for _, operation := range lists(t, small) {
 		t.Run(operation, func(t *testing.T) {
 			t.Parallel()
-			n := recording(t, small)
-			before := inventory(n.sim.region)
-			n.emptiesOnce(operation)
-			n.minute()
-			r := n.life.reconcile(t, n.sim, n.want, "another commit") // under which no client token is the same
-			for _, s := range r.Planned.Steps {
-				// A setting that was not shown is written again as it is.
-				if c := s.Change; r.Report.Acted() && (c.Effect != diff.InPlace || c.Ref.Kind == topology.KindAutoScalingGroup) {
-					t.Errorf("%s %s", c.Effect, c.Ref)
+			simulate(t, func(t *testing.T) {
+				n := recording(t, small)
+				before := inventory(n.sim.region)
+				n.emptiesOnce(operation)
+				n.minute()
+				r := n.life.reconcile(t, n.sim, n.want, "another commit") // under which no client token is the same
+				for _, s := range r.Planned.Steps {
+					// A setting that was not shown is written again as it is.
+					if c := s.Change; r.Report.Acted() && (c.Effect != diff.InPlace || c.Ref.Kind == topology.KindAutoScalingGroup) {
+						t.Errorf("%s %s", c.Effect, c.Ref)
+					}
 				}
-			}
-			n.minute()
-			if d := cmp.Diff(before, inventory(n.sim.region)); d != "" {
-				t.Errorf("another world (-want +got):\n%s", d)
-			}
-			n.sim.check(t)
+				n.minute()
+				if d := cmp.Diff(before, inventory(n.sim.region)); d != "" {
+					t.Errorf("another world (-want +got):\n%s", d)
+				}
+				n.sim.check(t)
+			})
 		})
 	}
 }
@@ -115,35 +121,39 @@ func TestAnEmptyListOfInstancesDoesNotLeaveThemToAWS(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := newScenario(t, sixWorkers)
-			n.commits(manifest, "second")
-			n.emptiesOnce("DescribeInstances")
-			n.reconcile()
-			g := n.group(workers)
-			rebalances := len(g.AvailabilityZones) < 3 && len(g.SuspendedProcesses) == 0
-			if rebalances || n.group(masterIn("a")).MixedInstancesPolicy != nil {
-				t.Errorf("a group was changed as if it had no instances: %s", n.last.Reason())
-			}
+			simulate(t, func(t *testing.T) {
+				n := newScenario(t, sixWorkers)
+				n.commits(manifest, "second")
+				n.emptiesOnce("DescribeInstances")
+				n.reconcile()
+				g := n.group(workers)
+				rebalances := len(g.AvailabilityZones) < 3 && len(g.SuspendedProcesses) == 0
+				if rebalances || n.group(masterIn("a")).MixedInstancesPolicy != nil {
+					t.Errorf("a group was changed as if it had no instances: %s", n.last.Reason())
+				}
+			})
 		})
 	}
 }
 
 func TestAGroupThatAWSDoesNotShowOnceIsNotDeletedWithItsWorkers(t *testing.T) {
 	t.Parallel()
-	at := strings.LastIndex(small, "---\n")
-	others := strings.ReplaceAll(small[at:], ": nodes\n", ": others\n")
-	n := newScenario(t, small+others)
-	n.sim.change(func() { n.sim.budget = true })
-	n.commits(small[:at]+others, "without nodes")
-	var once gosync.Once
-	n.life.answer = func(body string) string {
-		if strings.Count(body, "<AutoScalingGroupARN>") == 1 && strings.Contains(body, "<AutoScalingGroupName>"+workers) {
-			once.Do(func() { body = listEntries.ReplaceAllString(body, "") })
+	simulate(t, func(t *testing.T) {
+		at := strings.LastIndex(small, "---\n")
+		others := strings.ReplaceAll(small[at:], ": nodes\n", ": others\n")
+		n := newScenario(t, small+others)
+		n.sim.change(func() { n.sim.budget = true })
+		n.commits(small[:at]+others, "without nodes")
+		var once gosync.Once
+		n.life.answer = func(body string) string {
+			if strings.Count(body, "<AutoScalingGroupARN>") == 1 && strings.Contains(body, "<AutoScalingGroupName>"+workers) {
+				once.Do(func() { body = listEntries.ReplaceAllString(body, "") })
+			}
+			return body
 		}
-		return body
-	}
-	n.reconciles(3)
-	if zones := n.zones(); len(zones) != 3 {
-		t.Errorf("workers with pods that may not go were ended; in service: %v", zones)
-	}
+		n.reconciles(3)
+		if zones := n.zones(); len(zones) != 3 {
+			t.Errorf("workers with pods that may not go were ended; in service: %v", zones)
+		}
+	})
 }

@@ -194,20 +194,22 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			n := newScenario(t, small)
-			c.breaks(n)
-			if c.mend != nil {
-				n.until("it is told", c.within, func() bool { return n.heard(c.says) })
-				c.mend(n)
-			} else {
-				n.minute() // or the first reconcile would find nothing amiss yet
-				n.until("it is repaired", c.within, n.well)
-			}
-			n.until("the cluster is well", c.within, n.well)
-			if c.says != "" {
-				n.wantHeard(c.says)
-			}
-			n.wantQuorum()
+			simulate(t, func(t *testing.T) {
+				n := newScenario(t, small)
+				c.breaks(n)
+				if c.mend != nil {
+					n.until("it is told", c.within, func() bool { return n.heard(c.says) })
+					c.mend(n)
+				} else {
+					n.minute() // or the first reconcile would find nothing amiss yet
+					n.until("it is repaired", c.within, n.well)
+				}
+				n.until("the cluster is well", c.within, n.well)
+				if c.says != "" {
+					n.wantHeard(c.says)
+				}
+				n.wantQuorum()
+			})
 		})
 	}
 }
@@ -219,54 +221,58 @@ func paused(manifest string) string {
 
 func TestNothingBeginsWhileAClusterIsPaused(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	before := n.versions(masterIn("a"), masterIn("b"), masterIn("c"), workers)
-	n.commits(paused(large), "large")
-	if n.want.Policy.Paused == "" {
-		t.Fatal("the manifest is not paused")
-	}
-	earlier := n.changes()
-	for range 5 {
-		n.reconcile()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		before := n.versions(masterIn("a"), masterIn("b"), masterIn("c"), workers)
+		n.commits(paused(large), "large")
+		if n.want.Policy.Paused == "" {
+			t.Fatal("the manifest is not paused")
+		}
+		earlier := n.changes()
+		for range 5 {
+			n.reconcile()
+			n.minute()
+		}
+		n.wantHeard("paused: the auditors are here")
+		if calls := n.changes() - earlier; calls != 0 {
+			t.Errorf("%d calls changed something", calls)
+		}
+		// What is down is repaired all the same.
+		n.terminate(n.instanceOf(masterIn("b")))
 		n.minute()
-	}
-	n.wantHeard("paused: the auditors are here")
-	if calls := n.changes() - earlier; calls != 0 {
-		t.Errorf("%d calls changed something", calls)
-	}
-	// What is down is repaired all the same.
-	n.terminate(n.instanceOf(masterIn("b")))
-	n.minute()
-	n.until("the control-plane node has recovered", 10*time.Minute, func() bool {
-		return len(n.group(masterIn("b")).Instances) == 1 && n.sim.members("main") == 3
+		n.until("the control-plane node has recovered", 10*time.Minute, func() bool {
+			return len(n.group(masterIn("b")).Instances) == 1 && n.sim.members("main") == 3
+		})
+		if d := cmp.Diff(before, n.versions(masterIn("a"), masterIn("b"), masterIn("c"), workers)); d != "" {
+			t.Errorf("versions moved (-want +got):\n%s", d)
+		}
+		n.commits(large, "go on")
+		n.until("the roll is done", 2*time.Hour, n.well)
+		n.wantQuorum()
 	})
-	if d := cmp.Diff(before, n.versions(masterIn("a"), masterIn("b"), masterIn("c"), workers)); d != "" {
-		t.Errorf("versions moved (-want +got):\n%s", d)
-	}
-	n.commits(large, "go on")
-	n.until("the roll is done", 2*time.Hour, n.well)
-	n.wantQuorum()
 }
 
 // TestAPauseWaitsForTheZoneInProgress pauses when the first zone has lost its instance.
 func TestAPauseWaitsForTheZoneInProgress(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.commits(large, "large")
-	n.until("the first zone is in progress", time.Hour, func() bool { return slices.Contains([]string{"2 []", "2 [2]"}, n.versions(masterIn("a"))[0]) })
-	n.commits(paused(large), "pause")
-	n.until("it has recovered", 30*time.Minute, func() bool { return n.versions(masterIn("a"))[0] == "2 [2]" && n.sim.members("main") == 3 })
-	for range 10 {
-		n.minute()
-		n.reconcile()
-	}
-	if got := n.versions(masterIn("a"), masterIn("b"), masterIn("c")); !slices.Equal(got, []string{"2 [2]", "1 [1]", "1 [1]"}) {
-		t.Errorf("the zones run %v", got)
-	}
-	n.wantHeard("paused: the auditors are here")
-	n.commits(large, "go on")
-	n.until("the roll is done", 2*time.Hour, n.well)
-	n.wantQuorum()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.commits(large, "large")
+		n.until("the first zone is in progress", time.Hour, func() bool { return slices.Contains([]string{"2 []", "2 [2]"}, n.versions(masterIn("a"))[0]) })
+		n.commits(paused(large), "pause")
+		n.until("it has recovered", 30*time.Minute, func() bool { return n.versions(masterIn("a"))[0] == "2 [2]" && n.sim.members("main") == 3 })
+		for range 10 {
+			n.minute()
+			n.reconcile()
+		}
+		if got := n.versions(masterIn("a"), masterIn("b"), masterIn("c")); !slices.Equal(got, []string{"2 [2]", "1 [1]", "1 [1]"}) {
+			t.Errorf("the zones run %v", got)
+		}
+		n.wantHeard("paused: the auditors are here")
+		n.commits(large, "go on")
+		n.until("the roll is done", 2*time.Hour, n.well)
+		n.wantQuorum()
+	})
 }
 
 // checksFail has EC2 answer that the status checks of every instance fail, before any group has noticed.
@@ -291,38 +297,42 @@ func firstBootsNot(count int) func(awssim.Launch) bool {
 // TestNoControlPlaneNodeIsEndedWhileAnotherOneIsAway breaks two at once, which no repair of one may make worse.
 func TestNoControlPlaneNodeIsEndedWhileAnotherOneIsAway(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	a, b := n.instanceOf(masterIn("a")), n.instanceOf(masterIn("b"))
-	n.sim.region.KillInstance(a)
-	n.sim.region.KillInstance(b)
-	for range 60 {
-		n.minute()
-		n.reconcile()
-	}
-	if nowA, nowB := n.instanceOf(masterIn("a")), n.instanceOf(masterIn("b")); nowA != a || nowB != b {
-		t.Errorf("%s and %s were ended while both were away", a, b)
-	}
-	n.wantHeard("a repair waits for that: …it is terminated, and")
-	n.sim.region.RebootInstance(b)
-	n.until("the other one is repaired", time.Hour, n.well)
-	if n.instanceOf(masterIn("a")) == a || n.instanceOf(masterIn("b")) != b {
-		t.Error("the one that hangs was not ended, or the one that came back was")
-	}
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		a, b := n.instanceOf(masterIn("a")), n.instanceOf(masterIn("b"))
+		n.sim.region.KillInstance(a)
+		n.sim.region.KillInstance(b)
+		for range 60 {
+			n.minute()
+			n.reconcile()
+		}
+		if nowA, nowB := n.instanceOf(masterIn("a")), n.instanceOf(masterIn("b")); nowA != a || nowB != b {
+			t.Errorf("%s and %s were ended while both were away", a, b)
+		}
+		n.wantHeard("a repair waits for that: …it is terminated, and")
+		n.sim.region.RebootInstance(b)
+		n.until("the other one is repaired", time.Hour, n.well)
+		if n.instanceOf(masterIn("a")) == a || n.instanceOf(masterIn("b")) != b {
+			t.Error("the one that hangs was not ended, or the one that came back was")
+		}
+	})
 }
 
 func TestABugInAStepFailsThatStepAndNotTheProcess(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.life.answer = func(body string) string {
-		if strings.Contains(body, "<CreateLaunchTemplateVersionResponse") {
-			panic("a bug")
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.life.answer = func(body string) string {
+			if strings.Contains(body, "<CreateLaunchTemplateVersionResponse") {
+				panic("a bug")
+			}
+			return body
 		}
-		return body
-	}
-	n.commits(large, "large")
-	if n.reconcile(); n.last.Why().Code != condition.ReconcileCrashed {
-		t.Errorf("the reconcile came to: %s", n.last.Reason())
-	}
-	n.life.answer = nil
-	n.until("the roll ends", time.Hour, n.well)
+		n.commits(large, "large")
+		if n.reconcile(); n.last.Why().Code != condition.ReconcileCrashed {
+			t.Errorf("the reconcile came to: %s", n.last.Reason())
+		}
+		n.life.answer = nil
+		n.until("the roll ends", time.Hour, n.well)
+	})
 }

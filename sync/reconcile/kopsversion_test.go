@@ -35,40 +35,42 @@ func (k *installedKops) Render(ctx context.Context, version string, r rendering.
 
 func TestAnotherKopsIsRefusedUntilItIsAskedForAndRepairsGoOn(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.life.askPlainKops(t, n.want.Region)
-	furnisher := n.life.kops.(bootfiles.Furnisher)
-	kops := &installedKops{Renderer: furnisher.Renderer, versions: []string{"1.36.2"}}
-	furnisher.Renderer = kops
-	n.life.kops = furnisher
-	n.until("kops 1.36.2 has written the cluster", 3*time.Hour, n.well)
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.life.askPlainKops(t, n.want.Region)
+		furnisher := n.life.kops.(bootfiles.Furnisher)
+		kops := &installedKops{Renderer: furnisher.Renderer, versions: []string{"1.36.2"}}
+		furnisher.Renderer = kops
+		n.life.kops = furnisher
+		n.until("kops 1.36.2 has written the cluster", 3*time.Hour, n.well)
 
-	const drift = `drift: kops 1.36.3 wrote the state store, not 1.36.2; write quorate.dev/kops-version: "1.36.3"`
-	for _, c := range []struct{ installed, stored, annotation, want string }{
-		{"1.35.1 1.36.3 1.37.0", "", "", `install it, or upgrade the cluster, which replaces every instance and cannot be undone, with quorate.dev/kops-version: "1.36.3"`},
-		{"1.36.2", "1.36.3", "", drift},
-		{"1.36.2 1.36.3", "1.36.3", "", drift},
-		{"1.36.2 1.36.3", "1.36.3", "1.36.2", drift},
-	} {
-		kops.versions, kops.stored, n.want.Policy.KopsVersion = strings.Fields(c.installed), c.stored, c.annotation
-		n.reconciles(2)
-		if why := n.last.Reason(); !n.last.Idle() || !strings.Contains(why, c.want) {
-			t.Fatalf("%+v: %s", c, why)
+		const drift = `drift: kops 1.36.3 wrote the state store, not 1.36.2; write quorate.dev/kops-version: "1.36.3"`
+		for _, c := range []struct{ installed, stored, annotation, want string }{
+			{"1.35.1 1.36.3 1.37.0", "", "", `install it, or upgrade the cluster, which replaces every instance and cannot be undone, with quorate.dev/kops-version: "1.36.3"`},
+			{"1.36.2", "1.36.3", "", drift},
+			{"1.36.2 1.36.3", "1.36.3", "", drift},
+			{"1.36.2 1.36.3", "1.36.3", "1.36.2", drift},
+		} {
+			kops.versions, kops.stored, n.want.Policy.KopsVersion = strings.Fields(c.installed), c.stored, c.annotation
+			n.reconciles(2)
+			if why := n.last.Reason(); !n.last.Idle() || !strings.Contains(why, c.want) {
+				t.Fatalf("%+v: %s", c, why)
+			}
 		}
-	}
 
-	broken := n.instanceOf(masterIn("b"))
-	n.sim.region.KillInstance(broken)
-	n.until("the broken node is replaced", time.Hour, func() bool {
-		return n.last.Idle() && strings.HasSuffix(n.sim.out(), "6 of 6 members up")
+		broken := n.instanceOf(masterIn("b"))
+		n.sim.region.KillInstance(broken)
+		n.until("the broken node is replaced", time.Hour, func() bool {
+			return n.last.Idle() && strings.HasSuffix(n.sim.out(), "6 of 6 members up")
+		})
+		n.wantQuorum()
+
+		n.want.Policy.KopsVersion = "1.36.3"
+		n.until("the cluster has the new version", time.Hour, n.well)
+
+		n.want.Policy.KopsVersion = "1.36.2"
+		if n.reconciles(2); !strings.Contains(n.last.Reason(), "kops 1.36.3 has been applied, and kops cannot be downgraded") {
+			t.Errorf("after a revert: %s", n.last.Reason())
+		}
 	})
-	n.wantQuorum()
-
-	n.want.Policy.KopsVersion = "1.36.3"
-	n.until("the cluster has the new version", time.Hour, n.well)
-
-	n.want.Policy.KopsVersion = "1.36.2"
-	if n.reconciles(2); !strings.Contains(n.last.Reason(), "kops 1.36.3 has been applied, and kops cannot be downgraded") {
-		t.Errorf("after a revert: %s", n.last.Reason())
-	}
 }

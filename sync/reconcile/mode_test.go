@@ -33,25 +33,27 @@ func TestAHeldRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := newScenario(t, small)
-			n.commits(large, "larger")
-			n.sim.budget = true
-			n.until("a node is being drained", time.Hour, func() bool { return n.cordoned() > 0 })
-			n.failing, n.sim.budget = true, false
-			c.hold(n)
-			n.reconciles(30)
-			if got := n.last; got.Mode != reconcile.FinishInFlight || got.Hold.Code == "" || c.code != "" && got.Hold.Code != c.code || !got.HealthKnown() {
-				t.Errorf("mode %s, health known: %v, held by %s: %s", got.Mode, got.HealthKnown(), got.Hold.Code, got.Hold)
-			}
-			for _, etcd := range n.last.Report.Etcd {
-				if etcd.Margin.HealthyNow != 3 {
-					t.Errorf("etcd %s: %+v", etcd.Cluster, etcd.Margin)
+			simulate(t, func(t *testing.T) {
+				n := newScenario(t, small)
+				n.commits(large, "larger")
+				n.sim.budget = true
+				n.until("a node is being drained", time.Hour, func() bool { return n.cordoned() > 0 })
+				n.failing, n.sim.budget = true, false
+				c.hold(n)
+				n.reconciles(30)
+				if got := n.last; got.Mode != reconcile.FinishInFlight || got.Hold.Code == "" || c.code != "" && got.Hold.Code != c.code || !got.HealthKnown() {
+					t.Errorf("mode %s, health known: %v, held by %s: %s", got.Mode, got.HealthKnown(), got.Hold.Code, got.Hold)
 				}
-			}
-			if n.terminations() > 1 || n.cordoned() > n.terminations() {
-				t.Errorf("%d instances were terminated, and %d nodes cordoned", n.terminations(), n.cordoned())
-			}
-			n.wantQuorum()
+				for _, etcd := range n.last.Report.Etcd {
+					if etcd.Margin.HealthyNow != 3 {
+						t.Errorf("etcd %s: %+v", etcd.Cluster, etcd.Margin)
+					}
+				}
+				if n.terminations() > 1 || n.cordoned() > n.terminations() {
+					t.Errorf("%d instances were terminated, and %d nodes cordoned", n.terminations(), n.cordoned())
+				}
+				n.wantQuorum()
+			})
 		})
 	}
 }
@@ -67,11 +69,13 @@ func (n *scenario) commitsUnrendered(manifest string) {
 
 func TestNothingIsChangedWithoutAnAuditRecord(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.failing, n.auditError = true, errors.New("no space left on device")
-	n.commits(moreWorkers(small), "more workers")
-	before := n.changes()
-	if n.reconciles(3); n.changes() != before || !strings.Contains(n.last.Reason(), "cannot write the audit record") {
-		t.Errorf("%d calls were made: %s", n.changes()-before, n.last.Reason())
-	}
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.failing, n.auditError = true, errors.New("no space left on device")
+		n.commits(moreWorkers(small), "more workers")
+		before := n.changes()
+		if n.reconciles(3); n.changes() != before || !strings.Contains(n.last.Reason(), "cannot write the audit record") {
+			t.Errorf("%d calls were made: %s", n.changes()-before, n.last.Reason())
+		}
+	})
 }

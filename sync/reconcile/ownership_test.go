@@ -11,7 +11,6 @@ import (
 	"strings"
 	gosync "sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -108,59 +107,56 @@ func (d *day) wantCalm(after string) {
 	d.reconcile()
 	d.sim.region.SetIntercept(nil)
 	if _, text := d.last.Planned.Drift.Status(its); !d.known() || d.word() != commitstatus.Success {
-		d.Fatalf("at %s after %s: %t, %s", d.clock.Now().Format("15:04"), after, d.known(), text)
+		d.Fatalf("at %s after %s: %t, %s", time.Now().Format("15:04"), after, d.known(), text)
 	}
 	if len(made) > 0 {
-		d.Fatalf("at %s after %s, calls that were made: %q: %s", d.clock.Now().Format("15:04"), after, made, d.last.Report.Reason())
+		d.Fatalf("at %s after %s, calls that were made: %q: %s", time.Now().Format("15:04"), after, made, d.last.Report.Reason())
 	}
 }
 
 func TestWhatOthersOwnIsNeverDrift(t *testing.T) {
-	d := newDay(t, 1)
 	for _, p := range possessions(t) {
 		t.Run(p.what, func(t *testing.T) {
-			outer := d.TB
-			d.TB = t
-			defer func() { d.TB = outer }()
-			changed := p.what == "bounds-by-schedule" || p.what == "aws-tags" // whose doer is AWS, by no call
-			for range 4 {                                                     // what comes goes again
-				calls := d.sim.region.MutatingCalls()
-				activities[p.what](d)
-				changed = changed || d.sim.region.MutatingCalls() > calls
-				d.wantCalm(p.what)
-				for range 5 {
-					d.minute()
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				d := newDay(t, 1)
+				changed := p.what == "bounds-by-schedule" || p.what == "aws-tags" // whose doer is AWS, by no call
+				for range 4 {                                                     // what comes goes again
+					calls := d.sim.region.MutatingCalls()
+					activities[p.what](d)
+					changed = changed || d.sim.region.MutatingCalls() > calls
+					d.wantCalm(p.what)
+					for range 5 {
+						d.minute()
+					}
+					d.wantCalm(p.what)
 				}
-				d.wantCalm(p.what)
-			}
-			if !changed {
-				t.Error("nothing was done")
-			}
+				if !changed {
+					t.Error("nothing was done")
+				}
+			})
 		})
 	}
 }
 
-// looks are when a real schedule with all defaults checks for drift in a day.
-func looks(t *testing.T, from time.Time, seed uint64) []time.Time {
+// looks are when a real schedule with all defaults checks for drift in a day, from its start. It takes that day.
+func looks(t *testing.T, seed uint64) (at []time.Duration) {
 	t.Helper()
-	var at []time.Time
-	synctest.Test(t, func(t *testing.T) {
-		chance := rand.New(rand.NewPCG(seed, 1))
-		s, err := schedule.New(schedule.Config{Poll: time.Hour, Rand: chance.Float64})
-		if err != nil {
-			t.Fatal(err)
+	chance := rand.New(rand.NewPCG(seed, 1))
+	s, err := schedule.New(schedule.Config{Poll: time.Hour, Rand: chance.Float64})
+	if err != nil {
+		t.Fatal(err)
+	}
+	began := time.Now()
+	for trigger := range s.Triggers(t.Context()) {
+		since := time.Since(began)
+		if since > 24*time.Hour {
+			break
 		}
-		began := time.Now()
-		for trigger := range s.Triggers(t.Context()) {
-			since := time.Since(began)
-			if since > 24*time.Hour {
-				return
-			}
-			if trigger.Reason == schedule.Drift {
-				at = append(at, from.Add(since))
-			}
+		if trigger.Reason == schedule.Drift {
+			at = append(at, since)
 		}
-	})
+	}
 	return at
 }
 
@@ -186,28 +182,31 @@ func (d *day) events() map[int][]string {
 func TestADayOfAutoscalersSpotAndControllersRaisesNoAlarm(t *testing.T) {
 	for seed := range *days {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			d := newDay(t, seed)
-			began := d.clock.Now()
-			looks, events := looks(t, began, seed), d.events()
-			if len(looks) < 143 {
-				t.Fatalf("only %d looks a day", len(looks))
-			}
-			last := "nothing"
-			for minute := range 24 * 60 {
-				for _, what := range events[minute] {
-					activities[what](d)
-					last = what
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				looks := looks(t, seed)
+				d := newDay(t, seed)
+				events := d.events()
+				if len(looks) < 143 {
+					t.Fatalf("only %d looks a day", len(looks))
 				}
-				for len(looks) > 0 && !looks[0].After(began.Add(time.Duration(minute)*time.Minute)) {
-					d.wantCalm(last)
-					looks = looks[1:]
+				last := "nothing"
+				for minute := range 24 * 60 {
+					for _, what := range events[minute] {
+						activities[what](d)
+						last = what
+					}
+					for len(looks) > 0 && looks[0] <= time.Duration(minute)*time.Minute {
+						d.wantCalm(last)
+						looks = looks[1:]
+					}
+					d.minute()
 				}
-				d.minute()
-			}
-			if g := d.group(workers); aws.ToInt32(g.MinSize) != 1 || aws.ToInt32(g.MaxSize) != 4 {
-				t.Errorf("the schedule did not work: %d to %d", *g.MinSize, *g.MaxSize)
-			}
-			d.wantQuorum()
+				if g := d.group(workers); aws.ToInt32(g.MinSize) != 1 || aws.ToInt32(g.MaxSize) != 4 {
+					t.Errorf("the schedule did not work: %d to %d", *g.MinSize, *g.MaxSize)
+				}
+				d.wantQuorum()
+			})
 		})
 	}
 }

@@ -1,24 +1,15 @@
 package reconcile_test
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/kube"
-	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sim/kubetest"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
@@ -71,134 +62,22 @@ func TestWorkersAreReplacedAtThePaceOfTheManifest(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			sim := newSim(t)
-			never.commit(t, sim, sixWorkers, "small")
-			o := newOperator(t, sim)
-			l := &life{region: sim.region}
-			want, least, most, surge := clusterOf(t, c.manifest), 6, 0, 0
-			deadline := time.Now().Add(crashLimit)
-			for {
-				result := l.reconcile(t, sim, want, "large")
-				attached, detached := o.running()
-				least, most, surge = min(least, attached+detached), max(most, attached+detached), max(surge, detached)
-				if result.Converged() {
-					break
+			simulate(t, func(t *testing.T) {
+				sim := newSimWithCluster(t, sixWorkers)
+				o := newOperator(t, sim)
+				l := &life{region: sim.region}
+				want, least, most, surge := clusterOf(t, c.manifest), 6, 0, 0
+				l.converge(t, sim, want, "large", func(reconcile.Result) {
+					attached, detached := o.running()
+					least, most, surge = min(least, attached+detached), max(most, attached+detached), max(surge, detached)
+				})
+				if least < c.least || surge != c.surge || most > 6+c.surge {
+					t.Errorf("at least %d instances ran, at most %d, and %d were detached at once; want %d, %d and %d", least, most, surge, c.least, 6+c.surge, c.surge)
 				}
-				if result.Err != nil || result.Report.State() == apply.Failed || time.Now().After(deadline) {
-					t.Fatalf("it does not converge: %v %s", result.Err, result.Report.Reason())
+				if attached, detached := o.running(); attached != 6 || detached != 0 {
+					t.Errorf("%d instances run at the end, and %d beside them", attached, detached)
 				}
-			}
-			if least < c.least || surge != c.surge || most > 6+c.surge {
-				t.Errorf("at least %d instances ran, at most %d, and %d were detached at once; want %d, %d and %d", least, most, surge, c.least, 6+c.surge, c.surge)
-			}
-			if attached, detached := o.running(); attached != 6 || detached != 0 {
-				t.Errorf("%d instances run at the end, and %d beside them", attached, detached)
-			}
+			})
 		})
-	}
-}
-
-// TestKubernetesWorkersAreDrainedBeforeTheyGo rolls six workers of a real Kubernetes whose instances the
-// simulated region makes, under a budget that lets one pod go at a time.
-func TestKubernetesWorkersAreDrainedBeforeTheyGo(t *testing.T) {
-	k8s := kubetest.Start(t)
-	sim := newSim(t)
-	sim.join = func(host awssim.Guest, role topology.Role) func() {
-		kubelet, err := k8s.Register(context.WithoutCancel(t.Context()), host.InstanceID, host.Zone, host.InstanceID, nil)
-		if err == nil && role == topology.ControlPlane {
-			_, err = k8s.Client.CoreV1().Nodes().Patch(t.Context(), host.InstanceID, types.MergePatchType, []byte(`{"spec":{"unschedulable":true}}`), metav1.PatchOptions{})
-		}
-		if err != nil {
-			t.Errorf("instance %s does not join: %v", host.InstanceID, err)
-			return func() {}
-		}
-		return kubelet.Die
-	}
-	never.commit(t, sim, sixWorkers, "small")
-	const replicas, budget = 12, 11
-	_, err := k8s.Client.AppsV1().Deployments("default").Create(t.Context(), kubetest.Deployment("web", replicas), metav1.CreateOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := k8s.Client.PolicyV1().PodDisruptionBudgets("default").Create(t.Context(), kubetest.Budget("web", budget), metav1.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	k8s.Await(t, "all pods serve", func(ctx context.Context) (bool, error) {
-		d, err := k8s.Client.AppsV1().Deployments("default").Get(ctx, "web", metav1.GetOptions{})
-		return err == nil && d.Status.ReadyReplicas == replicas, err
-	})
-
-	want := clusterOf(t, sixLarge)
-	l := &life{region: sim.region}
-	rehearse(t, k8s, l.planner(t, want), want)
-
-	ctx, stop := context.WithCancel(t.Context())
-	least := make(chan int, 1)
-	go func() { least <- k8s.FewestRunning(ctx, "default", "web", replicas) }()
-	said := map[string]bool{}
-	k8s.Await(t, "the workers are replaced", func(ctx context.Context) (bool, error) {
-		result := l.run(t, world{Etcd: sim, nodes: kube.New(k8s.Client, nil), now: time.Now}, want, "large", repository{})
-		for _, o := range result.Report.Outcomes {
-			if strings.Contains(o.Reason.String(), "The disruption budget web needs 11 healthy pods") {
-				said["budget"] = true
-			}
-			if o.State == apply.Failed {
-				t.Fatalf("%s: %s", o.Ref, o.Reason)
-			}
-		}
-		return result.Converged(), result.Err
-	})
-	stop()
-	if n := <-least; n < budget {
-		t.Errorf("only %d of %d pods ran at some time; the budget wants %d", n, replicas, budget)
-	}
-	if !said["budget"] {
-		t.Error("no outcome ever named the budget that an instance waited for")
-	}
-	nodes, err := kube.New(k8s.Client, nil).Nodes(t.Context())
-	if err != nil || len(nodes) != 9 {
-		t.Fatalf("%d nodes are left, want 6 workers and 3 control-plane nodes (%v)", len(nodes), err)
-	}
-	cordoned := 0 // the control-plane nodes, by this test
-	for _, n := range nodes {
-		if !n.Schedulable {
-			cordoned++
-		}
-		if !n.Ready || !n.Draining.IsZero() {
-			t.Errorf("node %s is %+v", n.Name, n)
-		}
-	}
-	if cordoned != 3 {
-		t.Errorf("%d nodes are cordoned", cordoned)
-	}
-}
-
-// rehearse plans while a workload that can never be moved is there, and takes it away.
-func rehearse(t *testing.T, k8s *kubetest.ControlPlane, planner reconcile.Planner, want desired.Cluster) {
-	t.Helper()
-	without, err := planner.Plan(t.Context(), want)
-	if err != nil || len(without.Warnings) != 1 || !strings.Contains(without.Warnings[0], "they are terminated undrained; give --keys-from-state") {
-		t.Errorf("without Kubernetes the plan notes %q (%v)", without.Warnings, err)
-	}
-	if _, err := k8s.Client.AppsV1().Deployments("default").Create(t.Context(), kubetest.Deployment("db", 1), metav1.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := k8s.Client.PolicyV1().PodDisruptionBudgets("default").Create(t.Context(), kubetest.Budget("db", 1), metav1.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	planner.Kubernetes = kube.New(k8s.Client, nil)
-	k8s.Await(t, "the plan names the budget", func(ctx context.Context) (bool, error) {
-		planned, err := planner.Plan(ctx, want)
-		return slices.ContainsFunc(planned.Warnings, func(note string) bool {
-			return strings.HasPrefix(note, "the roll of "+workers+" can never end: PodDisruptionBudget default/db")
-		}), err
-	})
-	for _, err := range []error{
-		k8s.Client.AppsV1().Deployments("default").Delete(t.Context(), "db", metav1.DeleteOptions{}),
-		k8s.Client.PolicyV1().PodDisruptionBudgets("default").Delete(t.Context(), "db", metav1.DeleteOptions{}),
-	} {
-		if err != nil {
-			t.Fatal(err)
-		}
 	}
 }

@@ -37,47 +37,53 @@ func (g *sim) change(f func()) {
 // Rules that block a plan pause it in the same way.
 func TestAPausedGroupDoesNotShrink(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, sixWorkers)
-	n.commits(twoWorkers, "fewer")
-	n.want.Policy.Paused = "it is Friday"
-	n.reconciles(3)
-	if g := n.group(workers); len(g.Instances) != 6 || aws.ToInt32(g.MinSize) != 6 || len(g.SuspendedProcesses) > 0 {
-		t.Errorf("%d instances, minSize %d, %d processes suspended", len(g.Instances), aws.ToInt32(g.MinSize), len(g.SuspendedProcesses))
-	}
-	n.want.Policy.Paused = ""
-	n.reconciles(1)
-	n.want.Policy.Paused = "it is Friday again"
-	n.reconciles(6)
-	if attached, _ := n.running(); attached != 5 {
-		t.Errorf("%d workers run, after one had begun to go", attached)
-	}
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, sixWorkers)
+		n.commits(twoWorkers, "fewer")
+		n.want.Policy.Paused = "it is Friday"
+		n.reconciles(3)
+		if g := n.group(workers); len(g.Instances) != 6 || aws.ToInt32(g.MinSize) != 6 || len(g.SuspendedProcesses) > 0 {
+			t.Errorf("%d instances, minSize %d, %d processes suspended", len(g.Instances), aws.ToInt32(g.MinSize), len(g.SuspendedProcesses))
+		}
+		n.want.Policy.Paused = ""
+		n.reconciles(1)
+		n.want.Policy.Paused = "it is Friday again"
+		n.reconciles(6)
+		if attached, _ := n.running(); attached != 5 {
+			t.Errorf("%d workers run, after one had begun to go", attached)
+		}
+	})
 }
 
 func TestAWorkerThatNoPlanEndsAnyMoreIsUncordoned(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	worker := aws.ToString(n.group(workers).Instances[0].InstanceId)
-	n.sim.change(func() { n.sim.draining[worker] = n.clock.Now() })
-	n.reconciles(1)
-	if nodes, _ := n.sim.Nodes(t.Context()); !nodes[worker].Schedulable {
-		t.Errorf("%s is still cordoned", worker)
-	}
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		worker := aws.ToString(n.group(workers).Instances[0].InstanceId)
+		n.sim.change(func() { n.sim.draining[worker] = time.Now() })
+		n.reconciles(1)
+		if nodes, _ := n.sim.Nodes(t.Context()); !nodes[worker].Schedulable {
+			t.Errorf("%s is still cordoned", worker)
+		}
+	})
 }
 
 func TestAnOldWorkerIsNotEndedOnTheWordOfKubernetesAlone(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.clock.Advance(2 * time.Hour)
-	worker := n.instanceOf(workers)
-	n.sim.change(func() { n.sim.nodeless = worker })
-	for range 4 {
-		n.reconcile()
-		n.clock.Advance(time.Hour)
-	}
-	if zones := n.zones(); len(zones) != 3 || n.instanceOf(workers) != worker {
-		t.Errorf("it was ended: %s", n.said)
-	}
-	n.wantHeard("no other check confirms it…aws ec2 terminate-instances --instance-ids " + worker)
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		advance(2 * time.Hour)
+		worker := n.instanceOf(workers)
+		n.sim.change(func() { n.sim.nodeless = worker })
+		for range 4 {
+			n.reconcile()
+			advance(time.Hour)
+		}
+		if zones := n.zones(); len(zones) != 3 || n.instanceOf(workers) != worker {
+			t.Errorf("it was ended: %s", n.said)
+		}
+		n.wantHeard("no other check confirms it…aws ec2 terminate-instances --instance-ids " + worker)
+	})
 }
 
 func TestANewWorkerIsEndedOnTheWordOfTwoAndAgainstNone(t *testing.T) {
@@ -91,115 +97,127 @@ func TestANewWorkerIsEndedOnTheWordOfTwoAndAgainstNone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := newScenario(t, small)
-			worker := n.instanceOf(workers)
-			state := regexp.MustCompile(`(?s)(<InstanceId>` + worker + `</InstanceId>.*?<LifecycleState>)\w+`)
-			n.outside, n.life.answer = c.outside, func(body string) string {
-				if c.pending {
-					body = state.ReplaceAllString(body, "${1}Pending:Wait")
+			simulate(t, func(t *testing.T) {
+				n := newScenario(t, small)
+				worker := n.instanceOf(workers)
+				state := regexp.MustCompile(`(?s)(<InstanceId>` + worker + `</InstanceId>.*?<LifecycleState>)\w+`)
+				n.outside, n.life.answer = c.outside, func(body string) string {
+					if c.pending {
+						body = state.ReplaceAllString(body, "${1}Pending:Wait")
+					}
+					if c.impaired {
+						body = checksFail(body)
+					}
+					return body
 				}
-				if c.impaired {
-					body = checksFail(body)
+				if c.nodeless {
+					n.sim.change(func() { n.sim.nodeless = worker })
 				}
-				return body
-			}
-			if c.nodeless {
-				n.sim.change(func() { n.sim.nodeless = worker })
-			}
-			n.clock.Advance(20 * time.Minute)
-			n.reconciles(3)
-			first := n.group(workers).Instances[0]
-			if ended := aws.ToString(first.InstanceId) != worker || first.LifecycleState != "InService"; ended != c.ended {
-				t.Errorf("ended: %t; it was said: %s", ended, n.said)
-			}
-			if !c.ended {
-				n.wantHeard("aws ec2 terminate-instances --instance-ids " + worker)
-			}
+				advance(20 * time.Minute)
+				n.reconciles(3)
+				first := n.group(workers).Instances[0]
+				if ended := aws.ToString(first.InstanceId) != worker || first.LifecycleState != "InService"; ended != c.ended {
+					t.Errorf("ended: %t; it was said: %s", ended, n.said)
+				}
+				if !c.ended {
+					n.wantHeard("aws ec2 terminate-instances --instance-ids " + worker)
+				}
+			})
 		})
 	}
 }
 
 func TestAWorkerThatWasReadyForAMomentIsDrainedBeforeItIsEnded(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	worker := n.instanceOf(workers)
-	gone := func() (gone bool) {
-		n.sim.change(func() { gone = !n.sim.workers[worker] })
-		return gone
-	}
-	n.sim.change(func() { n.sim.unready, n.sim.budget = worker, true })
-	n.life.answer = checksFail
-	n.clock.Advance(20 * time.Minute)
-	if n.reconciles(3); gone() {
-		t.Fatalf("it was ended with a pod that may not go: %s", n.said)
-	}
-	n.wantHeard("did not join…is being drained")
-	n.sim.change(func() { n.sim.budget = false })
-	n.until("it is ended", 10*time.Minute, gone)
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		worker := n.instanceOf(workers)
+		gone := func() (gone bool) {
+			n.sim.change(func() { gone = !n.sim.workers[worker] })
+			return gone
+		}
+		n.sim.change(func() { n.sim.unready, n.sim.budget = worker, true })
+		n.life.answer = checksFail
+		advance(20 * time.Minute)
+		if n.reconciles(3); gone() {
+			t.Fatalf("it was ended with a pod that may not go: %s", n.said)
+		}
+		n.wantHeard("did not join…is being drained")
+		n.sim.change(func() { n.sim.budget = false })
+		n.until("it is ended", 10*time.Minute, gone)
+	})
 }
 
 func TestAWSIsNotLeftToReplaceRunningInstancesBySpotInstances(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	for role, want := range map[string]condition.Code{"Master": condition.SpotControlPlane, "Node": condition.SpotShareChanged} {
-		n.commits(onSpot(small, role), "spot")
-		n.reconciles(1)
-		if got := n.last.Why().Code; got != want || slices.ContainsFunc(allGroups, func(g string) bool { return n.group(g).MixedInstancesPolicy != nil }) {
-			t.Errorf("%s: %s: %s", role, got, n.last.Reason())
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		for role, want := range map[string]condition.Code{"Master": condition.SpotControlPlane, "Node": condition.SpotShareChanged} {
+			n.commits(onSpot(small, role), "spot")
+			n.reconciles(1)
+			if got := n.last.Why().Code; got != want || slices.ContainsFunc(allGroups, func(g string) bool { return n.group(g).MixedInstancesPolicy != nil }) {
+				t.Errorf("%s: %s: %s", role, got, n.last.Reason())
+			}
 		}
-	}
+	})
 }
 
 func TestARefusedCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	instance := n.instanceOf(masterIn("a"))
-	n.commits(large, "large")
-	n.until("the first instance leaves", 10*time.Minute, func() bool { return n.tagsOf(instance)[topology.TagLeaving] != "" })
-	n.commits(onSpot(large, "Node"), "refused")
-	n.until("nothing is left to do", 30*time.Minute, func() bool { return n.last.Idle() })
-	if states := n.targets(instance); !slices.Equal(states, []string{"healthy"}) {
-		t.Errorf("its targets are %v", states)
-	}
-	n.sim.check(t)
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		instance := n.instanceOf(masterIn("a"))
+		n.commits(large, "large")
+		n.until("the first instance leaves", 10*time.Minute, func() bool { return n.tagsOf(instance)[topology.TagLeaving] != "" })
+		n.commits(onSpot(large, "Node"), "refused")
+		n.until("nothing is left to do", 30*time.Minute, func() bool { return n.last.Idle() })
+		if states := n.targets(instance); !slices.Equal(states, []string{"healthy"}) {
+			t.Errorf("its targets are %v", states)
+		}
+		n.sim.check(t)
+	})
 }
 
 func TestARefusedCommitDoesNotKeepABadTemplateFromSteppingBack(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.sim.region.SetBoots(notVersion(2))
-	n.commits(newer, "newer")
-	n.until("the first instance has ended", time.Hour, func() bool { return strings.HasPrefix(n.sim.out(), "us-east-1a taken out") })
-	n.commits(onSpot(newer, "Node"), "refused")
-	n.until("nothing is left to do", 2*time.Hour, func() bool { return !n.last.InProgress() })
-	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-	n.wantQuorum()
-	n.commits(onSpot(newest, "Node"), "refused again")
-	if n.reconciles(2); !n.last.Report.Halted {
-		t.Error("a refused commit lifted the halt")
-	}
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.sim.region.SetBoots(notVersion(2))
+		n.commits(newer, "newer")
+		n.until("the first instance has ended", time.Hour, func() bool { return strings.HasPrefix(n.sim.out(), "us-east-1a taken out") })
+		n.commits(onSpot(newer, "Node"), "refused")
+		n.until("nothing is left to do", 2*time.Hour, func() bool { return !n.last.InProgress() })
+		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantQuorum()
+		n.commits(onSpot(newest, "Node"), "refused again")
+		if n.reconciles(2); !n.last.Report.Halted {
+			t.Error("a refused commit lifted the halt")
+		}
+	})
 }
 
 func TestAStepThatKeepsFailingDoesNotLeaveAZoneOutOfService(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	instance := n.instanceOf(masterIn("a"))
-	n.sim.change(func() { n.sim.budget = true })
-	n.commits(newer, "newer")
-	n.until("the first node is drained", 10*time.Minute, func() bool { return n.cordoned() > 0 })
-	n.sim.region.SetIntercept(func(c awssim.Call) awssim.Fate {
-		if c.Operation == "CreateLaunchTemplateVersion" && !strings.Contains(string(c.Body), "DryRun=true") {
-			return awssim.Deny
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		instance := n.instanceOf(masterIn("a"))
+		n.sim.change(func() { n.sim.budget = true })
+		n.commits(newer, "newer")
+		n.until("the first node is drained", 10*time.Minute, func() bool { return n.cordoned() > 0 })
+		n.sim.region.SetIntercept(func(c awssim.Call) awssim.Fate {
+			if c.Operation == "CreateLaunchTemplateVersion" && !strings.Contains(string(c.Body), "DryRun=true") {
+				return awssim.Deny
+			}
+			return awssim.Proceed
+		})
+		n.commits(newest, "newest")
+		n.reconciles(3)
+		if states := n.targets(instance); !slices.Equal(states, []string{"healthy"}) || n.cordoned() > 0 {
+			t.Errorf("its targets are %v, and %d nodes are cordoned: %s", states, n.cordoned(), n.last.Reason())
 		}
-		return awssim.Proceed
+		n.sim.region.SetIntercept(nil)
+		n.sim.change(func() { n.sim.budget = false })
+		n.until("the roll is done", 3*time.Hour, n.well)
+		n.wantQuorum()
 	})
-	n.commits(newest, "newest")
-	n.reconciles(3)
-	if states := n.targets(instance); !slices.Equal(states, []string{"healthy"}) || n.cordoned() > 0 {
-		t.Errorf("its targets are %v, and %d nodes are cordoned: %s", states, n.cordoned(), n.last.Reason())
-	}
-	n.sim.region.SetIntercept(nil)
-	n.sim.change(func() { n.sim.budget = false })
-	n.until("the roll is done", 3*time.Hour, n.well)
-	n.wantQuorum()
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
@@ -73,78 +72,87 @@ func (o operator) wantSizes(low, desired, high int32) {
 }
 
 func TestScalingIsMadeHeldAndRemoved(t *testing.T) {
-	sim := newSim(t)
-	never.commit(t, sim, scaled, "scaled")
-	o := newOperator(t, sim)
-	want := []string{"quorate-0_20_*_*_MON-FRI", "quorate-0_6_*_*_MON-FRI_Europe/Berlin", "quorate-cpu-target", "quorate.dev/scaling"}
-	if diff := cmp.Diff(want, o.scaling()); diff != "" {
-		t.Error(diff)
-	}
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSimWithCluster(t, scaled)
+		o := newOperator(t, sim)
+		want := []string{"quorate-0_20_*_*_MON-FRI", "quorate-0_6_*_*_MON-FRI_Europe/Berlin", "quorate-cpu-target", "quorate.dev/scaling"}
+		if diff := cmp.Diff(want, o.scaling()); diff != "" {
+			t.Error(diff)
+		}
 
-	// The evening's bounds stay through a reconcile, although the manifest has others and the
-	// group is below its minimum.
-	o.resize(0, 0, 1)
-	never.commit(t, sim, scaled, "scaled")
-	o.wantSizes(0, 0, 1)
+		// The evening's bounds stay through a reconcile, although the manifest has others and the
+		// group is below its minimum.
+		o.resize(0, 0, 1)
+		never.commit(t, sim, scaled, firstCommit)
+		o.wantSizes(0, 0, 1)
 
-	// Bounds that nobody scheduled do not.
-	o.resize(0, 0, 6)
-	never.commit(t, sim, scaled, "scaled")
-	o.wantSizes(3, 3, 6)
+		// Bounds that nobody scheduled do not.
+		o.resize(0, 0, 6)
+		never.commit(t, sim, scaled, firstCommit)
+		o.wantSizes(3, 3, 6)
 
-	never.commit(t, sim, small, "small")
-	if left := o.scaling(); len(left) > 0 {
-		t.Errorf("left behind: %v", left)
-	}
+		never.commit(t, sim, small, "small")
+		if left := o.scaling(); len(left) > 0 {
+			t.Errorf("left behind: %v", left)
+		}
+	})
 }
 
 func TestCapacityWithinTheBoundsIsNeverDriftAndNeverWritten(t *testing.T) {
-	sim := newSim(t)
-	never.commit(t, sim, small, "small")
-	o := newOperator(t, sim)
-	low, high := *o.workers().MinSize, *o.workers().MaxSize
-	o.resize(low, high, high)
-	c := clusterOf(t, small)
-	planned, err := (&life{region: sim.region}).planner(t, c).Plan(t.Context(), c)
-	if err != nil || !planned.Plan.Empty() {
-		t.Errorf("plan: %+v, %v", planned.Plan.Changes, err)
-	}
-	never.commit(t, sim, strings.Replace(small, "  role: Node\n", "  role: Node\n  maxInstanceLifetime: 48h\n", 1), "older")
-	o.wantSizes(low, high, high)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSimWithCluster(t, small)
+		o := newOperator(t, sim)
+		low, high := *o.workers().MinSize, *o.workers().MaxSize
+		o.resize(low, high, high)
+		c := clusterOf(t, small)
+		planned, err := (&life{region: sim.region}).planner(t, c).Plan(t.Context(), c)
+		if err != nil || !planned.Plan.Empty() {
+			t.Errorf("plan: %+v, %v", planned.Plan.Changes, err)
+		}
+		never.commit(t, sim, strings.Replace(small, "  role: Node\n", "  role: Node\n  maxInstanceLifetime: 48h\n", 1), "older")
+		o.wantSizes(low, high, high)
+	})
 }
 
 // However a reconcile ends that takes the scaling away, the next one finds what is left of it.
 func TestKilledWhileScalingGoesNothingIsForgotten(t *testing.T) {
-	sim := newSim(t)
-	for _, fate := range []awssim.Fate{awssim.DropRequest, awssim.LoseAnswer} {
-		for at := 1; ; at++ {
-			never.commit(t, sim, scaled, "scaled")
-			m := crash{at, fate}
-			m.commit(t, sim, small, "small")
-			died := sim.region.MutatingCalls() >= at
-			if left := newOperator(t, sim).scaling(); len(left) > 0 {
-				t.Errorf("%s: left behind: %v", m, left)
-			}
-			if !died {
-				break
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSimWithCluster(t, small)
+		for _, fate := range []awssim.Fate{awssim.DropRequest, awssim.LoseAnswer} {
+			for at := 1; ; at++ {
+				never.commit(t, sim, scaled, "scaled")
+				m := crash{at, fate}
+				m.commit(t, sim, small, "small")
+				died := sim.region.MutatingCalls() >= at
+				if left := newOperator(t, sim).scaling(); len(left) > 0 {
+					t.Errorf("%s: left behind: %v", m, left)
+				}
+				if !died {
+					break
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestScalingCostsNoCallWhereItIsNotUsed(t *testing.T) {
-	sim := newSim(t)
-	never.commit(t, sim, small, "small")
-	c := clusterOf(t, small)
-	looking := &life{region: sim.region}
-	if _, err := looking.planner(t, c).Plan(t.Context(), c); err != nil {
-		t.Fatal(err)
-	}
-	for operation, n := range looking.calls.ByOperation() {
-		if strings.Contains(operation, "DescribePolicies") || strings.Contains(operation, "DescribeAlarms") || strings.Contains(operation, "DescribeScheduledActions") {
-			t.Errorf("%d calls of %s", n, operation)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSimWithCluster(t, small)
+		c := clusterOf(t, small)
+		looking := &life{region: sim.region}
+		if _, err := looking.planner(t, c).Plan(t.Context(), c); err != nil {
+			t.Fatal(err)
 		}
-	}
+		for operation, n := range looking.calls.ByOperation() {
+			if strings.Contains(operation, "DescribePolicies") || strings.Contains(operation, "DescribeAlarms") || strings.Contains(operation, "DescribeScheduledActions") {
+				t.Errorf("%d calls of %s", n, operation)
+			}
+		}
+	})
 }
 
 // watched is the small cluster with alarms.
@@ -167,72 +175,73 @@ func (o operator) alarms() map[string]string {
 }
 
 // becomes waits until the alarms are in these states.
-func (o operator) becomes(want map[string]string) {
+func (o operator) becomes(sim *sim, want map[string]string) {
 	o.Helper()
-	deadline := time.Now().Add(crashLimit)
-	for !maps.Equal(want, o.alarms()) {
-		if time.Now().After(deadline) {
-			o.Fatalf("the alarms are %v, want %v", o.alarms(), want)
-		}
-		<-time.After(crashPause)
+	if !sim.until(func() bool { return maps.Equal(want, o.alarms()) }) {
+		o.Fatalf("the alarms are %v, want %v", o.alarms(), want)
 	}
 }
 
 // TestAlarmsTellOfALostControlPlaneNode ends a control-plane node whose group makes no other, and lets it come back.
 func TestAlarmsTellOfALostControlPlaneNode(t *testing.T) {
-	sim := newSim(t)
-	never.commit(t, sim, watched, "watched")
-	o := newOperator(t, sim)
-	quiet := map[string]string{
-		"instances-lost/master-us-east-1a": "OK", "instances-lost/master-us-east-1b": "OK", "instances-lost/master-us-east-1c": "OK",
-		"api-unhealthy": "OK", "api-down": "OK",
-	}
-	o.becomes(quiet)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSimWithCluster(t, watched)
+		o := newOperator(t, sim)
+		quiet := map[string]string{
+			"instances-lost/master-us-east-1a": "OK", "instances-lost/master-us-east-1b": "OK", "instances-lost/master-us-east-1c": "OK",
+			"api-unhealthy": "OK", "api-down": "OK",
+		}
+		o.becomes(sim, quiet)
 
-	group := aws.String("master-us-east-1b.masters." + its)
-	_, err := o.AutoScaling.SuspendProcesses(o.Context(), &autoscaling.SuspendProcessesInput{AutoScalingGroupName: group, ScalingProcesses: []string{"Launch"}})
-	o.must(err)
-	groups, err := o.AutoScaling.DescribeAutoScalingGroups(o.Context(), &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{*group}})
-	o.must(err)
-	_, err = o.AutoScaling.TerminateInstanceInAutoScalingGroup(o.Context(), &autoscaling.TerminateInstanceInAutoScalingGroupInput{
-		InstanceId: groups.AutoScalingGroups[0].Instances[0].InstanceId, ShouldDecrementDesiredCapacity: aws.Bool(false),
+		group := aws.String("master-us-east-1b.masters." + its)
+		_, err := o.AutoScaling.SuspendProcesses(o.Context(), &autoscaling.SuspendProcessesInput{AutoScalingGroupName: group, ScalingProcesses: []string{"Launch"}})
+		o.must(err)
+		groups, err := o.AutoScaling.DescribeAutoScalingGroups(o.Context(), &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{*group}})
+		o.must(err)
+		_, err = o.AutoScaling.TerminateInstanceInAutoScalingGroup(o.Context(), &autoscaling.TerminateInstanceInAutoScalingGroupInput{
+			InstanceId: groups.AutoScalingGroups[0].Instances[0].InstanceId, ShouldDecrementDesiredCapacity: aws.Bool(false),
+		})
+		o.must(err)
+		alarmed := maps.Clone(quiet)
+		alarmed["instances-lost/master-us-east-1b"] = "ALARM"
+		o.becomes(sim, alarmed)
+		told := sim.region.Notifications()
+		if last := told[len(told)-1]; last.State != "ALARM" || last.Topic != "arn:aws:sns:us-east-1:123456789012:alarms" {
+			t.Errorf("told last: %+v", last)
+		}
+
+		_, err = o.AutoScaling.ResumeProcesses(o.Context(), &autoscaling.ResumeProcessesInput{AutoScalingGroupName: group, ScalingProcesses: []string{"Launch"}})
+		o.must(err)
+		o.becomes(sim, quiet)
+
+		never.commit(t, sim, small, "small")
+		if left := o.alarms(); len(left) > 0 {
+			t.Errorf("left behind: %v", left)
+		}
+		if mark := items(sim, "auto-scaling-group")[*group].Tags[topology.TagAlarms]; mark != "" {
+			t.Errorf("the mark is left behind: %q", mark)
+		}
 	})
-	o.must(err)
-	alarmed := maps.Clone(quiet)
-	alarmed["instances-lost/master-us-east-1b"] = "ALARM"
-	o.becomes(alarmed)
-	told := sim.region.Notifications()
-	if last := told[len(told)-1]; last.State != "ALARM" || last.Topic != "arn:aws:sns:us-east-1:123456789012:alarms" {
-		t.Errorf("told last: %+v", last)
-	}
-
-	_, err = o.AutoScaling.ResumeProcesses(o.Context(), &autoscaling.ResumeProcessesInput{AutoScalingGroupName: group, ScalingProcesses: []string{"Launch"}})
-	o.must(err)
-	o.becomes(quiet)
-
-	never.commit(t, sim, small, "small")
-	if left := o.alarms(); len(left) > 0 {
-		t.Errorf("left behind: %v", left)
-	}
-	if mark := items(sim, "auto-scaling-group")[*group].Tags[topology.TagAlarms]; mark != "" {
-		t.Errorf("the mark is left behind: %q", mark)
-	}
 }
 
 func TestKilledWhileAlarmsGoNothingIsForgotten(t *testing.T) {
-	sim := newSim(t)
-	for _, fate := range []awssim.Fate{awssim.DropRequest, awssim.LoseAnswer} {
-		for at := 1; ; at++ {
-			never.commit(t, sim, watched, "watched")
-			m := crash{at, fate}
-			m.commit(t, sim, small, "small")
-			died := sim.region.MutatingCalls() >= at
-			if left := newOperator(t, sim).alarms(); len(left) > 0 {
-				t.Errorf("%s: left behind: %v", m, left)
-			}
-			if !died {
-				break
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSimWithCluster(t, small)
+		for _, fate := range []awssim.Fate{awssim.DropRequest, awssim.LoseAnswer} {
+			for at := 1; ; at++ {
+				never.commit(t, sim, watched, "watched")
+				m := crash{at, fate}
+				m.commit(t, sim, small, "small")
+				died := sim.region.MutatingCalls() >= at
+				if left := newOperator(t, sim).alarms(); len(left) > 0 {
+					t.Errorf("%s: left behind: %v", m, left)
+				}
+				if !died {
+					break
+				}
 			}
 		}
-	}
+	})
 }

@@ -16,17 +16,15 @@ import (
 
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
 
 // A scenario is a cluster that something happens to, while the service makes a reconcile every minute of the
-// simulated time, which passes only between reconciles.
+// simulated time.
 type scenario struct {
 	operator
 	sim    *sim
-	clock  *awssim.ManualClock
 	life   *life
 	want   desired.Cluster
 	commit string
@@ -48,13 +46,12 @@ type scenario struct {
 	ids topology.Bindings
 }
 
-// newScenario builds the HA example.
+// newScenario starts with the manifest's cluster running. Call it within [simulate].
 func newScenario(t testing.TB, manifest string) *scenario {
 	t.Helper()
-	clock := awssim.NewManualClock(time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC))
-	sim := newSimAt(t, clock)
-	n := &scenario{operator: newOperator(t, sim), sim: sim, clock: clock, life: &life{region: sim.region}}
-	n.commits(manifest, "first")
+	sim := newSimWithCluster(t, manifest)
+	n := &scenario{operator: newOperator(t, sim), sim: sim, life: &life{region: sim.region}}
+	n.commits(manifest, firstCommit)
 	n.until("the cluster is built", time.Hour, n.well)
 	n.said = nil
 	return n
@@ -70,27 +67,24 @@ func (n *scenario) well() bool { return n.last.Converged() }
 // until makes passes until something is so, or too much simulated time has passed.
 func (n *scenario) until(what string, limit time.Duration, so func() bool) {
 	n.Helper()
-	for end := n.clock.Now().Add(limit); ; {
+	for end := time.Now().Add(limit); ; {
 		n.reconcile()
 		if so() {
 			return
 		}
-		if n.clock.Now().After(end) {
+		if time.Now().After(end) {
 			n.Fatalf("%s: not within %s; it was said:\n%s", what, limit, strings.Join(n.said, "\n"))
 		}
 		n.minute()
 	}
 }
 
-// minute lets one reconcile, and the instances that booted do what they can.
-func (n *scenario) minute() {
-	n.clock.Advance(time.Minute)
-	n.sim.settle(n.TB)
-}
+// minute lets a minute pass.
+func (n *scenario) minute() { advance(time.Minute) }
 
 func (n *scenario) reconcile() {
 	n.Helper()
-	w := world{Etcd: n.sim, nodes: n.sim, now: n.clock.Now}
+	w := world{Etcd: n.sim, nodes: n.sim}
 	if n.outside {
 		w.nodes = nil
 	}
@@ -177,7 +171,7 @@ func (n *scenario) terminate(instance string) {
 	n.Helper()
 	_, err := n.EC2.TerminateInstances(n.Context(), &ec2.TerminateInstancesInput{InstanceIds: []string{instance}})
 	n.must(err)
-	n.sim.region.KillInstance(instance) // waits for its software, which ends in real time
+	n.sim.region.KillInstance(instance)
 }
 
 func (n *scenario) suspend(group, process string) {
@@ -235,42 +229,6 @@ func (n *scenario) volumesOf(instance string) []string {
 	return ids
 }
 
-// settle waits until every instance that runs has done what it can: it is up, or it looked for its
-// volumes since the last minute in vain. It also waits until the software of all others has ended, which frees their volumes.
-func (g *sim) settle(t testing.TB) {
-	t.Helper()
-	deadline := time.Now().Add(crashLimit)
-	g.mu.Lock()
-	before := maps.Clone(g.looks)
-	g.mu.Unlock()
-	for {
-		settled := true
-		for _, i := range g.region.Instances() {
-			settled = settled && (!i.Up || i.State == "running" && g.settled(i.ID, before[i.ID]))
-		}
-		if settled {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("the instances never settle")
-		}
-		time.Sleep(100 * time.Microsecond) // between two checks of a condition with a deadline
-	}
-}
-
-func (g *sim) settled(instance string, looks int) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.booted[instance] || g.starting[instance] || g.looks[instance] > looks+1
-}
-
-// looked counts how often an instance looked for its volumes.
-func (g *sim) looked(instance string) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.looks[instance]++
-}
-
 // Nodes are the workers that booted. Those of instances that died are not ready.
 func (g *sim) Nodes(context.Context) (map[string]kube.Node, error) {
 	g.mu.Lock()
@@ -295,7 +253,7 @@ func (g *sim) Drain(_ context.Context, node kube.Node, pace topology.RollingUpda
 		g.nodeless = g.lostInDrain
 	}
 	if g.draining[node.Instance].IsZero() {
-		g.draining[node.Instance] = g.clock.Now()
+		g.draining[node.Instance] = time.Now()
 	}
 	if g.budget && pace.ForceAfter == 0 && !pace.Unmanaged {
 		return kube.Progress{Blocked: []kube.Blocked{{}}}, nil

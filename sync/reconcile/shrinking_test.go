@@ -9,8 +9,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sync/reconcile"
 )
 
 // chosenByAWS are the workers that AWS ended by its own choice, with what ran on them.
@@ -64,88 +64,88 @@ func TestWorkersLeaveAtThePaceOfTheirGroup(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			sim := newSim(t)
-			never.commit(t, sim, c.before, "before")
-			o := newOperator(t, sim)
-			l := &life{region: sim.region}
-			want := clusterOf(t, c.after)
-			planned, err := l.planHurried(t, want)
-			o.must(err)
-			leave := 0
-			for _, stage := range planned.Rollout.Stages {
-				leave += len(stage.Instances)
-			}
-			if leave != c.leave || planned.Plan.Risk() != c.risk {
-				t.Errorf("the plan is %s and names %d instances, want %s and %d", planned.Plan.Risk(), leave, c.risk, c.leave)
-			}
-			most, before := 0, 6
-			for deadline := time.Now().Add(crashLimit); ; {
-				result := l.reconcile(t, sim, want, "after")
-				now := 0
-				for _, n := range o.zones() {
-					now += n
+			simulate(t, func(t *testing.T) {
+				sim := newSimWithCluster(t, c.before)
+				o := newOperator(t, sim)
+				l := &life{region: sim.region}
+				want := clusterOf(t, c.after)
+				planned, err := l.planner(t, want).Plan(t.Context(), want)
+				o.must(err)
+				leave := 0
+				for _, stage := range planned.Rollout.Stages {
+					leave += len(stage.Instances)
 				}
-				most, before = max(most, before-now), now
-				if result.Converged() {
-					break
+				if leave != c.leave || planned.Plan.Risk() != c.risk {
+					t.Errorf("the plan is %s and names %d instances, want %s and %d", planned.Plan.Risk(), leave, c.risk, c.leave)
 				}
-				if result.Err != nil || result.Report.State() == apply.Failed || time.Now().After(deadline) {
-					t.Fatalf("it does not converge: %v %s", result.Err, result.Report.Reason())
+				most, before := 0, 6
+				l.converge(t, sim, want, "after", func(reconcile.Result) {
+					now := 0
+					for _, n := range o.zones() {
+						now += n
+					}
+					most, before = max(most, before-now), now
+				})
+				if most > 1 {
+					t.Errorf("%d instances left at once", most)
 				}
-			}
-			if most > 1 {
-				t.Errorf("%d instances left at once", most)
-			}
-			if chosen := o.chosenByAWS(); len(chosen) > 0 {
-				t.Errorf("AWS ended workers: %q", chosen)
-			}
-			if got := o.zones(); !maps.Equal(got, c.left) {
-				t.Errorf("in service: %v, want %v", got, c.left)
-			}
+				if chosen := o.chosenByAWS(); len(chosen) > 0 {
+					t.Errorf("AWS ended workers: %q", chosen)
+				}
+				if got := o.zones(); !maps.Equal(got, c.left) {
+					t.Errorf("in service: %v, want %v", got, c.left)
+				}
+			})
 		})
 	}
 }
 
 func TestScalingThatLetsAWSEndWorkersHasTheRiskOfARoll(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	for _, annotation := range []string{`scaling-schedule: "0 20 * * * min=0 max=0"`, `scaling-cpu-target: "99"`} {
-		n.proposes(withAnnotation(small, "nodes", annotation))
-		if n.reconcile(); n.last.Planned.Plan.Risk() != diff.RiskRolling {
-			t.Errorf("%s: the risk is %s", annotation, n.last.Planned.Plan.Risk())
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		for _, annotation := range []string{`scaling-schedule: "0 20 * * * min=0 max=0"`, `scaling-cpu-target: "99"`} {
+			n.proposes(withAnnotation(small, "nodes", annotation))
+			if n.reconcile(); n.last.Planned.Plan.Risk() != diff.RiskRolling {
+				t.Errorf("%s: the risk is %s", annotation, n.last.Planned.Plan.Risk())
+			}
 		}
-	}
+	})
 }
 
 func TestInstancesLeaveASubnetThatIsRemoved(t *testing.T) {
 	t.Parallel()
-	at := strings.LastIndex(small, "  subnets:\n")
-	workersIn := func(subnet, cidr string) string {
-		subnets := "  - {name: " + subnet + ", cidr: " + cidr + ", type: Private, zone: us-east-1a, egress: External}\n  topology:\n"
-		return strings.Replace(small[:at], "  topology:\n", subnets, 1) + "  subnets: [" + subnet + "]\n"
-	}
-	n := newScenario(t, workersIn("small", "172.20.128.0/24"))
-	stays := n.instanceOf(masterIn("a"))
-	n.commits(workersIn("large", "172.20.192.0/18"), "moved")
-	n.until("the old subnet is gone", time.Hour, n.well)
-	if n.instanceOf(masterIn("a")) != stays || len(n.chosenByAWS()) > 0 {
-		t.Errorf("more instances were replaced than had to be: %s", n.said)
-	}
-	n.wantQuorum()
+	simulate(t, func(t *testing.T) {
+		at := strings.LastIndex(small, "  subnets:\n")
+		workersIn := func(subnet, cidr string) string {
+			subnets := "  - {name: " + subnet + ", cidr: " + cidr + ", type: Private, zone: us-east-1a, egress: External}\n  topology:\n"
+			return strings.Replace(small[:at], "  topology:\n", subnets, 1) + "  subnets: [" + subnet + "]\n"
+		}
+		n := newScenario(t, workersIn("small", "172.20.128.0/24"))
+		stays := n.instanceOf(masterIn("a"))
+		n.commits(workersIn("large", "172.20.192.0/18"), "moved")
+		n.until("the old subnet is gone", time.Hour, n.well)
+		if n.instanceOf(masterIn("a")) != stays || len(n.chosenByAWS()) > 0 {
+			t.Errorf("more instances were replaced than had to be: %s", n.said)
+		}
+		n.wantQuorum()
+	})
 }
 
 func TestAGroupThatIsRemovedInTheMiddleOfItsRollLeavesNoDetachedInstance(t *testing.T) {
 	t.Parallel()
-	at := strings.LastIndex(small, "---\n")
-	others := strings.ReplaceAll(small[at:], ": nodes\n", ": others\n")
-	n := newScenario(t, small+others)
-	n.commits(small[:at]+strings.Replace(small[at:], "t3.medium", "m5.large", 1)+others, "large")
-	n.until("an instance is detached", 10*time.Minute, func() bool { return n.heard("is detached") })
-	n.commits(small[:at]+others, "without nodes")
-	n.until("the group is gone", 2*time.Hour, n.well)
-	for _, m := range n.last.Planned.State.Instances {
-		if m.Group.IsZero() && !m.Gone() {
-			t.Errorf("instance %s runs on, and belongs to no group", m.ID)
+	simulate(t, func(t *testing.T) {
+		at := strings.LastIndex(small, "---\n")
+		others := strings.ReplaceAll(small[at:], ": nodes\n", ": others\n")
+		n := newScenario(t, small+others)
+		n.commits(small[:at]+strings.Replace(small[at:], "t3.medium", "m5.large", 1)+others, "large")
+		n.until("an instance is detached", 10*time.Minute, func() bool { return n.heard("is detached") })
+		n.commits(small[:at]+others, "without nodes")
+		n.until("the group is gone", 2*time.Hour, n.well)
+		for _, m := range n.last.Planned.State.Instances {
+			if m.Group.IsZero() && !m.Gone() {
+				t.Errorf("instance %s runs on, and belongs to no group", m.ID)
+			}
 		}
-	}
+	})
 }

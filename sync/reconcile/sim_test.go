@@ -3,21 +3,19 @@ package reconcile_test
 import (
 	"context"
 	"fmt"
-	"io"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
 	gosync "sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sim/simnet"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -25,17 +23,16 @@ import (
 // answer at the API port like real ones, but a member of theirs is only an entry in
 // a table. The real members are for the demo; here a thousand clusters are built.
 type sim struct {
-	region  *awssim.Region
-	clock   awssim.Clock
-	network simnet.Network
-	release func()
+	region *awssim.Region
+	// realTime is set for the few tests that run other programs, and so cannot run in simulated time.
+	realTime bool
 	// software is what the programs of an instance take to start, before it looks for its volumes.
 	software time.Duration
 	// join, if set, is how instances that are no bastions join Kubernetes; die is called when they end.
 	join func(host awssim.Guest, role topology.Role) (die func())
 	// pods, if set, lists the workloads.
 	pods func() []kube.Pod
-	// listening has the addresses of API servers. Connecting for each health check was 7% of the CPU time of these tests.
+	// listening has the addresses of API servers. There are no sockets: they would stop the simulated clock.
 	listening gosync.Map
 
 	mu       gosync.Mutex
@@ -49,10 +46,8 @@ type sim struct {
 	workers  map[string]bool       // instances of workers that are up
 	fewest   int                   // workers up since one of them was first lost; -1 until then
 	early    bool                  // a worker was lost before all zones were
-	looks    map[string]int        // how often an instance looked for volumes
 	observed int                   // how often somebody asked etcd
 	booted   map[string]bool       // instances that are up
-	starting map[string]bool       // instances whose programs start
 	draining map[string]time.Time  // when their node was begun to be drained
 	cut      map[string]bool       // zones whose members who asks cannot reach
 	budget   bool                  // every node has a pod that only a forced drain removes
@@ -63,30 +58,129 @@ type sim struct {
 	between     func() // called once, when leadership is handed over: before the last check of an instance that goes
 }
 
-// newSim lays out an empty region with a loopback network of its own.
-func newSim(t testing.TB) *sim { return newSimAt(t, awssim.NewScaledClock(crashSpeed)) }
-
-// newSimAt lays it out in somebody's time.
-func newSimAt(t testing.TB, clock awssim.Clock) *sim {
+// simulate runs a test in simulated time. The region, its instances and the service all use that one clock, which moves only
+// while all of them wait.
+func simulate(t *testing.T, test func(*testing.T)) {
 	t.Helper()
-	network, release, err := simnet.Reserve()
-	if err != nil {
-		t.Fatal(err)
-	}
-	g := &sim{clock: clock, network: network, release: release, up: map[string]netip.Addr{}, workers: map[string]bool{}, fewest: -1, smallest: 3, looks: map[string]int{}, booted: map[string]bool{}, draining: map[string]time.Time{}, starting: map[string]bool{}}
-	g.region = awssim.New(awssim.Config{Clock: g.clock, Dir: t.TempDir(), Network: g.network, Boot: g.boot, Listens: g.listens})
-	t.Cleanup(g.close)
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC)))
+		test(t)
+	})
+}
+
+// advance lets simulated time pass, and returns when all that was due has happened.
+func advance(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+// newSim creates an empty region. Call it within [simulate].
+func newSim(t testing.TB) *sim {
+	t.Helper()
+	g := new(sim)
+	g.start(t, awssim.Config{Boot: g.boot})
+	return g
+}
+
+// realTimeSpeed makes AWS's minutes into tenths of a second.
+const realTimeSpeed = 1000
+
+// newRealTimeSim creates an empty region that runs by the wall clock.
+func newRealTimeSim(t testing.TB) *sim {
+	t.Helper()
+	g := &sim{realTime: true}
+	g.start(t, awssim.Config{Boot: g.boot, Speed: realTimeSpeed})
+	return g
+}
+
+func (g *sim) start(t testing.TB, config awssim.Config) {
+	t.Helper()
+	g.up = map[string]netip.Addr{}
+	g.workers = map[string]bool{}
+	g.booted = map[string]bool{}
+	g.draining = map[string]time.Time{}
+	g.fewest = -1
+	g.smallest = 3
+	config.Dir = t.TempDir()
+	config.Listens = g.listens
+	config.NoForwarding = true
+	config.Seed = 1
+	g.region = awssim.New(config)
+	t.Cleanup(g.region.Close)
 	g.region.AddBucket(stateBucket)
 	if err := g.region.AddHostedZone("example.com"); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// A savedCluster is a region in which a cluster has been built.
+type savedCluster struct {
+	mu     gosync.Mutex
+	region []byte
+	at     time.Time
+}
+
+// savedClusters are by manifest.
+var savedClusters gosync.Map
+
+// firstCommit is the one that a saved cluster was built from.
+const firstCommit = "first"
+
+// newSimWithCluster creates a region in which the manifest's cluster is running. Each cluster is built once for all tests.
+func newSimWithCluster(t testing.TB, manifest string) *sim {
+	t.Helper()
+	entry, _ := savedClusters.LoadOrStore(manifest, new(savedCluster))
+	saved := entry.(*savedCluster)
+	saved.buildOnce(t, manifest)
+	time.Sleep(time.Until(saved.at))
+	g := newSim(t)
+	if err := g.region.Restore(saved.region); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Wait()
 	return g
 }
 
-// close ends the region; it may be called twice.
-func (g *sim) close() {
-	g.region.Close()
-	g.release()
+func (s *savedCluster) buildOnce(t testing.TB, manifest string) {
+	t.Helper()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.region != nil {
+		return
+	}
+	g := newSim(t)
+	defer g.region.Close()
+	never.commit(t, g, manifest, firstCommit)
+	var err error
+	saved := g.until(func() bool { // its load balancer may still be provisioning
+		s.region, err = g.region.Save()
+		return err == nil
+	})
+	if !saved {
+		t.Fatal(err)
+	}
+	s.at = time.Now()
+}
+
+// wait lets so much of AWS's time pass.
+func (g *sim) wait(d time.Duration) {
+	if g.realTime {
+		time.Sleep(d / realTimeSpeed)
+		return
+	}
+	advance(d)
+}
+
+// sleep is [sim.wait] for the software of an instance.
+func (g *sim) sleep(ctx context.Context, d time.Duration) error {
+	if g.realTime {
+		d /= realTimeSpeed
+	}
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
 }
 
 // instance is the software of one stand-in.
@@ -99,10 +193,9 @@ func (m instance) Kill()                 { m.kill() }
 func (m instance) Done() <-chan struct{} { return m.done }
 
 func (g *sim) boot(ctx context.Context, host awssim.Guest) (awssim.Process, error) {
-	if err := g.start(ctx, host.InstanceID); err != nil {
+	if err := g.startSoftware(ctx); err != nil {
 		return nil, err
 	}
-	var listener net.Listener
 	var members []string
 	role := topology.RoleOf(host.Tags)
 	if role == topology.ControlPlane {
@@ -113,11 +206,6 @@ func (g *sim) boot(ctx context.Context, host awssim.Guest) (awssim.Process, erro
 			}
 			members = append(members, etcd+"/"+member)
 		}
-		var err error
-		if listener, err = g.network.Listen(ctx, netip.AddrPortFrom(host.PrivateIP, 443)); err != nil {
-			return nil, err
-		}
-		go answer(listener)
 		g.listening.Store(netip.AddrPortFrom(host.PrivateIP, 443), true)
 		g.rise(host, members)
 	}
@@ -140,9 +228,8 @@ func (g *sim) boot(ctx context.Context, host awssim.Guest) (awssim.Process, erro
 			g.mu.Lock()
 			delete(g.booted, host.InstanceID)
 			g.mu.Unlock()
-			if listener != nil {
+			if role == topology.ControlPlane {
 				g.listening.Delete(netip.AddrPortFrom(host.PrivateIP, 443))
-				_ = listener.Close()
 				g.fall(host, members)
 			}
 			close(done)
@@ -155,8 +242,8 @@ func (g *sim) listens(at netip.AddrPort) bool {
 	return found
 }
 
-// start lets the programs of an instance take their time.
-func (g *sim) start(ctx context.Context, instance string) error {
+// startSoftware lets the programs of an instance take their time.
+func (g *sim) startSoftware(ctx context.Context) error {
 	g.mu.Lock()
 	held := g.held
 	g.mu.Unlock()
@@ -167,21 +254,7 @@ func (g *sim) start(ctx context.Context, instance string) error {
 			return ctx.Err()
 		}
 	}
-	if g.software == 0 {
-		return nil
-	}
-	started := make(chan struct{})
-	g.mark(instance, true)
-	g.clock.AfterFunc(g.software, func() {
-		g.mark(instance, false)
-		close(started)
-	})
-	select {
-	case <-started:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return g.sleep(ctx, g.software)
 }
 
 // hold lets instances launch, and come no further until release is called.
@@ -200,43 +273,18 @@ func (g *sim) out() string {
 	return fmt.Sprintf("%s taken out, %d of 6 members up", strings.Join(g.lost, " "), len(g.up))
 }
 
-func (g *sim) mark(instance string, starting bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.starting[instance] = starting
-}
-
 // takeVolume waits for a free volume of the zone, as etcd-manager does: the instance before may still hold it. The
 // member is that of the volume.
 func (g *sim) takeVolume(ctx context.Context, host awssim.Guest, etcd, device string) (member string, err error) {
-	for ctx.Err() == nil {
+	for ; err == nil; err = g.sleep(ctx, time.Second) {
 		for _, v := range host.Volumes(map[string]string{topology.TagCluster: host.Tags[topology.TagCluster], topology.TagEtcdPrefix + etcd: ""}) {
 			if _, err := host.Attach(v.ID, device); err == nil {
 				member, _, _ := strings.Cut(v.Tags[topology.TagEtcdPrefix+etcd], "/")
 				return member, nil
 			}
 		}
-		g.looked(host.InstanceID)
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Millisecond):
-		}
 	}
-	return "", ctx.Err()
-}
-
-// apiAnswer is all that the stand-in of an API server has to say.
-const apiAnswer = "ok"
-
-func answer(l net.Listener) {
-	for {
-		c, err := l.Accept()
-		if err != nil {
-			return
-		}
-		_, _ = io.WriteString(c, apiAnswer)
-		_ = c.Close()
-	}
+	return "", err
 }
 
 func (g *sim) rise(host awssim.Guest, members []string) {

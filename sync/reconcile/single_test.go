@@ -32,33 +32,35 @@ func whereDowntimeIsAllowed(manifest string) string {
 // TestAnOnlyControlPlaneNodeIsReplacedOnlyWhereDowntimeIsAllowed rolls it from its snapshot to its successor's being back.
 func TestAnOnlyControlPlaneNodeIsReplacedOnlyWhereDowntimeIsAllowed(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, single(small))
-	first := n.instanceOf(masterIn("a"))
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, single(small))
+		first := n.instanceOf(masterIn("a"))
 
-	n.commits(single(large), "large")
-	for range 5 {
-		n.reconcile()
-		n.minute()
-	}
-	if n.last.Report.State() != apply.Failed || !strings.Contains(n.last.Report.Reason(), "It is the only control-plane node: set quorate.dev/allow-downtime") {
-		t.Errorf("it is not refused: %s", n.last.Report.Reason())
-	}
-	if n.instanceOf(masterIn("a")) != first || n.tagsOf(first)[topology.TagLeaving] != "" {
-		t.Error("it was touched")
-	}
+		n.commits(single(large), "large")
+		for range 5 {
+			n.reconcile()
+			n.minute()
+		}
+		if n.last.Report.State() != apply.Failed || !strings.Contains(n.last.Report.Reason(), "It is the only control-plane node: set quorate.dev/allow-downtime") {
+			t.Errorf("it is not refused: %s", n.last.Report.Reason())
+		}
+		if n.instanceOf(masterIn("a")) != first || n.tagsOf(first)[topology.TagLeaving] != "" {
+			t.Error("it was touched")
+		}
 
-	n.commits(whereDowntimeIsAllowed(single(large)), "downtime")
-	n.until("it is told to end", time.Hour, func() bool { return n.heard("instance " + first + "…is being replaced") })
-	if states := n.targets(first); len(states) == 0 {
-		t.Error("nobody answered for the pods that were moved from it")
-	}
-	n.until("its successor has recovered", time.Hour, n.well)
-	if got := n.versions(masterIn("a")); !slices.Equal(got, []string{"2 [2]"}) {
-		t.Errorf("the only control-plane node is %v", got)
-	}
-	n.sim.mu.Lock()
-	defer n.sim.mu.Unlock()
-	if len(n.sim.up) != 2 {
-		t.Errorf("members are up: %v", n.sim.up)
-	}
+		n.commits(whereDowntimeIsAllowed(single(large)), "downtime")
+		n.until("it is told to end", time.Hour, func() bool { return n.heard("instance " + first + "…is being replaced") })
+		if states := n.targets(first); len(states) == 0 {
+			t.Error("nobody answered for the pods that were moved from it")
+		}
+		n.until("its successor has recovered", time.Hour, n.well)
+		if got := n.versions(masterIn("a")); !slices.Equal(got, []string{"2 [2]"}) {
+			t.Errorf("the only control-plane node is %v", got)
+		}
+		n.sim.mu.Lock()
+		defer n.sim.mu.Unlock()
+		if len(n.sim.up) != 2 {
+			t.Errorf("members are up: %v", n.sim.up)
+		}
+	})
 }

@@ -29,50 +29,51 @@ func TestStaleReadsCreateNothingTwice(t *testing.T) {
 	for seed := 1; seed <= *staleSeeds; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			random := rand.New(rand.NewPCG(uint64(seed), 0))
-			upTo := func(limit time.Duration) time.Duration {
-				return time.Second + time.Duration(random.Int64N(int64(limit-time.Second)))
-			}
-			stale := upTo(5 * time.Minute)
-			if seed%4 == 1 {
-				stale = 5 * time.Minute
-			}
-			// The start varies, because client tokens depend on the time.
-			clock := awssim.NewManualClock(time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC).Add(upTo(time.Hour)))
-			sim := newSimAt(t, clock)
-			sim.region.SetStaleReads(stale)
-			sim.region.SetTraits(awssim.Traits{
-				IAMLag: stale + upTo(10*time.Minute), InterfaceLag: upTo(time.Minute), ALBAddresses: 3,
-				SCPs: []awssim.SCP{awssim.SCPConditional, awssim.SCPRequireIMDSv2}, ForeignBuckets: []string{stateBucket},
-			})
-			n := &scenario{operator: newOperator(t, sim), sim: sim, clock: clock, life: &life{region: sim.region}}
-			n.commits([]string{small, private}[seed%2], "first")
-			t.Logf("reads lag by %s", stale)
+			simulate(t, func(t *testing.T) {
+				random := rand.New(rand.NewPCG(uint64(seed), 0))
+				upTo := func(limit time.Duration) time.Duration {
+					return time.Second + time.Duration(random.Int64N(int64(limit-time.Second)))
+				}
+				stale := upTo(5 * time.Minute)
+				if seed%4 == 1 {
+					stale = 5 * time.Minute
+				}
+				// The start varies, because client tokens depend on the time.
+				advance(upTo(time.Hour))
+				sim := newSim(t)
+				sim.region.SetStaleReads(stale)
+				sim.region.SetTraits(awssim.Traits{
+					IAMLag: stale + upTo(10*time.Minute), InterfaceLag: upTo(time.Minute), ALBAddresses: 3,
+					SCPs: []awssim.SCP{awssim.SCPConditional, awssim.SCPRequireIMDSv2}, ForeignBuckets: []string{stateBucket},
+				})
+				n := &scenario{operator: newOperator(t, sim), sim: sim, life: &life{region: sim.region}}
+				n.commits([]string{small, private}[seed%2], "first")
+				t.Logf("reads lag by %s", stale)
 
-			for end := clock.Now().Add(2 * time.Hour); ; {
-				n.reconcileWithMishap(random)
-				n.wantNothingTwice()
-				if n.life.killed.Load() {
-					n.life, n.commit = &life{region: sim.region}, fmt.Sprint("commit at ", clock.Now())
-				} else if n.last.Report.State() == apply.Failed || len(n.last.Planned.Plan.Forbidden()) > 0 {
-					t.Fatalf("a reconcile failed: %s", n.last.Reason())
-				} else if n.well() {
-					break
+				for end := time.Now().Add(2 * time.Hour); ; {
+					n.reconcileWithMishap(random)
+					n.wantNothingTwice()
+					if n.life.killed.Load() {
+						n.life, n.commit = &life{region: sim.region}, fmt.Sprint("commit at ", time.Now())
+					} else if n.last.Report.State() == apply.Failed || len(n.last.Planned.Plan.Forbidden()) > 0 {
+						t.Fatalf("a reconcile failed: %s", n.last.Reason())
+					} else if n.well() {
+						break
+					}
+					if time.Now().After(end) {
+						t.Fatalf("the cluster is not built after two hours:\n%s", strings.Join(n.said, "\n"))
+					}
+					advance(upTo(2 * time.Minute))
 				}
-				if clock.Now().After(end) {
-					t.Fatalf("the cluster is not built after two hours:\n%s", strings.Join(n.said, "\n"))
+				sim.region.SetIntercept(nil)
+				sim.region.SetStaleReads(0)
+				if n.reconcile(); !n.well() {
+					t.Errorf("fresh reads show more to do: %s", n.last.Planned.Render().Summary())
 				}
-				clock.Advance(upTo(2 * time.Minute))
-				sim.settle(t)
-			}
-			sim.region.SetIntercept(nil)
-			sim.region.SetStaleReads(0)
-			if n.reconcile(); !n.well() {
-				t.Errorf("fresh reads show more to do: %s", n.last.Planned.Render().Summary())
-			}
-			if instances := sim.region.Instances(); len(instances) != 6 {
-				t.Errorf("%d instances were launched, want 6", len(instances))
-			}
+				if instances := sim.region.Instances(); len(instances) != 6 {
+					t.Errorf("%d instances were launched, want 6", len(instances))
+				}
+			})
 		})
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package reconcile_test
 
 import (
@@ -19,14 +21,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/giteatest"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/audit"
 )
@@ -50,7 +50,7 @@ type story struct {
 
 func newStory(t testing.TB) *story {
 	t.Helper()
-	s := &story{TB: t, gitea: giteatest.Start(t), sim: newSim(t), folder: t.TempDir()}
+	s := &story{TB: t, gitea: giteatest.Start(t), sim: newRealTimeSim(t), folder: t.TempDir()}
 	s.life = &life{region: s.sim.region}
 	s.robot, s.bob = s.gitea.Person(t, "robot"), s.gitea.Person(t, "bob")
 	s.robot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
@@ -76,7 +76,7 @@ func (s *story) serve() {
 	s.must(errors.Join(os.WriteFile(token, []byte(s.robot.Token), 0o600), os.WriteFile(secret, []byte(storySecret), 0o600)))
 	hooks, polled := make(chan string, 1), make(chan struct{})
 	firstPoll := gosync.OnceFunc(func() { close(polled) })
-	outside := s.life.access(&world{Kops: unhurriedKops{s.life.asked(s)}, Etcd: s.sim, now: s.sim.clock.Now})
+	outside := s.life.access(&world{Kops: s.life.asked(s), Etcd: s.sim})
 	outside.Environment.Schema = sketchtest.Schema(s)
 	service, err := sync.New(sync.Config{
 		Repository: repositories.Repository{
@@ -101,13 +101,6 @@ func (s *story) serve() {
 	s.Cleanup(func() { stop(); task.Wait() })
 	<-polled
 	s.sendWebhooks(<-hooks)
-}
-
-// unhurriedKops gives instances and snapshots all the time of the world; see unhurriedly.
-type unhurriedKops struct{ reconcile.Kops }
-
-func (k unhurriedKops) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
-	return k.Kops.Sketch(ctx, unhurriedly(c))
 }
 
 func (s *story) sendWebhooks(url string) {

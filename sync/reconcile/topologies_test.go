@@ -1,7 +1,6 @@
 package reconcile_test
 
 import (
-	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -22,25 +21,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// still is a region whose time passes between reconciles only, and whose instances run nothing:
-// enough to make and unmake what a manifest asks for.
-func still(t *testing.T, region string) (*sim, *awssim.ManualClock) {
+// newBareSim creates a region whose instances run nothing: enough to make and unmake what a manifest asks for.
+func newBareSim(t *testing.T, region string) *sim {
 	t.Helper()
-	clock := awssim.NewManualClock(time.Date(2026, 8, 1, 12, 0, 0, 0, time.UTC))
-	g := &sim{region: awssim.New(awssim.Config{Region: region, Clock: clock}), clock: clock, release: func() {}, up: map[string]netip.Addr{}}
-	t.Cleanup(g.region.Close)
-	if err := g.region.AddHostedZone("example.com"); err != nil {
-		t.Fatal(err)
-	}
-	g.region.AddBucket(stateBucket)
-	return g, clock
+	g := new(sim)
+	g.start(t, awssim.Config{Region: region})
+	return g
 }
 
-// patience is how many reconciles, ten minutes apart, a still world may take.
+// patience is how many reconciles, ten minutes apart, a bare region may take.
 const patience = 40
 
 // until makes passes until one is as asked.
-func (l *life) until(t *testing.T, g *sim, clock *awssim.ManualClock, c desired.Cluster, enough func(reconcile.Result) bool) reconcile.Result {
+func (l *life) until(t *testing.T, g *sim, c desired.Cluster, enough func(reconcile.Result) bool) reconcile.Result {
 	t.Helper()
 	var result reconcile.Result
 	for range patience {
@@ -51,7 +44,7 @@ func (l *life) until(t *testing.T, g *sim, clock *awssim.ManualClock, c desired.
 		if enough(result) {
 			return result
 		}
-		clock.Advance(10 * time.Minute)
+		advance(10 * time.Minute)
 	}
 	t.Fatalf("after %d passes: %s", patience, result.Reason())
 	return result
@@ -145,36 +138,38 @@ func TestAfterItsEndTheAccountIsAsBeforeTheClusterButForSnapshots(t *testing.T) 
 	for name, manifest := range topologies(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			region := clusterOf(t, manifest).Region
-			g, clock := still(t, region)
-			c := clusterOf(t, given(t, g, region, manifest))
-			before := g.region.Inventory()
+			simulate(t, func(t *testing.T) {
+				region := clusterOf(t, manifest).Region
+				g := newBareSim(t, region)
+				c := clusterOf(t, given(t, g, region, manifest))
+				before := g.region.Inventory()
 
-			l := &life{region: g.region}
-			l.until(t, g, clock, c, made)
-			c.Policy.Deletion = true
-			l.until(t, g, clock, c, gone)
+				l := &life{region: g.region}
+				l.until(t, g, c, made)
+				c.Policy.Deletion = true
+				l.until(t, g, c, gone)
 
-			var after []awssim.Item
-			snapshots := map[string]bool{}
-			for _, item := range g.region.Inventory() {
-				if item.Tags[topology.OwnershipTag(c.Name)] == string(topology.Shared) {
-					item.Tags = nil
+				var after []awssim.Item
+				snapshots := map[string]bool{}
+				for _, item := range g.region.Inventory() {
+					if item.Tags[topology.OwnershipTag(c.Name)] == string(topology.Shared) {
+						item.Tags = nil
+					}
+					if item.Type == "snapshot" {
+						snapshots[item.Name] = true
+					} else if !isOwnState(item) {
+						after = append(after, item)
+					}
 				}
-				if item.Type == "snapshot" {
-					snapshots[item.Name] = true
-				} else if !isOwnState(item) {
-					after = append(after, item)
+				if d := cmp.Diff(before, after); d != "" {
+					t.Errorf("the account (-before +after):\n%s", d)
 				}
-			}
-			if d := cmp.Diff(before, after); d != "" {
-				t.Errorf("the account (-before +after):\n%s", d)
-			}
-			for _, v := range topology.Of[topology.Volume](c.Topology) {
-				if !snapshots[v.Name] {
-					t.Errorf("no snapshot of %s is kept", v.Name)
+				for _, v := range topology.Of[topology.Volume](c.Topology) {
+					if !snapshots[v.Name] {
+						t.Errorf("no snapshot of %s is kept", v.Name)
+					}
 				}
-			}
+			})
 		})
 	}
 }

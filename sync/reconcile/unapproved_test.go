@@ -56,110 +56,122 @@ func withWorkerSpec(manifest, line string) string {
 
 func TestAnUnapprovedCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	instance := n.instanceOf(masterIn("a"))
-	n.sim.change(func() { n.sim.budget = true })
-	for _, deletion := range []bool{false, true} {
-		n.commits(newer, "newer")
-		n.unapproved = false
-		n.until("the first node is drained", 10*time.Minute, func() bool { return n.cordoned() > 0 })
-		n.proposes(newest)
-		n.want.Policy.Deletion = deletion
-		n.comesToRest(10 * time.Minute)
-		if states := n.targets(instance); !slices.Equal(states, []string{"healthy"}) || n.cordoned() > 0 || n.tagsOf(instance)[topology.TagLeaving] != "" {
-			t.Errorf("deletion %t: its targets are %v, and %d nodes are cordoned", deletion, states, n.cordoned())
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		instance := n.instanceOf(masterIn("a"))
+		n.sim.change(func() { n.sim.budget = true })
+		for _, deletion := range []bool{false, true} {
+			n.commits(newer, "newer")
+			n.unapproved = false
+			n.until("the first node is drained", 10*time.Minute, func() bool { return n.cordoned() > 0 })
+			n.proposes(newest)
+			n.want.Policy.Deletion = deletion
+			n.comesToRest(10 * time.Minute)
+			if states := n.targets(instance); !slices.Equal(states, []string{"healthy"}) || n.cordoned() > 0 || n.tagsOf(instance)[topology.TagLeaving] != "" {
+				t.Errorf("deletion %t: its targets are %v, and %d nodes are cordoned", deletion, states, n.cordoned())
+			}
+			n.wantVersions("2 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		}
-		n.wantVersions("2 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-	}
+	})
 }
 
 func TestAnUnapprovedCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.sim.region.SetBoots(notVersion(2))
-	n.commits(withAnnotation(newer, "ha.example.com", "ready-within: 8m"), "newer")
-	n.untilTheFirstInstanceHasEnded()
-	fix := withAnnotation(newest, "ha.example.com", "ready-within: 100h")
-	n.proposes(fix)
-	n.comesToRest(30 * time.Minute)
-	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-	n.wantHeard("did not recover within 8 min")
-	if n.reconciles(2); !strings.Contains(n.last.Reason(), "not approved; halted") || n.last.Idle() || !n.last.Report.Halted {
-		t.Errorf("idle: %t, halted: %t; %s", n.last.Idle(), n.last.Report.Halted, n.last.Reason())
-	}
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.sim.region.SetBoots(notVersion(2))
+		n.commits(withAnnotation(newer, "ha.example.com", "ready-within: 8m"), "newer")
+		n.untilTheFirstInstanceHasEnded()
+		fix := withAnnotation(newest, "ha.example.com", "ready-within: 100h")
+		n.proposes(fix)
+		n.comesToRest(30 * time.Minute)
+		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantHeard("did not recover within 8 min")
+		if n.reconciles(2); !strings.Contains(n.last.Reason(), "not approved; halted") || n.last.Idle() || !n.last.Report.Halted {
+			t.Errorf("idle: %t, halted: %t; %s", n.last.Idle(), n.last.Report.Halted, n.last.Reason())
+		}
 
-	// The approval lifts the halt for good: a window that closes does not revive it.
-	n.unapproved = false
-	n.untilTheFirstInstanceHasEnded()
-	n.unapproved = true
-	n.comesToRest(30 * time.Minute)
-	n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
-	n.wantQuorum()
+		// The approval lifts the halt for good: a window that closes does not revive it.
+		n.unapproved = false
+		n.untilTheFirstInstanceHasEnded()
+		n.unapproved = true
+		n.comesToRest(30 * time.Minute)
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantQuorum()
+	})
 }
 
 func TestATemplateThatLaunchesNothingStepsBackAfterARefusedCommit(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.sim.region.SetLaunches(func(l awssim.Launch) awssim.LaunchFate {
-		if l.Version == 2 {
-			return awssim.TypeNotInZone
-		}
-		return awssim.Launches
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.sim.region.SetLaunches(func(l awssim.Launch) awssim.LaunchFate {
+			if l.Version == 2 {
+				return awssim.TypeNotInZone
+			}
+			return awssim.Launches
+		})
+		n.commits(newer, "newer")
+		n.untilTheFirstInstanceHasEnded()
+		n.commits(onSpot(newer, "Node"), "refused")
+		n.comesToRest(time.Hour)
+		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 	})
-	n.commits(newer, "newer")
-	n.untilTheFirstInstanceHasEnded()
-	n.commits(onSpot(newer, "Node"), "refused")
-	n.comesToRest(time.Hour)
-	n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 }
 
 func TestACommitThatMayNotProceedForcesNoDrainAndLeavesNoWorkerCordoned(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, sixWorkers)
-	n.sim.change(func() { n.sim.budget = true })
-	for _, c := range []struct {
-		name, manifest string
-		goesOn         bool
-	}{
-		{"a forced drain", withAnnotation(twoWorkers, "nodes", "drain-force-after: 5m"), true},
-		{"unmanaged pods", withAnnotation(twoWorkers, "nodes", `drain-unmanaged: "true"`), true},
-		{"another template", withWorkerSpec(twoWorkers, "rootVolumeSize: 200"), false},
-		{"another size", strings.Replace(sixWorkers, sixNodes, "minSize: 0\n  maxSize: 1\n", 1), false},
-		{"a refused change", onSpot(twoWorkers, "Node"), false},
-	} {
-		n.commits(twoWorkers, "fewer")
-		n.unapproved = false
-		n.until("a worker is drained", 10*time.Minute, func() bool { return n.cordoned() > 0 })
-		n.proposes(c.manifest)
-		n.reconciles(2)
-		if attached, _ := n.running(); attached != 6 || !c.goesOn && n.cordoned() > 0 {
-			t.Errorf("%s: %d workers run, %d are cordoned", c.name, attached, n.cordoned())
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, sixWorkers)
+		n.sim.change(func() { n.sim.budget = true })
+		for _, c := range []struct {
+			name, manifest string
+			goesOn         bool
+		}{
+			{"a forced drain", withAnnotation(twoWorkers, "nodes", "drain-force-after: 5m"), true},
+			{"unmanaged pods", withAnnotation(twoWorkers, "nodes", `drain-unmanaged: "true"`), true},
+			{"another template", withWorkerSpec(twoWorkers, "rootVolumeSize: 200"), false},
+			{"another size", strings.Replace(sixWorkers, sixNodes, "minSize: 0\n  maxSize: 1\n", 1), false},
+			{"a refused change", onSpot(twoWorkers, "Node"), false},
+		} {
+			n.commits(twoWorkers, "fewer")
+			n.unapproved = false
+			n.until("a worker is drained", 10*time.Minute, func() bool { return n.cordoned() > 0 })
+			n.proposes(c.manifest)
+			n.reconciles(2)
+			if attached, _ := n.running(); attached != 6 || !c.goesOn && n.cordoned() > 0 {
+				t.Errorf("%s: %d workers run, %d are cordoned", c.name, attached, n.cordoned())
+			}
 		}
-	}
+	})
 }
 
 func TestAWarmPoolIsNotRenewedWhileTheClusterIsPaused(t *testing.T) {
 	t.Parallel()
-	warm := withWorkerSpec(small, "warmPool: {minSize: 1}")
-	n := newScenario(t, warm)
-	n.reconciles(3)
-	n.commits(withAnnotation(warm, "nodes", `roll-at: "`+n.clock.Now().Format(time.RFC3339)+`"`), "roll")
-	n.want.Policy.Paused = "it is Friday"
-	before := n.changes()
-	if n.reconciles(1); n.changes() > before {
-		t.Errorf("%d calls changed AWS", n.changes()-before)
-	}
-	n.want.Policy.Paused = ""
-	n.reconciles(1)
-	n.wantHeard("warm pool")
+	simulate(t, func(t *testing.T) {
+		warm := withWorkerSpec(small, "warmPool: {minSize: 1}")
+		n := newScenario(t, warm)
+		n.reconciles(3)
+		n.commits(withAnnotation(warm, "nodes", `roll-at: "`+time.Now().Format(time.RFC3339)+`"`), "roll")
+		n.want.Policy.Paused = "it is Friday"
+		before := n.changes()
+		if n.reconciles(1); n.changes() > before {
+			t.Errorf("%d calls changed AWS", n.changes()-before)
+		}
+		n.want.Policy.Paused = ""
+		n.reconciles(1)
+		n.wantHeard("warm pool")
+	})
 }
 
 func TestAnUnapprovedCommitThatBeganNothingDoesNotWaitForEtcd(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	n.cutOff("a", "b", "c")
-	n.proposes(newer)
-	n.comesToRest(3 * time.Minute)
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.cutOff("a", "b", "c")
+		n.proposes(newer)
+		n.comesToRest(3 * time.Minute)
+	})
 }
 
 // recording is a scenario whose service keeps a record beside the state store.
@@ -183,130 +195,144 @@ func TestARepairCausesDowntimeOnlyIfTheApprovedAndTheNewestCommitAllowIt(t *test
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := recording(t, single(c.approved))
-			n.proposes(single(c.proposed))
-			instance := n.instanceOf(masterIn("a"))
-			n.sim.region.KillInstance(instance)
-			n.reconciles(30)
-			if replaced := n.tagsOf(instance)[topology.TagLeaving] != ""; replaced != c.replaced {
-				t.Errorf("replaced: %t; %s", replaced, strings.Join(n.said, "\n"))
-			}
+			simulate(t, func(t *testing.T) {
+				n := recording(t, single(c.approved))
+				n.proposes(single(c.proposed))
+				instance := n.instanceOf(masterIn("a"))
+				n.sim.region.KillInstance(instance)
+				n.reconciles(30)
+				if replaced := n.tagsOf(instance)[topology.TagLeaving] != ""; replaced != c.replaced {
+					t.Errorf("replaced: %t; %s", replaced, strings.Join(n.said, "\n"))
+				}
+			})
 		})
 	}
 }
 
 func TestAnUnapprovedCommitDoesNotEndWorkersThatAreLeftToTheirOwner(t *testing.T) {
 	t.Parallel()
-	n := recording(t, small)
-	bigger := withWorkerSpec(small, "rootVolumeSize: 200")
-	n.commits(withWorkerSpec(bigger, "rollingUpdate: {drainAndTerminate: false, maxSurge: 3}"), "surge")
-	n.until("all are detached", time.Hour, func() bool { _, detached := n.running(); return detached == 3 })
-	n.proposes(bigger)
-	n.reconciles(5)
-	if _, detached := n.running(); detached != 3 {
-		t.Errorf("%d of 3 detached workers run", detached)
-	}
+	simulate(t, func(t *testing.T) {
+		n := recording(t, small)
+		bigger := withWorkerSpec(small, "rootVolumeSize: 200")
+		n.commits(withWorkerSpec(bigger, "rollingUpdate: {drainAndTerminate: false, maxSurge: 3}"), "surge")
+		n.until("all are detached", time.Hour, func() bool { _, detached := n.running(); return detached == 3 })
+		n.proposes(bigger)
+		n.reconciles(5)
+		if _, detached := n.running(); detached != 3 {
+			t.Errorf("%d of 3 detached workers run", detached)
+		}
+	})
 }
 
 func TestAnUnapprovedCommitLeavesNoDetachedWorkerCordoned(t *testing.T) {
 	t.Parallel()
-	surging := strings.Replace(small, "minSize: 3\n", "minSize: 1\n", 1)
-	n := newScenario(t, surging)
-	n.sim.change(func() { n.sim.budget = true })
-	n.commits(withWorkerSpec(surging, "rootVolumeSize: 200"), "bigger")
-	n.until("the worker is drained", time.Hour, func() bool { return n.cordoned() > 0 })
-	n.proposes(withWorkerSpec(surging, "rootVolumeSize: 300"))
-	n.reconciles(2)
-	if _, detached := n.running(); detached != 1 || n.cordoned() > 0 {
-		t.Errorf("%d workers are detached, %d are cordoned", detached, n.cordoned())
-	}
+	simulate(t, func(t *testing.T) {
+		surging := strings.Replace(small, "minSize: 3\n", "minSize: 1\n", 1)
+		n := newScenario(t, surging)
+		n.sim.change(func() { n.sim.budget = true })
+		n.commits(withWorkerSpec(surging, "rootVolumeSize: 200"), "bigger")
+		n.until("the worker is drained", time.Hour, func() bool { return n.cordoned() > 0 })
+		n.proposes(withWorkerSpec(surging, "rootVolumeSize: 300"))
+		n.reconciles(2)
+		if _, detached := n.running(); detached != 1 || n.cordoned() > 0 {
+			t.Errorf("%d workers are detached, %d are cordoned", detached, n.cordoned())
+		}
+	})
 }
 
 func TestAPausedCommitDoesNotCountAsBegun(t *testing.T) {
 	t.Parallel()
-	n := newWatch(t, small)
-	n.commits(large, "paused")
-	n.want.Policy.Paused = "it is Friday"
-	n.reconciles(1)
-	n.commits(small, "reverted")
-	if n.reconciles(1); !n.known() {
-		t.Error("drift would be taken for a part of the revert")
-	}
+	simulate(t, func(t *testing.T) {
+		n := newWatch(t, small)
+		n.commits(large, "paused")
+		n.want.Policy.Paused = "it is Friday"
+		n.reconciles(1)
+		n.commits(small, "reverted")
+		if n.reconciles(1); !n.known() {
+			t.Error("drift would be taken for a part of the revert")
+		}
+	})
 }
 
 func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 	t.Parallel()
-	for _, deletion := range []bool{true, false} {
-		n := recording(t, small)
-		instance := n.instanceOf(masterIn("a"))
-		volume := n.volumesOf(instance)[0]
-		n.suspend(masterIn("a"), "Launch")
-		n.terminate(instance)
-		for range 5 {
-			n.minute()
+	simulate(t, func(t *testing.T) {
+		for _, deletion := range []bool{true, false} {
+			n := recording(t, small)
+			instance := n.instanceOf(masterIn("a"))
+			volume := n.volumesOf(instance)[0]
+			n.suspend(masterIn("a"), "Launch")
+			n.terminate(instance)
+			for range 5 {
+				n.minute()
+			}
+			_, err := n.EC2.DeleteVolume(t.Context(), &ec2.DeleteVolumeInput{VolumeId: &volume})
+			n.must(err)
+			n.proposes(small)
+			if n.want.Policy.Deletion = deletion; !deletion {
+				n.want.Policy.Lost = []string{volume}
+			}
+			if n.reconciles(1); !n.last.BlockedByRules() {
+				t.Errorf("deletion %t: %s", deletion, n.last.Reason())
+			}
+			n.commits(small, "reverted")
+			n.unapproved = false
+			if n.reconciles(1); n.last.Why().Code != condition.EtcdVolumeLost {
+				t.Errorf("deletion %t: after the revert: %s", deletion, n.last.Reason())
+			}
 		}
-		_, err := n.EC2.DeleteVolume(t.Context(), &ec2.DeleteVolumeInput{VolumeId: &volume})
-		n.must(err)
-		n.proposes(small)
-		if n.want.Policy.Deletion = deletion; !deletion {
-			n.want.Policy.Lost = []string{volume}
-		}
-		if n.reconciles(1); !n.last.BlockedByRules() {
-			t.Errorf("deletion %t: %s", deletion, n.last.Reason())
-		}
-		n.commits(small, "reverted")
-		n.unapproved = false
-		if n.reconciles(1); n.last.Why().Code != condition.EtcdVolumeLost {
-			t.Errorf("deletion %t: after the revert: %s", deletion, n.last.Reason())
-		}
-	}
+	})
 }
 
 func TestSettingsThatAllowMoreNeedTheApprovalOfARoll(t *testing.T) {
 	t.Parallel()
-	cautious := withAnnotation(small, "nodes", "drain-force-after: 2h")
-	n := recording(t, cautious)
-	forWorkers := func(annotation string) string { return withAnnotation(small, "nodes", annotation) }
-	forAll := func(annotation string) string { return withAnnotation(cautious, "ha.example.com", annotation) }
-	for name, c := range map[string]struct {
-		manifest string
-		risk     diff.Risk
-	}{
-		"downtime":              {whereDowntimeIsAllowed(cautious), diff.RiskQuorum},
-		"an older snapshot":     {forAll("snapshot-max-age: 24h"), diff.RiskQuorum},
-		"less time to recover":  {forAll("ready-within: 5m"), diff.RiskQuorum},
-		"a roll to come":        {forAll(`roll-at: "2030-01-01T00:00:00Z"`), diff.RiskQuorum},
-		"a shorter life":        {forWorkers("max-instance-age: 24h"), diff.RiskRolling},
-		"an earlier force":      {forWorkers("drain-force-after: 5m"), diff.RiskRolling},
-		"unmanaged pods":        {forWorkers(`drain-unmanaged: "true"`), diff.RiskRolling},
-		"all workers at a time": {withWorkerSpec(cautious, "rollingUpdate: {maxUnavailable: 100%}"), diff.RiskRolling},
-		"a later force":         {forWorkers("drain-force-after: 3h"), diff.RiskNothing},
-		"no force":              {small, diff.RiskNothing},
-		"a newer snapshot":      {forAll("snapshot-max-age: 10m"), diff.RiskNothing},
-	} {
-		n.commits(cautious, "approved")
-		n.unapproved = false
-		n.reconciles(1)
-		n.proposes(c.manifest)
-		n.reconciles(2)
-		blocked := c.risk > diff.RiskNothing
-		if r := n.last; r.Planned.Plan.Risk() != c.risk || r.BlockedByRules() != blocked || r.Converged() == blocked || r.InProgress() {
-			t.Errorf("%s: the risk is %s, converged %t: %s", name, r.Planned.Plan.Risk(), r.Converged(), r.Reason())
+	simulate(t, func(t *testing.T) {
+		cautious := withAnnotation(small, "nodes", "drain-force-after: 2h")
+		n := recording(t, cautious)
+		forWorkers := func(annotation string) string { return withAnnotation(small, "nodes", annotation) }
+		forAll := func(annotation string) string { return withAnnotation(cautious, "ha.example.com", annotation) }
+		for name, c := range map[string]struct {
+			manifest string
+			risk     diff.Risk
+		}{
+			"downtime":              {whereDowntimeIsAllowed(cautious), diff.RiskQuorum},
+			"an older snapshot":     {forAll("snapshot-max-age: 24h"), diff.RiskQuorum},
+			"less time to recover":  {forAll("ready-within: 5m"), diff.RiskQuorum},
+			"a roll to come":        {forAll(`roll-at: "2030-01-01T00:00:00Z"`), diff.RiskQuorum},
+			"a shorter life":        {forWorkers("max-instance-age: 24h"), diff.RiskRolling},
+			"an earlier force":      {forWorkers("drain-force-after: 5m"), diff.RiskRolling},
+			"unmanaged pods":        {forWorkers(`drain-unmanaged: "true"`), diff.RiskRolling},
+			"all workers at a time": {withWorkerSpec(cautious, "rollingUpdate: {maxUnavailable: 100%}"), diff.RiskRolling},
+			"a later force":         {forWorkers("drain-force-after: 3h"), diff.RiskNothing},
+			"no force":              {small, diff.RiskNothing},
+			"a newer snapshot":      {forAll("snapshot-max-age: 10m"), diff.RiskNothing},
+		} {
+			n.commits(cautious, "approved")
+			n.unapproved = false
+			n.reconciles(1)
+			n.proposes(c.manifest)
+			n.reconciles(2)
+			blocked := c.risk > diff.RiskNothing
+			if r := n.last; r.Planned.Plan.Risk() != c.risk || r.BlockedByRules() != blocked || r.Converged() == blocked || r.InProgress() {
+				t.Errorf("%s: the risk is %s, converged %t: %s", name, r.Planned.Plan.Risk(), r.Converged(), r.Reason())
+			}
+			n.unapproved = false
+			if n.reconciles(2); !n.well() || n.last.Planned.Plan.Risk() != diff.RiskNothing {
+				t.Errorf("%s: after the approval the risk is %s: %s", name, n.last.Planned.Plan.Risk(), n.last.Reason())
+			}
 		}
-		n.unapproved = false
-		if n.reconciles(2); !n.well() || n.last.Planned.Plan.Risk() != diff.RiskNothing {
-			t.Errorf("%s: after the approval the risk is %s: %s", name, n.last.Planned.Plan.Risk(), n.last.Reason())
-		}
-	}
+	})
 }
 
 func TestANodeIsRepairedWhileADeletionWaitsForApproval(t *testing.T) {
 	t.Parallel()
-	n := recording(t, small)
-	n.proposes(small)
-	n.want.Policy.Deletion = true
-	n.sim.region.KillInstance(n.instanceOf(masterIn("b")))
-	n.until("its successor is up", time.Hour, func() bool { return strings.HasSuffix(n.sim.out(), "6 of 6 members up") })
-	n.comesToRest(10 * time.Minute)
-	n.sim.check(t, "us-east-1b")
+	simulate(t, func(t *testing.T) {
+		n := recording(t, small)
+		n.proposes(small)
+		n.want.Policy.Deletion = true
+		n.sim.region.KillInstance(n.instanceOf(masterIn("b")))
+		n.until("its successor is up", time.Hour, func() bool { return strings.HasSuffix(n.sim.out(), "6 of 6 members up") })
+		n.comesToRest(10 * time.Minute)
+		n.sim.check(t, "us-east-1b")
+	})
 }

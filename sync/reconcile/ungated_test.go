@@ -20,36 +20,38 @@ func TestControlPlaneGroupsThatAUserScaledUpAreLeftToTheOperator(t *testing.T) {
 	for story, minutes := range map[string]int{"the second instances run": 5, "they are yet to be launched": 0} {
 		t.Run(story, func(t *testing.T) {
 			t.Parallel()
-			n := newScenario(t, small)
-			first := map[string]string{}
-			for _, zone := range []string{"a", "b", "c"} {
-				group := masterIn(zone)
-				first[group] = n.instanceOf(group)
-				n.scale(group, 2)
-			}
-			for range minutes {
-				n.minute()
-			}
-			if n.reconciles(30); n.last.Why().Code != condition.ControlPlaneScaled {
-				t.Errorf("the operator is told: %s", n.last.Reason())
-			}
+			simulate(t, func(t *testing.T) {
+				n := newScenario(t, small)
+				first := map[string]string{}
+				for _, zone := range []string{"a", "b", "c"} {
+					group := masterIn(zone)
+					first[group] = n.instanceOf(group)
+					n.scale(group, 2)
+				}
+				for range minutes {
+					n.minute()
+				}
+				if n.reconciles(30); n.last.Why().Code != condition.ControlPlaneScaled {
+					t.Errorf("the operator is told: %s", n.last.Reason())
+				}
 
-			for group, stays := range first {
-				for _, i := range n.group(group).Instances {
-					if *i.InstanceId != stays {
-						n.did(n.AutoScaling.TerminateInstanceInAutoScalingGroup(t.Context(), &autoscaling.TerminateInstanceInAutoScalingGroupInput{
-							InstanceId: i.InstanceId, ShouldDecrementDesiredCapacity: new(true),
-						}))
+				for group, stays := range first {
+					for _, i := range n.group(group).Instances {
+						if *i.InstanceId != stays {
+							n.did(n.AutoScaling.TerminateInstanceInAutoScalingGroup(t.Context(), &autoscaling.TerminateInstanceInAutoScalingGroupInput{
+								InstanceId: i.InstanceId, ShouldDecrementDesiredCapacity: new(true),
+							}))
+						}
 					}
 				}
-			}
-			n.until("the groups are as their manifests say", time.Hour, n.well)
-			for group, stays := range first {
-				if now := n.instanceOf(group); now != stays {
-					t.Errorf("%s has %s in place of %s", group, now, stays)
+				n.until("the groups are as their manifests say", time.Hour, n.well)
+				for group, stays := range first {
+					if now := n.instanceOf(group); now != stays {
+						t.Errorf("%s has %s in place of %s", group, now, stays)
+					}
 				}
-			}
-			n.wantQuorum()
+				n.wantQuorum()
+			})
 		})
 	}
 }
@@ -59,7 +61,7 @@ func TestProcessesAreNotResumedIfAWSWouldEndControlPlaneNodes(t *testing.T) {
 	for story, happens := range map[string]func(n *scenario, group string){
 		"Auto Scaling finds them unhealthy": func(n *scenario, group string) {
 			n.suspend(group, "ReplaceUnhealthy")
-			n.did(n.AutoScaling.SetInstanceHealth(t.Context(), &autoscaling.SetInstanceHealthInput{
+			n.did(n.AutoScaling.SetInstanceHealth(n.Context(), &autoscaling.SetInstanceHealthInput{
 				InstanceId: new(n.instanceOf(group)), HealthStatus: new("Unhealthy"), ShouldRespectGracePeriod: new(false),
 			}))
 		},
@@ -72,42 +74,46 @@ func TestProcessesAreNotResumedIfAWSWouldEndControlPlaneNodes(t *testing.T) {
 	} {
 		t.Run(story, func(t *testing.T) {
 			t.Parallel()
-			n := newScenario(t, small)
-			for _, zone := range []string{"a", "b", "c"} {
-				happens(n, masterIn(zone))
-			}
-			n.reconciles(30)
-			if !slices.ContainsFunc(n.last.Report.Outcomes, func(o apply.Outcome) bool {
-				return o.Reason.Code == condition.ChangeGated && o.Reason.Who == condition.Operator
-			}) {
-				t.Errorf("the operator is told: %s", n.last.Reason())
-			}
-			n.wantQuorum()
-
-			// The remedy: by hand, one group at a time.
-			for _, zone := range []string{"a", "b", "c"} {
-				n.did(n.AutoScaling.ResumeProcesses(t.Context(), &autoscaling.ResumeProcessesInput{AutoScalingGroupName: new(masterIn(zone))}))
-				for range 15 {
-					n.minute()
+			simulate(t, func(t *testing.T) {
+				n := newScenario(t, small)
+				for _, zone := range []string{"a", "b", "c"} {
+					happens(n, masterIn(zone))
 				}
-			}
-			n.until("the groups are as their manifests say", time.Hour, n.well)
-			n.wantQuorum()
+				n.reconciles(30)
+				if !slices.ContainsFunc(n.last.Report.Outcomes, func(o apply.Outcome) bool {
+					return o.Reason.Code == condition.ChangeGated && o.Reason.Who == condition.Operator
+				}) {
+					t.Errorf("the operator is told: %s", n.last.Reason())
+				}
+				n.wantQuorum()
+
+				// The remedy: by hand, one group at a time.
+				for _, zone := range []string{"a", "b", "c"} {
+					n.did(n.AutoScaling.ResumeProcesses(t.Context(), &autoscaling.ResumeProcessesInput{AutoScalingGroupName: new(masterIn(zone))}))
+					for range 15 {
+						n.minute()
+					}
+				}
+				n.until("the groups are as their manifests say", time.Hour, n.well)
+				n.wantQuorum()
+			})
 		})
 	}
 }
 
 func TestAControlPlaneGroupWithoutAnInstanceIsPutRight(t *testing.T) {
 	t.Parallel()
-	n := newScenario(t, small)
-	group := masterIn("a")
-	n.suspend(group, "Launch")
-	n.scale(group, 2)
-	n.terminate(n.instanceOf(group))
-	for range 5 {
-		n.minute()
-	}
-	n.until("the zone has its instance", time.Hour, n.well)
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		group := masterIn("a")
+		n.suspend(group, "Launch")
+		n.scale(group, 2)
+		n.terminate(n.instanceOf(group))
+		for range 5 {
+			n.minute()
+		}
+		n.until("the zone has its instance", time.Hour, n.well)
+	})
 }
 
 func TestALoadBalancerDoesNotGetToEndControlPlaneNodes(t *testing.T) {
@@ -115,16 +121,18 @@ func TestALoadBalancerDoesNotGetToEndControlPlaneNodes(t *testing.T) {
 	for story, manifest := range map[string]string{"in place": small, "with a roll": large} {
 		t.Run(story, func(t *testing.T) {
 			t.Parallel()
-			n := newScenario(t, small)
-			for _, zone := range []string{"a", "b", "c"} {
-				n.did(n.AutoScaling.UpdateAutoScalingGroup(t.Context(), &autoscaling.UpdateAutoScalingGroupInput{
-					AutoScalingGroupName: new(masterIn(zone)), HealthCheckType: new("ELB"), HealthCheckGracePeriod: new(int32(300)),
-				}))
-			}
-			attached := "  role: Master\n  externalLoadBalancers:\n  - targetGroupArn: " + n.targetGroupOfAClosedPort() + "\n"
-			n.commits(strings.ReplaceAll(manifest, "  role: Master\n", attached), "another load balancer")
-			n.reconciles(20)
-			n.wantQuorum()
+			simulate(t, func(t *testing.T) {
+				n := newScenario(t, small)
+				for _, zone := range []string{"a", "b", "c"} {
+					n.did(n.AutoScaling.UpdateAutoScalingGroup(t.Context(), &autoscaling.UpdateAutoScalingGroupInput{
+						AutoScalingGroupName: new(masterIn(zone)), HealthCheckType: new("ELB"), HealthCheckGracePeriod: new(int32(300)),
+					}))
+				}
+				attached := "  role: Master\n  externalLoadBalancers:\n  - targetGroupArn: " + n.targetGroupOfAClosedPort() + "\n"
+				n.commits(strings.ReplaceAll(manifest, "  role: Master\n", attached), "another load balancer")
+				n.reconciles(20)
+				n.wantQuorum()
+			})
 		})
 	}
 }

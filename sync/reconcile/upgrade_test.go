@@ -5,11 +5,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -66,41 +65,38 @@ func karpenters(t *testing.T, have topology.Topology) []topology.Instance {
 // that is more than one minor version from another's, none skips one, and no kubelet is younger than they
 // or more than three behind.
 func TestAClusterClimbsFourMinorVersionsFromOneCommit(t *testing.T) {
-	sim := newSim(t)
-	l := &life{region: sim.region}
-	l.askPlainKops(t, "us-east-1")
-	l.converge(t, sim, clusterOf(t, at("v1.32.0")+pool), "base")
-	want := clusterOf(t, at("v1.36.1")+pool)
-	var upgradeSteps []string
-	minors := map[string]int{}
-	deadline := time.Now().Add(2 * crashLimit)
-	for {
-		result := l.reconcile(t, sim, want, "climb")
-		if result.Err != nil || result.Report.State() == apply.Failed || time.Now().After(deadline) {
-			t.Fatalf("it does not converge: %v %s", result.Err, result.Report.Reason())
-		}
-		l.newPatches.Store(true) // which must not move the steps of an upgrade that has begun
-		holdSkew(t, append(karpenters(t, result.Planned.State.Topology), result.Planned.State.Instances...), minors)
-		if upgradeStep := result.Planned.Plan.UpgradeStep; upgradeStep != nil {
-			if _, way, _ := strings.Cut(upgradeStep.String(), ": "); len(upgradeSteps) == 0 || upgradeSteps[len(upgradeSteps)-1] != way {
-				upgradeSteps = append(upgradeSteps, way)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSim(t)
+		l := &life{region: sim.region}
+		l.askPlainKops(t, "us-east-1")
+		l.converge(t, sim, clusterOf(t, at("v1.32.0")+pool), "base")
+		want := clusterOf(t, at("v1.36.1")+pool)
+		var upgradeSteps []string
+		minors := map[string]int{}
+		l.converge(t, sim, want, "climb", func(result reconcile.Result) {
+			l.newPatches.Store(true) // which must not move the steps of an upgrade that has begun
+			holdSkew(t, append(karpenters(t, result.Planned.State.Topology), result.Planned.State.Instances...), minors)
+			if upgradeStep := result.Planned.Plan.UpgradeStep; upgradeStep != nil {
+				if _, way, _ := strings.Cut(upgradeStep.String(), ": "); len(upgradeSteps) == 0 || upgradeSteps[len(upgradeSteps)-1] != way {
+					upgradeSteps = append(upgradeSteps, way)
+				}
 			}
-		}
-		if result.Converged() {
-			if got := runs(result.Planned.State.Instances); got != "1.36.1 1.36.1 1.36.1 workers 1.36.1" {
-				t.Errorf("at the end run %s", got)
+			if result.Converged() {
+				if got := runs(result.Planned.State.Instances); got != "1.36.1 1.36.1 1.36.1 workers 1.36.1" {
+					t.Errorf("at the end run %s", got)
+				}
 			}
-			break
+		})
+		if diff := cmp.Diff([]string{
+			"v1.33.13 now, then v1.34.4, v1.35.4, v1.36.1",
+			"v1.34.4 now, then v1.35.4, v1.36.1",
+			"v1.35.4 now, then v1.36.1",
+		}, upgradeSteps); diff != "" {
+			t.Error(diff)
 		}
-	}
-	if diff := cmp.Diff([]string{
-		"v1.33.13 now, then v1.34.4, v1.35.4, v1.36.1",
-		"v1.34.4 now, then v1.35.4, v1.36.1",
-		"v1.35.4 now, then v1.36.1",
-	}, upgradeSteps); diff != "" {
-		t.Error(diff)
-	}
-	sim.checkQuorum(t) // which zone goes first is not said: one that is late with its last upgrade step is unhealthy
+		sim.checkQuorum(t) // which zone goes first is not said: one that is late with its last upgrade step is unhealthy
+	})
 }
 
 // holdSkew checks what runs now against Kubernetes's policy, and against what each zone's control-plane node ran last.

@@ -29,11 +29,23 @@ func (r *rehearsing) Rehearse(_ context.Context, groups []kube.NodeGroup) ([][]k
 	return make([][]kube.Obstacle, len(groups)), nil
 }
 
+const (
+	// software is what the programs of an instance of kops take to start, from the kernel to a ready node, as
+	// seen on instances of general purpose.
+	software = 2 * time.Minute
+	// betweenPasses is what the service waits after a reconcile that waits: five seconds and up to a tenth.
+	betweenPasses = 5250 * time.Millisecond
+	// describing is what the describing calls of a reconcile take, side by side.
+	describing = time.Second
+	// observing is what one check of etcd takes: its two rounds are a second apart.
+	observing = time.Second
+)
+
 // A waiter reconciles a scenario as quorate run and quorate apply do: at their intervals, and each time from the last result.
 type waiter struct {
 	*scenario
 	kubernetes *rehearsing
-	// sent counts the requests of the last reconcile. The lease is renewed by the real clock, and so hardly ever.
+	// sent counts the requests of the last reconcile.
 	sent map[string]int
 }
 
@@ -48,7 +60,7 @@ func newWaiter(t testing.TB, manifest string) *waiter {
 func (w *waiter) next() {
 	w.Helper()
 	before, observed := w.life.calls.ByOperation(), w.sim.observed
-	w.last = w.life.run(w.TB, world{Etcd: w.sim, nodes: w.kubernetes, now: w.clock.Now}, w.want, w.commit, repository{unapproved: w.unapproved})
+	w.last = w.life.run(w.TB, world{Etcd: w.sim, nodes: w.kubernetes}, w.want, w.commit, repository{unapproved: w.unapproved})
 	if w.last.Err != nil || w.last.Report.State() == apply.Failed {
 		w.Fatal(w.last.Reason())
 	}
@@ -59,16 +71,16 @@ func (w *waiter) next() {
 	if repins := w.sent["UpdateAutoScalingGroup"] > 0; (repins || w.well()) && w.sent["DescribeVpcs"] == 0 {
 		w.Errorf("a repin or a success rests on cached responses: %v", w.sent)
 	}
-	w.advance(describing + time.Duration(w.sim.observed-observed)*observing + schedule.Backoff(betweenPasses, w.last.Memo.Unchanged()))
+	advance(describing + time.Duration(w.sim.observed-observed)*observing + schedule.Backoff(betweenPasses, w.last.Memo.Unchanged()))
 }
 
 func (w *waiter) until(what string, so func() bool) {
 	w.Helper()
-	for end := w.clock.Now().Add(time.Hour); ; {
+	for end := time.Now().Add(time.Hour); ; {
 		if w.next(); so() {
 			return
 		}
-		if w.clock.Now().After(end) {
+		if time.Now().After(end) {
 			w.Fatalf("%s: not within an hour; it waits for: %s", what, w.last.Reason())
 		}
 	}
@@ -77,110 +89,99 @@ func (w *waiter) until(what string, so func() bool) {
 // polls reports that the last reconcile did not even look at all instances.
 func (w *waiter) polls() bool { return w.last.Cached && w.sent["DescribeInstances"] == 0 }
 
-// rollAll replaces all instances. It returns the AWS calls per simulated minute, and the minutes.
+// rollAll replaces all instances. It returns the AWS calls per simulated minute, without those for the lease, and the minutes.
 func (w *waiter) rollAll(manifest string) (callsPerMinute, minutes float64) {
 	w.Helper()
 	w.commits(manifest, "large")
-	calls, began := w.life.calls.Total(), w.clock.Now()
+	calls, began := w.life.calls.Total(), time.Now()
 	w.until("the rollout ends", w.well)
-	minutes = w.clock.Now().Sub(began).Minutes()
+	minutes = time.Since(began).Minutes()
 	return float64(w.life.calls.Total()-calls) / minutes, minutes
-}
-
-// BenchmarkRolloutCalls replaces three control-plane nodes and six workers, with and without the cache.
-func BenchmarkRolloutCalls(b *testing.B) {
-	for _, name := range []string{"cached", "uncached"} {
-		b.Run(name, func(b *testing.B) {
-			for b.Loop() {
-				w := newWaiter(b, sixWorkers)
-				if name == "uncached" {
-					w.life.last = nil
-				}
-				callsPerMinute, minutes := w.rollAll(wholeSix)
-				b.ReportMetric(callsPerMinute, "calls/min")
-				b.ReportMetric(minutes, "roll-min")
-			}
-		})
-	}
 }
 
 func TestARolloutMakesFewerCallsThanKops(t *testing.T) {
 	t.Parallel()
-	w := newWaiter(t, sixWorkers)
-	const preflightCall = "DescribeInstanceTypeOfferings"
-	before := w.life.calls.ByOperation()[preflightCall]
-	if got, minutes := w.rollAll(wholeSix); got >= kopsCallsPerMinute {
-		t.Errorf("%.0f calls a minute for %.0f minutes, want fewer than %d", got, minutes, kopsCallsPerMinute)
-	}
-	if got := w.life.calls.ByOperation()[preflightCall] - before; got != 1 {
-		t.Errorf("%d calls of %s, want the one of one preflight", got, preflightCall)
-	}
-	if got := w.kubernetes.rehearsals; got != 1 {
-		t.Errorf("%d rehearsals, want 1", got)
-	}
-	w.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2 2 2 2]")
-	w.wantQuorum()
+	simulate(t, func(t *testing.T) {
+		w := newWaiter(t, sixWorkers)
+		const preflightCall = "DescribeInstanceTypeOfferings"
+		before := w.life.calls.ByOperation()[preflightCall]
+		if got, minutes := w.rollAll(wholeSix); got >= kopsCallsPerMinute {
+			t.Errorf("%.0f calls a minute for %.0f minutes, want fewer than %d", got, minutes, kopsCallsPerMinute)
+		}
+		if got := w.life.calls.ByOperation()[preflightCall] - before; got != 1 {
+			t.Errorf("%d calls of %s, want the one of one preflight", got, preflightCall)
+		}
+		if got := w.kubernetes.rehearsals; got != 1 {
+			t.Errorf("%d rehearsals, want 1", got)
+		}
+		w.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2 2 2 2]")
+		w.wantQuorum()
+	})
 }
 
 func TestARolloutThatPollsNoticesWhatMatters(t *testing.T) {
 	t.Parallel()
-	w := newWaiter(t, sixWorkers)
-	store, err := access.New(w.life.access(&w.life.world)).ClusterStore(t.Context(), w.want)
-	w.must(err)
-	w.commits(surgeOfTwo, "large")
+	simulate(t, func(t *testing.T) {
+		w := newWaiter(t, sixWorkers)
+		store, err := access.New(w.life.access(&w.life.world)).ClusterStore(t.Context(), w.want)
+		w.must(err)
+		w.commits(surgeOfTwo, "large")
 
-	w.until("it polls", w.polls)
-	_, err = store.SetPause(t.Context(), state.Request{Reason: "incident", By: "ada"})
-	w.must(err)
-	if w.next(); w.last.Hold.Code != condition.Paused {
-		t.Errorf("after a pause: %s", w.last.Reason())
-	}
-	_, err = store.Resume(t.Context(), state.Request{By: "ada"})
-	w.must(err)
+		w.until("it polls", w.polls)
+		_, err = store.SetPause(t.Context(), state.Request{Reason: "incident", By: "ada"})
+		w.must(err)
+		if w.next(); w.last.Hold.Code != condition.Paused {
+			t.Errorf("after a pause: %s", w.last.Reason())
+		}
+		_, err = store.Resume(t.Context(), state.Request{By: "ada"})
+		w.must(err)
 
-	w.until("it polls", w.polls)
-	w.unapproved = true
-	if w.next(); !w.last.BlockedByRules() || w.last.Mode != reconcile.FinishInFlight {
-		t.Errorf("after the rules blocked the plan: %s, %s", w.last.Mode, w.last.Reason())
-	}
-	w.unapproved = false
+		w.until("it polls", w.polls)
+		w.unapproved = true
+		if w.next(); !w.last.BlockedByRules() || w.last.Mode != reconcile.FinishInFlight {
+			t.Errorf("after the rules blocked the plan: %s, %s", w.last.Mode, w.last.Reason())
+		}
+		w.unapproved = false
 
-	w.until("it polls", w.polls)
-	w.commit = "another"
-	if w.next(); w.last.Cached {
-		t.Error("a new commit was planned from cached responses")
-	}
+		w.until("it polls", w.polls)
+		w.commit = "another"
+		if w.next(); w.last.Cached {
+			t.Error("a new commit was planned from cached responses")
+		}
 
-	w.until("it polls", w.polls)
-	w.terminate(w.instanceOf(masterIn("b")))
-	if w.next(); w.last.Report.Status.Ready() {
-		t.Errorf("after a control-plane node was lost: %s", w.last.Reason())
-	}
+		w.until("it polls", w.polls)
+		w.terminate(w.instanceOf(masterIn("b")))
+		if w.next(); w.last.Report.Status.Ready() {
+			t.Errorf("after a control-plane node was lost: %s", w.last.Reason())
+		}
 
-	// What polls do not see is put right before the success.
-	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: workers}
-	w.until("it polls for the last workers", func() bool { return w.polls() && len(w.last.Planned.Plan.Change(group).Old) <= 2 })
-	w.setQueue("MessageRetentionPeriod", "60")
-	corrected := w.life.calls.ByOperation()["SetQueueAttributes"]
-	w.until("the rollout ends", w.well)
-	if w.life.calls.ByOperation()["SetQueueAttributes"] == corrected {
-		t.Error("the rollout succeeded with a queue that has drifted")
-	}
-	w.wantQuorum()
+		// What polls do not see is put right before the success.
+		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: workers}
+		w.until("it polls for the last workers", func() bool { return w.polls() && len(w.last.Planned.Plan.Change(group).Old) <= 2 })
+		w.setQueue("MessageRetentionPeriod", "60")
+		corrected := w.life.calls.ByOperation()["SetQueueAttributes"]
+		w.until("the rollout ends", w.well)
+		if w.life.calls.ByOperation()["SetQueueAttributes"] == corrected {
+			t.Error("the rollout succeeded with a queue that has drifted")
+		}
+		w.wantQuorum()
+	})
 }
 
 func TestARolloutThatPollsRollsBackInTime(t *testing.T) {
 	t.Parallel()
-	w := newWaiter(t, small)
-	w.sim.region.SetBoots(notVersion(2))
-	w.commits(newer, "newer")
-	w.until("the first node is terminated", func() bool { return w.sent["TerminateInstanceInAutoScalingGroup"] > 0 })
-	began := w.clock.Now()
-	w.until("the rollout halts", func() bool { return w.last.Report.Halted })
-	if took := w.clock.Now().Sub(began); took > 17*time.Minute {
-		t.Errorf("it halted after %s; the limit is 15 minutes from the launch", took)
-	}
-	w.until("the zone has recovered", w.stopped)
-	w.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-	w.wantQuorum()
+	simulate(t, func(t *testing.T) {
+		w := newWaiter(t, small)
+		w.sim.region.SetBoots(notVersion(2))
+		w.commits(newer, "newer")
+		w.until("the first node is terminated", func() bool { return w.sent["TerminateInstanceInAutoScalingGroup"] > 0 })
+		began := time.Now()
+		w.until("the rollout halts", func() bool { return w.last.Report.Halted })
+		if took := time.Since(began); took > 17*time.Minute {
+			t.Errorf("it halted after %s; the limit is 15 minutes from the launch", took)
+		}
+		w.until("the zone has recovered", w.stopped)
+		w.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		w.wantQuorum()
+	})
 }

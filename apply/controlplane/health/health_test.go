@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"net/url"
@@ -21,6 +20,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/sim/simnet"
+	"github.com/quorate/quorate/sim/testprocess"
 )
 
 // ring is a real etcd cluster in this process.
@@ -34,7 +35,7 @@ type ring struct {
 // newRing runs members on loopback addresses that no other test is likely to use at the same time.
 func newRing(t *testing.T, names ...string) *ring {
 	t.Helper()
-	r := &ring{Cluster: Cluster{Name: "main"}, running: map[string]*embed.Etcd{}, net: randomNet()}
+	r := &ring{Cluster: Cluster{Name: "main"}, running: map[string]*embed.Etcd{}, net: reserveNet(t)}
 	var pairs []string
 	for i, name := range names {
 		pairs = append(pairs, name+"="+r.url(i, 2380))
@@ -49,7 +50,17 @@ func newRing(t *testing.T, names ...string) *ring {
 	return r
 }
 
-func randomNet() [2]byte { return [2]byte{byte(64 + rand.IntN(64)), byte(rand.IntN(256))} }
+// reserveNet returns the second and third octet of loopback addresses that no other test uses.
+func reserveNet(t *testing.T) [2]byte {
+	t.Helper()
+	testprocess.Schedule(t)
+	network, release, err := simnet.Reserve()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(release)
+	return [2]byte{network.Octet, 0}
+}
 
 func (r *ring) addr(i int) netip.Addr {
 	return netip.AddrFrom4([4]byte{127, r.net[0], r.net[1], byte(i + 1)})

@@ -86,7 +86,7 @@ func pemFile(t *testing.T, path, kind string, der []byte) string {
 // and shows one for the member's names and 127.0.0.1, never for the instance's address.
 func managed3(t *testing.T, a authority, cluster, etcd string, port uint16) Cluster {
 	t.Helper()
-	addresses := &ring{net: randomNet()}
+	addresses := &ring{net: reserveNet(t)}
 	c := Cluster{Name: etcd}
 	var initial []string
 	for i, m := range []string{"a", "b", "c"} {

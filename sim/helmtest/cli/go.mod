@@ -1,5 +1,5 @@
 // The helm command that the tests of the chart run, in a module of its own so that none of its
-// dependencies becomes one of the product's. Built by `make chart` into bin/helm.
+// dependencies becomes one of the product's. Built by `make integration-programs` into bin/helm.
 module github.com/quorate/quorate/sim/helmtest/cli
 
 go 1.26.0

@@ -1,3 +1,5 @@
+//go:build integration
+
 package signature
 
 import (
@@ -29,15 +31,6 @@ type gitJudge struct {
 
 func newGitJudge(p *committers, at string) *gitJudge {
 	p.t.Helper()
-	for _, program := range []string{"gpg", "ssh-keygen"} {
-		if _, err := exec.LookPath(program); err == nil {
-			continue
-		}
-		if os.Getenv("CI") == "true" {
-			p.t.Fatalf("%s is not here", program)
-		}
-		p.t.Skipf("%s is not here", program)
-	}
 	dir, err := os.MkdirTemp("", "gpg") // the socket of its agent needs a short name
 	if err != nil {
 		p.t.Fatal(err)

@@ -509,7 +509,7 @@ func merged(t *testing.T, g ground) {
 			t.Errorf("%s: while it is open: %v", way, err)
 		}
 		commit := g.merge(t, number, way)
-		if gitea, is := g.(*giteaGround); is {
+		if gitea, is := g.(interface{ pushToLastProposal(*testing.T) }); is {
 			gitea.pushToLastProposal(t) // it must not change which head was merged
 		}
 		got, err := merger(t, h).Merged(t.Context(), "main", commit)

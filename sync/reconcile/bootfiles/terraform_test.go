@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// make terraform tests the same with the real kops and Terraform.
+// make soak ONLY=terraform tests the same with the real kops and Terraform.
 func TestTheLoadBalancersNameAloneRollsNoAPIServer(t *testing.T) {
 	const without, with = "Assets: {}\n", "ApiserverAdditionalIPs:\n- lb.example.com\nAssets: {}\n"
 	controlPlane := func(config, instanceType, etcd string) topology.Topology {

@@ -6,15 +6,10 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/rollouts"
@@ -82,78 +77,4 @@ func siteAt(t *testing.T, config func(url string) Config) string {
 	server.Start()
 	t.Cleanup(func() { stop(); server.Close() })
 	return at
-}
-
-// TestARollIsWatchedLive has the board change below an open page.
-func TestARollIsWatchedLive(t *testing.T) {
-	b, board := open(t), busy(t)
-	b.Size(1440)
-	b.Visit(site(t, Config{Board: board}) + "/clusters/" + ha)
-	b.Until("document.querySelectorAll('.zones > li').length === 3 && document.getElementById('news').textContent === 'Live'")
-	if got := b.Eval("document.querySelector('.zones .leaving h3').textContent"); !strings.HasPrefix(fmt.Sprint(got), "us-east-1b") {
-		t.Errorf("%v is being replaced", got)
-	}
-	b.Eval("window.same = true; document.querySelector('#now button').focus()")
-	next := roll()
-	nodes := next.Report.Status.Nodes
-	nodes[1] = node("b", "")
-	nodes[2].Leaving = noon
-	next.Planned.Rollout.Stages = next.Planned.Rollout.Stages[1:]
-	next.Report.Outcomes = []apply.Outcome{{Ref: nodes[2].Group, State: apply.Waiting, Reason: because("the leader moves first").By(condition.Service)}}
-	board.Reconciled(ha, raise, next)
-	b.Until("document.querySelector('.zones .leaving h3').textContent.startsWith('us-east-1c')")
-	b.Until("document.querySelector('#now').textContent.includes('the leader moves first')")
-	if b.Eval("window.same && document.activeElement.textContent") != "Check now" {
-		t.Error("the page was loaded anew, or the focus is lost")
-	}
-	if len(b.Errors) > 0 {
-		t.Errorf("the console shows errors: %s", b.Errors)
-	}
-
-	// A service that begins again knows nothing at first.
-	board.Follow("", raise, nil)
-	b.Until("document.getElementById('news').textContent.includes('no data for this page') && document.querySelectorAll('.zones > li').length === 3")
-	board.Follow("", raise, described(ha))
-	b.Until("document.getElementById('news').textContent === 'Live' && window.same")
-}
-
-// TestThePagesAreAccessible has others judge them, in light and dark, on a phone and beside it.
-func TestThePagesAreAccessible(t *testing.T) {
-	axe, err := os.ReadFile(testprocess.Built(t, "axe/axe.min.js", "bin/axe/axe.min.js"))
-	must(t, err)
-	b, url := open(t), site(t, Config{Board: busy(t), Plans: plans(t, proposal())})
-	pages := map[string]string{
-		"board": url + "/", "cluster": url + "/clusters/" + ha, "history": url + "/runs/" + ha + "/" + commit, "plan": url + "/plans/" + commit + "/" + ha,
-		"refused": site(t, Config{Board: board(t), SignIn: &SignIn{}}) + "/signin",
-	}
-	for _, at := range []struct {
-		width int
-		dark  bool
-	}{{360, false}, {360, true}, {820, false}, {1440, false}, {1440, true}} {
-		b.Dark(at.dark)
-		b.Size(at.width)
-		for name, page := range pages {
-			b.Visit(page)
-			name = fmt.Sprintf("%s-%d-%v", name, at.width, at.dark)
-			b.Shoot(name)
-			if got := b.Eval("document.documentElement.scrollWidth"); got != float64(at.width) {
-				t.Errorf("%s is %v wide", name, got)
-			}
-			if at.width == 820 {
-				continue // as on one of the others
-			}
-			b.Eval(string(axe) + "; 0")
-			found := b.Eval(`axe.run().then(r => r.violations.map(v => v.impact + ": " + v.help + ": " + v.nodes.map(n => n.target + " " + n.failureSummary).join("; ")).join("\n"))`)
-			if found != "" {
-				t.Errorf("%s:\n%v", name, found)
-			}
-		}
-	}
-	if light := b.Eval("getComputedStyle(document.body).backgroundColor"); light == "rgb(246, 247, 248)" {
-		t.Error("dark is light")
-	}
-	b.Errors = slices.DeleteFunc(b.Errors, func(text string) bool { return strings.Contains(text, "status of 403") }) // the refused sign-in
-	if len(b.Errors) > 0 {
-		t.Errorf("the console shows errors: %s", b.Errors)
-	}
 }

@@ -1,0 +1,41 @@
+package charts
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// TestEveryAlertSaysWhatToDo holds rules and dashboard to the documentation, which has a section for each alert and a row for
+// each metric.
+func TestEveryAlertSaysWhatToDo(t *testing.T) {
+	read := func(name string) string {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	find := func(pattern, text string) (all []string) {
+		for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+			all = append(all, m[1])
+		}
+		return all
+	}
+	rules, page, known := read("quorate/rules.yaml"), read("../docs/alerts.md"), read("../docs/metrics.md")
+	alerts := find(`- alert: (\w+)`, rules)
+	if d := cmp.Diff(find(`(?m)^## (Quorate\w+)$`, page), alerts); d != "" || len(alerts) == 0 {
+		t.Errorf("-docs/alerts.md +rules.yaml:\n%s", d)
+	}
+	if d := cmp.Diff(find(`runbook_url: \S+/docs/alerts.md#(\w+)`, rules), find(`(\w+)`, strings.ToLower(strings.Join(alerts, " ")))); d != "" {
+		t.Errorf("links of the alerts:\n%s", d)
+	}
+	for _, name := range find(`\b(quorate_\w+)`, rules+read("quorate/dashboard.json")) {
+		if !strings.Contains(known, "`"+strings.TrimSuffix(name, "_bucket")+"`") {
+			t.Errorf("nobody counts %s", name)
+		}
+	}
+}

@@ -1,0 +1,38 @@
+//go:build soak
+
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/testscript"
+)
+
+// TestUpgradePullRequests takes a patch release through three clusters.
+func TestUpgradePullRequests(t *testing.T) {
+	t.Parallel()
+	runWithGitea(t, "testdata/giteaslow")
+}
+
+// TestKopsUpgrades runs testdata/kopsupgrade with each pair of versions.
+func TestKopsUpgrades(t *testing.T) {
+	t.Parallel()
+	for upgrade := range strings.FieldsSeq(*kopsUpgrades) {
+		from, to, _ := strings.Cut(upgrade, ":")
+		t.Run(upgrade, func(t *testing.T) {
+			runWithKopsVersions(t, "testdata/kopsupgrade", map[string]string{"FROM": from, "TO": to})
+		})
+	}
+}
+
+// TestKopsSlowScript runs the scripts of make soak ONLY='terraform e2e-aws'.
+func TestKopsSlowScript(t *testing.T) {
+	t.Parallel()
+	setup := install(t, nil)
+	runScripts(t, scriptParams(func(env *testscript.Env) error {
+		env.Setenv("TERRAFORM_PROVIDER", os.Getenv("TERRAFORM_PROVIDER"))
+		return setup(env)
+	}), "testdata/kopsslow")
+}

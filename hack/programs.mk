@@ -1,0 +1,89 @@
+# Other people's programs, which make test-all and make soak test against. The Makefile includes this file.
+# With micromamba, the large ones come from conda-forge in seconds. Without it they are built from the modules that pin them.
+
+MICROMAMBA ?= $(shell command -v micromamba)
+
+# $(call conda,FOLDER,PACKAGES) installs packages of conda-forge.
+conda = micromamba create --quiet --yes --prefix $(CURDIR)/$(1) --channel conda-forge $(2) || { rm -rf $(1); exit 1; }
+# $(call package,PACKAGES,PROGRAMS) links programs of those packages into the target's folder.
+package = rm -rf $(@D) && $(call conda,$(@D)/prefix,$(1)) && cd $(@D) && ln -s $(addprefix prefix/bin/,$(2)) . && touch $(@F)
+# $(call compile,MODULE) PACKAGE puts a program into the target's folder. Unlike go build, go run keeps it in Go's cache.
+compile = go run -C $(1) -exec 'sh -c "mkdir -p $(CURDIR)/$(@D) && install $$0 $(CURDIR)/$(@D)"'
+
+.PHONY: integration-programs
+integration-programs: build bin/chaos-member bin/kubernetes/kube-apiserver bin/gitea/gitea $(HELM) bin/prometheus/firing bin/axe/axe.min.js
+
+ifneq ($(MICROMAMBA),)
+
+bin/kubernetes/kube-apiserver:
+	$(call package,kubernetes-server=1.34.3,kube-apiserver kube-controller-manager kube-scheduler)
+
+bin/gitea/gitea:
+	$(call package,gitea=1.25.5,gitea)
+
+$(HELM):
+	$(call package,kubernetes-helm=4.2.0,helm)
+
+$(LINTER):
+	$(call package,golangci-lint=2.12.2,golangci-lint)
+
+else
+
+bin/kubernetes/kube-apiserver: sim/kubetest/controlplane/go.mod sim/kubetest/controlplane/go.sum
+	for program in scheduler controller-manager apiserver; do $(call compile,$(<D)) k8s.io/kubernetes/cmd/kube-$$program; done
+
+# Gitea's go.mod replaces modules, so it is built in its own folder. go.sum here says what must be in that folder.
+bin/gitea/gitea: sim/giteatest/server/go.mod sim/giteatest/server/go.sum
+	version=$$(awk '$$1 == "require" {print $$3}' $<); \
+	dir=$$(go -C $(<D) mod download -json code.gitea.io/gitea@$$version | sed -n 's/^.*"Dir": "\(.*\)".*$$/\1/p'); \
+	$(call compile,"$$dir") -tags 'sqlite sqlite_unlock_notify' . && ln -sfn "$$dir" bin/gitea/static
+
+$(HELM): sim/helmtest/cli/go.mod sim/helmtest/cli/go.sum
+	$(call compile,$(<D)) helm.sh/helm/v4/cmd/helm
+
+$(LINTER): tools/go.mod tools/go.sum
+	$(call compile,$(<D)) github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+
+endif
+
+# The part of Prometheus that evaluates the chart's alerts.
+bin/prometheus/firing: sim/alerttest/firing/main.go sim/alerttest/firing/go.mod sim/alerttest/firing/go.sum
+	$(call compile,$(<D)) -gcflags='github.com/prometheus/prometheus/...=-N -l' .
+
+# axe-core checks the accessibility of the web pages.
+bin/axe/axe.min.js:
+	mkdir -p $(@D)
+	cd $(@D) && tar -xzOf "$$(npm pack --silent axe-core@4.14.1)" package/axe.min.js >$(@F).new && rm axe-core-*.tgz
+	echo "29348999450cdf2849a8e70b7912fc2da85a849da39c0d0d5394f51d4a9ed95c  $@.new" | sha256sum --check --quiet
+	mv $@.new $@
+
+# An etcd member of the chaos suite. It starts three times as fast as the test binary would.
+.PHONY: bin/chaos-member
+bin/chaos-member:
+	go build -ldflags '-s -w' -o $@ ./sim/chaos/member
+
+# For the tests of the image, which has no C library. Linking statically reuses the build cache; CGO_ENABLED=0 would not.
+STATIC := -s -w -linkmode=external -extldflags=-static
+.PHONY: bin/static
+bin/static:
+	go build -ldflags '$(STATIC) -X main.version=$(VERSION)' -o $@/ ./cmd/quorate
+	LDFLAGS='$(STATIC)' hack/build-kops.sh $@/kops
+
+bin/terraform-aws:
+	$(call conda,$@,terraform-provider-aws=6.46.0)
+
+# Whole clusters: each instance is a container that boots with nodeup. See sim/realmachines/doc.go.
+.PHONY: $(MACHINES)
+$(MACHINES): build $(addprefix $(MACHINES)/,nodeup debian kubernetes-v1.33.4 kubernetes-v1.34.3)
+	go build -ldflags '-s -w' -o $@/ ./sim/realmachines/standin ./sim/realmachines/shop
+
+$(MACHINES)/nodeup: sim/realmachines/programs/go.mod sim/realmachines/programs/go.sum
+	for program in $$(go list -C $(<D) tool); do MODULE=$(<D) PACKAGE=$$program hack/build-kops.sh $(@D)/$${program##*/}; done
+
+$(MACHINES)/debian: sim/realmachines/debian.sh
+	$< $@
+
+$(MACHINES)/kubernetes-v%:
+	$(call conda,$@,kubernetes-{server$(comma)node$(comma)client}=$* coredns=1.8.4)
+
+comma := ,

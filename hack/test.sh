@@ -1,0 +1,221 @@
+#!/usr/bin/env bash
+# Runs a tier of tests: presubmit (make test), all (make test-all), or soak PART… (make soak).
+# A stage that fails does not stop the run, which ends with all failed tests and the command to rerun each.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+export AWS_CA_BUNDLE= # no test talks to the real AWS, and each client would parse all certificates again
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+failures=$work/failures
+: >"$failures"
+
+duration() { printf '%dm%02ds' $(($1 / 60)) $(($1 % 60)); }
+
+# stage NAME COMMAND… runs the command, and reports its time. It records a failure unless the command has recorded its own.
+stage() {
+	local name=$1 started=$SECONDS before
+	shift
+	before=$(wc -l <"$failures")
+	echo "== $name"
+	if ! "$@" && [ "$(wc -l <"$failures")" = "$before" ]; then
+		printf 'FAIL %s\n     %s\n' "$name" "$*" >>"$failures"
+	fi
+	echo "== $name took $(duration $((SECONDS - started)))"
+}
+
+# build TARGET… is a stage that ends the run if it fails.
+build() {
+	stage "build $*" make --no-print-directory "$@"
+	[ ! -s "$failures" ] || finish
+}
+
+finish() {
+	echo "== total $(duration $SECONDS)"
+	if [ -s "$failures" ]; then
+		printf '\nFailed, each with the command to rerun it:\n'
+		cat "$failures"
+		exit 1
+	fi
+}
+
+# go_test takes go test's flags as -name=value. go vet is a stage of its own.
+go_test() {
+	local chdir=()
+	[[ $1 != -C=* ]] || { chdir=("$1") && shift; }
+	go run ./hack/testreport -summary "$failures" ${verbose:+-v} -- "${chdir[@]}" -vet=off "$@"
+}
+
+check_format() {
+	local unformatted
+	unformatted=$(find . -name '*.go' -not -path './bin/*' -not -path './docs/*' -print0 | xargs -0 gofmt -l)
+	[ -z "$unformatted" ] || { echo "run: gofmt -w $unformatted" && return 1; }
+}
+
+# packages_with REGEXP lists the packages whose tests match.
+packages_with() { grep -rlE --include='*_test.go' "$1" . | xargs -r -n1 dirname | sort -u; }
+
+# concurrent_packages lists the packages that start goroutines or use locks. The race detector makes tests ten times as slow.
+concurrent_packages() {
+	grep -rlE --include='*.go' --exclude='*_test.go' '^[^/"]*(\.Go\b|\bgo [a-z]|\bsync\.[A-Z]|\batomic\.|awsapi\.(Each|Together)\b)' \
+		actual apply desired/rendering internal/awsapi internal/durable internal/kopsstore preflight sync | xargs -n1 dirname | sort -u | sed 's,^,./,'
+}
+
+can_boot_machines() { [ "$(id -u)" = 0 ] && [ -e /sys/fs/cgroup/cpu/cgroup.procs ] && command -v micromamba >/dev/null; }
+
+# run_tests FLAG… runs the tests of all packages. Those with real etcd members come last, on their own: beside tests that
+# only compute, their heartbeats would be late. testprocess.Schedule decides how many of them run at once.
+run_tests() {
+	local clusters others
+	mapfile -t clusters < <(go list -e "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\(') | sort)
+	mapfile -t others < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "${clusters[@]}"))
+	stage "tables and scenarios" go_test "$@" -timeout=20m "${others[@]}"
+	stage "scripts and clusters" go_test "$@" -timeout=50m -p="${#clusters[@]}" "${clusters[@]}"
+}
+
+presubmit() {
+	build build
+	stage gofmt check_format
+	stage "go vet" go vet ./...
+	run_tests
+}
+
+race() {
+	# These repeat on large input what other tests do once.
+	local large='^Test(Conversations|ABomb|AHugeFile|AMillionFiles|FoldersAreFilled|AnySingleMutation|AnyEditOfTheLines|RandomStories|AStoreThatIsAsWanted)'
+	local packages
+	# Three scenarios reach the concurrent code of the packages that have hundreds of tests.
+	mapfile -t packages < <(concurrent_packages | grep -vxE './(actual|apply|apply/controlplane|sync/reconcile)')
+	go_test -race -timeout=20m -run='^Test(AfterItsEnd|ChangesAre|NoLostAnswer)' ./sync/reconcile &&
+		go_test -race -timeout=20m -skip="$large" "${packages[@]}"
+}
+
+all() {
+	hack/install-deps.sh
+	build integration-programs bin/static
+	stage lint make --no-print-directory lint
+	run_tests -tags=integration
+	stage "race detector" race
+	stage "container image" go_test -C=internal/image -count=1 ./...
+	if can_boot_machines; then
+		build bin/machines
+		stage "whole cluster" go_test -tags=machines -count=1 -timeout=30m -run='^TestWholeCluster$/bad-worker-image' ./sim/realmachines -args -zones a
+	else
+		echo "NOT RUN: the whole-cluster test needs root, cgroup v1 and micromamba"
+	fi
+	command -v moto_server >/dev/null || echo "NOT RUN: the comparison with moto; install it with: pip install 'moto[server]'"
+}
+
+# Each soak_NAME is a part of make soak. The comment above it is its help.
+
+long_test() { go_test -tags=integration,soak -count=1 -timeout=12h "$@"; }
+
+# the chaos suite: SEEDS (200) seeds from FIRST (1); SEED=n replays one
+soak_chaos() { long_test -run='^Test(Chaos|Scenes)$' ./sim/chaos -args -seeds "${SEEDS:-200}" -first "${FIRST:-1}" -seed "${SEED:-0}"; }
+
+# disable each safety rule and feature in turn, and check that a test fails; MUTANTS=regexp selects some
+soak_mutants() { go run ./sim/chaos/mutate -only "${MUTANTS:-}"; }
+
+# a randomized operator: SEEDS (100) seeds from FIRST (1), on WORLDS (1) clusters at once
+soak_random-user() { long_test -run='^TestRandomUser$' ./sim/randomuser -args -seeds "${SEEDS:-100}" -first "${FIRST:-1}" -worlds "${WORLDS:-1}"; }
+
+# kill the service at DEATHS (all) AWS calls of each scenario, and simulate three days of autoscaling
+soak_crashes() { long_test -run='^Test(Killed|ADayOfAutoscalers)' ./sync/reconcile -args -deaths "${DEATHS:-1000000}" -days 3; }
+
+# restore etcd RESTORES (20) times, and kill the service at random points of each
+soak_restores() { long_test -run='^TestScript$/restores-survive-crashes' ./cmd/quorate -args -restores "${RESTORES:-20}" -seed "${SEED:-1}"; }
+
+# kill leaders that have the real lease time, and fail if a standby needs over 30 s; run it on an idle computer
+soak_takeover() { long_test -run='^TestScript$/^(a-leader-is-killed-ten-times|one-service-leads-and-others-stand-by)$' ./cmd/quorate -args -lease 0 -longest-gap 30s -seed "${SEED:-1}"; }
+
+# create SEEDS (20) clusters while AWS's reads lag by up to five minutes
+soak_stale-reads() { long_test -run='^TestStaleReadsCreateNothingTwice$' ./sync/reconcile -args -stale-seeds "${SEEDS:-20}"; }
+
+# ROLLOUTS (100) rollouts with an autoscaler, spot interruptions and unrelated failing pods, of which none may halt
+soak_no-false-halts() { long_test -run='^TestChurn' ./sync/reconcile -args -rollouts "${ROLLOUTS:-100}"; }
+
+# measure a rollout in simulated minutes, against the least that is possible
+soak_roll-time() { long_test -run='^TestMeasureRoll' ./sync/reconcile; }
+
+# all tests of all concurrent packages under the race detector
+soak_race() {
+	local packages
+	mapfile -t packages < <(concurrent_packages)
+	go_test -race -timeout=2h "${packages[@]}"
+}
+
+# compare kops and Quorate on MANIFESTS (60) generated manifests, from SEED (1) on
+soak_kops-manifests() { long_test -run='^TestKopsAndQuorate' ./sim/kopstest -args -manifests "${MANIFESTS:-60}" -seed "${SEED:-1}"; }
+
+# make over 60 foreign changes one by one, and compare what kops and Quorate keep
+soak_kops-foreign() { long_test -run='^TestKopsKeepsNothing' ./sim/kopstest -args -one-by-one; }
+
+# give kops and Quorate the same ten faults, and compare how many nodes each replaces; FAULTS=regexp selects some
+soak_kops-faults() { long_test -run='^TestKopsStops' ./cmd/quorate -args -faults "${FAULTS:-.}"; }
+
+# adopt and roll a cluster of each of KOPS_VERSIONS, and upgrade kops by KOPS_UPGRADES; each kops takes minutes to build
+soak_kops-versions() {
+	local versions=${KOPS_VERSIONS-1.32.1 1.33.1 1.35.0 1.36.2 1.37.0} upgrades=${KOPS_UPGRADES-1.35.0:1.35.1 1.36.2:1.37.0} version
+	for version in $versions ${upgrades//:/ }; do
+		[ "$version" = 1.36.2 ] || make --no-print-directory "bin/kops-$version" || return
+	done
+	long_test -run='^TestKops(Versions|Upgrades)$' ./cmd/quorate -args -kops-versions "$versions" -kops-upgrades "$upgrades"
+}
+
+# take a patch release from dev to prod by pull requests, with three clusters and Gitea
+soak_upgrade-prs() { long_test -run='^TestUpgradePullRequests$' ./cmd/quorate; }
+
+# adopt a cluster that kops and Terraform made; needs terraform and micromamba
+soak_terraform() {
+	make --no-print-directory bin/terraform-aws &&
+		TERRAFORM_PROVIDER=$(dirname "$(find "$PWD/bin/terraform-aws/plugins" -name 'terraform-provider-aws_*')") \
+			long_test -run='^TestKopsSlowScript$/terraform' ./cmd/quorate
+}
+
+# run make e2e-aws against the simulated region, also with Ctrl-C and with a step that fails
+soak_e2e-aws() { long_test -run='^TestKopsSlowScript$/e2e-aws' ./cmd/quorate; }
+
+# as root, all scenarios on whole clusters: SCENARIO=name, ZONES=a, KEEP=1; see docs/testing.md
+soak_whole-cluster() {
+	local flags=(-zones "${ZONES:-a,b,c}" ${KEEP:+-keep} ${ETCD_MANAGER:+-etcd-manager})
+	make --no-print-directory bin/machines || return
+	if [ -n "${ETCD_MANAGER:-}" ]; then
+		install "$ETCD_MANAGER" bin/machines/etcd-manager && install "$ETCD" bin/machines/etcd && install "$ETCDUTL" bin/machines/etcdutl || return
+	fi
+	go test -tags machines -count=1 -timeout 2h -v -run "^TestWholeCluster$/${SCENARIO:-}" ./sim/realmachines "${flags[@]}"
+}
+
+# fuzz each fuzz test for FUZZTIME (60s)
+soak_fuzz() {
+	local package name
+	for package in $(packages_with '^func Fuzz'); do
+		for name in $(go test -list '^Fuzz' "$package" | grep '^Fuzz'); do
+			stage "$name" go test -run '^$' -fuzz "^$name$" -fuzztime "${FUZZTIME:-60s}" -fuzzminimizetime 2s "$package"
+		done
+	done
+}
+
+list_soak_parts() {
+	echo "usage: make soak ONLY='PART…', or ONLY=all"
+	awk '/^soak_.*\(\)/ {name = $1; gsub(/^soak_|\(\)/, "", name); printf "  %-15s %s\n", name, comment} {comment = substr($0, 3)}' hack/test.sh
+}
+
+soak() {
+	local part verbose=yes
+	[ $# -gt 0 ] || { list_soak_parts && exit; }
+	[ "$1" != all ] || { mapfile -t parts < <(compgen -A function soak_) && set -- "${parts[@]#soak_}"; }
+	for part in "$@"; do
+		declare -F "soak_$part" >/dev/null || { echo "make soak has no part $part" && list_soak_parts && exit 2; } >&2
+	done
+	hack/install-deps.sh
+	build integration-programs
+	for part in "$@"; do
+		stage "$part" "soak_$part"
+	done
+}
+
+case ${1:-} in
+presubmit | all | soak) "$@" ;;
+*) echo "usage: hack/test.sh presubmit | all | soak [PART…]" >&2 && exit 2 ;;
+esac
+finish

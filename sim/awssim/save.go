@@ -1,0 +1,110 @@
+package awssim
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+)
+
+// savedRegion is what [Region.Save] writes. Faults, policies and principals are configuration, and are not in it.
+type savedRegion struct {
+	State  *state
+	Images map[string]image
+	Trail  []trailEvent
+	Random []byte // the generator of IDs, so that none is given twice
+	Named  map[string]uint64
+}
+
+// Save returns everything that exists in the account, as JSON for [Region.Restore]. The content of volumes is not in it: that
+// is in [Config.Dir]. Save fails while a resource is being created or deleted, because timers cannot be saved.
+func (r *Region) Save() ([]byte, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err := r.world.checkStable(); err != nil {
+		return nil, fmt.Errorf("save the region: %w", err)
+	}
+	random, err := r.ids.source.MarshalBinary()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(savedRegion{State: r.world.state, Images: r.images, Trail: r.trail, Random: random, Named: r.ids.named})
+}
+
+func (w *world) checkStable() error {
+	var problems []error
+	check := func(id, state string) {
+		switch state {
+		case "pending", "shutting-down", "stopping", "creating", "attaching", "detaching", "deleting":
+			problems = append(problems, fmt.Errorf("%s is %s", id, state))
+		}
+	}
+	for id, i := range w.Instances {
+		check(id, i.State)
+	}
+	for id, v := range w.Volumes {
+		check(id, v.State)
+		if v.Attachment != nil {
+			check(id, v.Attachment.State)
+		}
+	}
+	for id, s := range w.Snapshots {
+		check(id, s.State)
+	}
+	for id, g := range w.NATGateways {
+		check(id, g.State)
+	}
+	for arn, b := range w.LoadBalancers {
+		if !b.Active {
+			check(arn, "creating")
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// Restore makes a new region continue from what [Region.Save] returned. Its running instances boot again.
+func (r *Region) Restore(data []byte) error {
+	var saved savedRegion
+	source := new(rand.PCG)
+	if err := errors.Join(json.Unmarshal(data, &saved), source.UnmarshalBinary(saved.Random)); err != nil {
+		return fmt.Errorf("restore the region: %w", err)
+	}
+	r.update(func(w *world) {
+		w.state = saved.State
+		r.images = saved.Images
+		r.trail = saved.Trail
+		r.ids.named = saved.Named
+		*r.ids.source = *source
+		w.restartTimers()
+		for _, i := range sortedRows(w.Instances) {
+			if i.State == "running" {
+				w.boot(i)
+			}
+		}
+	})
+	return nil
+}
+
+// restartTimers starts all that repeats.
+func (w *world) restartTimers() {
+	for _, g := range w.ScalingGroups {
+		w.watch(g)
+		for _, action := range g.Schedule {
+			w.arm(g.Name, *action)
+		}
+	}
+	for _, g := range w.TargetGroups {
+		for _, t := range g.Targets {
+			w.region.probeAfter(time.Duration(g.Check.Interval)*time.Second, probed{g.ARN, t.key(), t.Since})
+		}
+	}
+	for _, b := range w.Classic {
+		for id, m := range b.Members {
+			w.region.probeClassicAfter(time.Duration(b.Check.Interval)*time.Second, classicProbed{b.Name, id, m.Since})
+		}
+	}
+	for name, a := range w.Alarms {
+		w.watchAlarm(name, a.Made, a.Period)
+	}
+}
