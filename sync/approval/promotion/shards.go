@@ -204,11 +204,20 @@ func (p *Promotion) adoptReports() {
 		if now, reported := managed[c.Name]; c.Foreign && reported {
 			p.shards.wake = p.shards.wake || !now.sameForOthers(before) || expires[c.Name].IsZero() != p.shards.expires[c.Name].IsZero()
 			p.setProgress(c.Name, now)
-		} else if now, reported := known[c.Name]; reported && !has {
+		} else if now, reported := known[c.Name]; reported && (!has || p.isOutdatedCopy(before, now)) {
 			p.setProgress(c.Name, now)
 		}
 	}
 	p.shards.expires = expires
+}
+
+// isOutdatedCopy reports whether the former shard of a moved cluster has applied more than this one knows. Its last report can
+// arrive after the commit that moves the cluster.
+func (p *Promotion) isOutdatedCopy(own, reported progress) bool {
+	if p.cfg.Shard.Contains(own.Path) || own.Busy != "" {
+		return false // this shard has taken over
+	}
+	return own.Applied != reported.Applied
 }
 
 // adoptBaseline lets a new shard begin with the rules that the others have agreed to, and not with those of the head. The caller
