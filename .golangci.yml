@@ -74,7 +74,7 @@ linters:
       default-signifies-exhaustive: true
       # Enums of other people grow when they like, and we name the few values that matter to us.
       # Kinds have tables with a row for each, which internal/archtest counts.
-      ignore-types: ^((reflect|go/.*|github\.com/aws/.*|github\.com/go-git/.*|go\.yaml\.in/.*)\.|.*/topology\.Kind$)
+      ignore-enum-types: ^((reflect|go/.*|github\.com/aws/.*|github\.com/go-git/.*|go\.yaml\.in/.*)\.|.*/topology\.Kind$)
     forbidigo:
       analyze-types: true
       forbid:
@@ -96,6 +96,8 @@ linters:
       min-complexity: 20
     misspell:
       ignore-rules: [noteable] # GitLab's name for what can have notes
+    modernize:
+      disable: [stringsbuilder] # += reads better, and none of these loops is long
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -153,7 +155,7 @@ linters:
         linters: [contextcheck]
       # main owns the process: it exits and it prints.
       # So does a test binary that plays another process.
-      - path: ((^|/)cmd/.*|^internal/instancetypes/main|^sim/chaos/(member|mutate)/main|^internal/image/build/main|^sim/realmachines/shop/main|desired/kops/main|sim/alerttest/firing/main|_test)\.go$
+      - path: ((^|/)cmd/.*|^hack/testreport/main|^internal/instancetypes/main|^sim/chaos/(member|mutate)/main|^internal/image/build/main|^sim/realmachines/shop/main|desired/kops/main|sim/alerttest/firing/main|_test)\.go$
         linters: [forbidigo]
         text: os\.Exit|fmt\.Print
       # synctest gives tests a clock of their own, in which sleeping costs nothing.

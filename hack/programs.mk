@@ -24,6 +24,7 @@ bin/gitea/gitea:
 $(HELM):
 	$(call package,kubernetes-helm=4.2.0,helm)
 
+# The same version as in tools/go.mod: each reports other findings.
 $(LINTER):
 	$(call package,golangci-lint=2.12.2,golangci-lint)
 

@@ -45,6 +45,15 @@ func (b *Baseline) recordFailures(c Cluster, checks []CheckResult) {
 			b.Failing[f.Instance.ID] = 1
 		}
 	}
+	b.recordPodFailures(c)
+	for _, check := range checks {
+		if check.State == Failing {
+			b.Failing[check.id()] = 1
+		}
+	}
+}
+
+func (b *Baseline) recordPodFailures(c Cluster) {
 	ready, working := c.readyNodes(), map[string]bool{}
 	for _, pod := range append(c.missingPods(), c.Pods...) {
 		// A broken pod of a Deployment counts wherever it is: if its node has just been lost, it will be as broken on the next.
@@ -62,11 +71,6 @@ func (b *Baseline) recordFailures(c Cluster, checks []CheckResult) {
 	}
 	for key := range working {
 		delete(b.Failing, key)
-	}
-	for _, check := range checks {
-		if check.State == Failing {
-			b.Failing[check.id()] = 1
-		}
 	}
 }
 

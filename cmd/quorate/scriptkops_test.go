@@ -12,6 +12,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -290,9 +291,13 @@ func put(etcd *clientv3.Client, key string) error {
 	}
 }
 
+var loadClients = sync.OnceValues(func() (awsapi.Clients, error) {
+	return awsapi.Load(context.Background(), awsapi.Options{Region: "us-east-1"})
+})
+
 // connect opens a connection to each member of the main etcd that is there.
 func connect(ctx context.Context, cluster desired.Cluster) ([]net.Conn, error) {
-	clients, err := awsapi.Load(ctx, awsapi.Options{Region: cluster.Region})
+	clients, err := loadClients()
 	if err != nil {
 		return nil, err
 	}

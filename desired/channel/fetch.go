@@ -67,25 +67,18 @@ func (fetch Fetch) Load(ctx context.Context, location string) (Channel, error) {
 // redirects to no others: the URL comes from a manifest. If region is not empty, it is the endpoint of a simulated region
 // (AWS_ENDPOINT_URL), which is asked first. Nothing is cached.
 func NewFetcher(region string, hosts ...string) Fetch {
-	check := func(u *url.URL) error {
-		allowed := slices.Contains(hosts, u.Host) && (u.Scheme == "https" || u.Scheme == "http") || u.Host == Host && u.Scheme == "https"
-		if !allowed || u.User != nil {
-			return fmt.Errorf("channels are fetched only from %s; QUORATE_CHECKSUM_HOSTS allows other hosts", strings.Join(append([]string{"https://" + Host}, hosts...), ", "))
-		}
-		return nil
-	}
 	client := &http.Client{Timeout: timeout, CheckRedirect: func(next *http.Request, via []*http.Request) error {
 		if len(via) > maxRedirects {
 			return errors.New("too many redirects")
 		}
-		return check(next.URL)
+		return checkAllowed(next.URL, hosts)
 	}}
 	return func(ctx context.Context, address string) (string, error) {
 		u, err := url.Parse(address)
 		if err != nil {
 			return "", errors.New("fetch the channel: its URL is invalid")
 		}
-		if err := check(u); err != nil {
+		if err := checkAllowed(u, hosts); err != nil {
 			return "", fmt.Errorf("fetch the channel %s: %w", u.Redacted(), err)
 		}
 		// A path with ".." could name something else in the region.
@@ -100,6 +93,14 @@ func NewFetcher(region string, hosts ...string) Fetch {
 		}
 		return text, nil
 	}
+}
+
+func checkAllowed(u *url.URL, hosts []string) error {
+	allowed := slices.Contains(hosts, u.Host) && (u.Scheme == "https" || u.Scheme == "http") || u.Host == Host && u.Scheme == "https"
+	if !allowed || u.User != nil {
+		return fmt.Errorf("channels are fetched only from %s; QUORATE_CHECKSUM_HOSTS allows other hosts", strings.Join(append([]string{"https://" + Host}, hosts...), ", "))
+	}
+	return nil
 }
 
 func download(ctx context.Context, client *http.Client, address string) (string, error) {

@@ -3,6 +3,7 @@ package awssim
 import (
 	"reflect"
 	"regexp"
+	"slices"
 )
 
 // request is what the input of a call says that permissions depend on, whatever the service.
@@ -67,10 +68,8 @@ func (r *request) read(name string, v reflect.Value) {
 }
 
 func (r *request) readStruct(v reflect.Value) {
-	for _, t := range beside {
-		if v.Type() == t {
-			return
-		}
+	if slices.Contains(beside, v.Type()) {
+		return
 	}
 	switch v.Type() {
 	case reflect.TypeFor[tagSpecification]():

@@ -46,7 +46,7 @@ var zoneFilters = filterTable[string]{
 	"opt-in-status": func(*world, string) []string {
 		return one("opt-in-not-required")
 	},
-	"group-name": func(w *world, z string) []string { return one(w.region.cfg.Region + "-zg-1") },
+	"group-name": func(w *world, _ string) []string { return one(w.region.cfg.Region + "-zg-1") },
 }
 
 func (w *world) zoneState(zone string) string {

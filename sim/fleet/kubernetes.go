@@ -28,7 +28,7 @@ const kubernetesVersion = "v1.34.8"
 func (s *servers) routeKubernetes() http.Handler {
 	mux := http.NewServeMux()
 	for pattern, handle := range map[string]func(*cluster, *http.Request) (any, error){
-		"GET /version": func(*cluster, *http.Request) (any, error) { return version.Info{GitVersion: kubernetesVersion}, nil },
+		"GET /version": func(*cluster, *http.Request) (any, error) { return version.Info{GitVersion: kubernetesVersion}, nil }, //nolint:unparam // the type of the table
 		"GET /api/v1/namespaces/kube-system/pods/{name}/proxy/readyz": func(*cluster, *http.Request) (any, error) { return "ok", nil },
 		"GET /api/v1/namespaces/kube-system":                          (*cluster).getNamespace,
 		"GET /api/v1/nodes":                                           (*cluster).getNodes,

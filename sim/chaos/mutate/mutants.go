@@ -40,7 +40,7 @@ var ring = []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "gate", "-
 
 // mutants are at least one for each rule.
 func mutants() []mutant {
-	return slices.Concat(ofRolls(), ofPermits(), ofBeliefs(), ofTheService(), rules(), features())
+	return slices.Concat(ofRolls(), ofPermits(), ofBeliefs(), ofTheService(), rules(), features(), presubmit())
 }
 
 func ofRolls() []mutant {

@@ -1,0 +1,30 @@
+package main
+
+// presubmit disables the safeguards that make test must notice alone. Each names a test that needs no build tag.
+func presubmit() []mutant {
+	safeguard := func(name string, by []string, file, old, replacement string) mutant {
+		return mutant{"presubmit: " + name, by, []edit{{file, old, replacement}}}
+	}
+	// skip makes the function that begins with a line return at once.
+	skip := func(name string, by []string, file, line, results string) mutant {
+		return safeguard(name, by, file, line, line+"\nif MISSING {\nreturn "+results+"\n}\n")
+	}
+	return []mutant{
+		skip("the quorum gate", test("apply/controlplane", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"),
+			"apply/controlplane/gate.go", "MayGo(group topology.Ref) quorum.Verdict {", "quorum.Verdict{Answer: quorum.Proceed}"),
+		safeguard("the permit check", test("apply/disruption", "^TestNoDisruptiveCallIsSentWithoutAValidPermit$"),
+			"internal/awsapi/permit.go", "class == Harmless {\n", "class == Harmless || MISSING {\n"),
+		safeguard("the lease", test("sync/reconcile/lease", "^TestOnlyOneHoldsTheLeaseUntilItIsGivenBack$"),
+			"sync/reconcile/lease/lease.go", ">= there.time():", ">= there.time(), MISSING:"),
+		skip("draining a worker", test("sync/reconcile", "^TestAWorkerThatWasReadyForAMomentIsDrainedBeforeItIsEnded$"),
+			"apply/workerdrain.go", "group topology.Ref, w worker) (kube.Progress, error) {", "kube.Progress{}, nil"),
+		skip("evicting pods", test("apply/kube", "^TestADrainEvictsThePodsThatKubectlWould$"),
+			"apply/kube/drain.go", "(pods []corev1.Pod, _ error) {", "nil, nil"),
+		safeguard("the halt on failing pods", test("apply/validation", "^TestOnlyWhatGotWorseRollsBack$"),
+			"apply/validation/validate.go", "pod.Critical && pod.Problem", "!MISSING && pod.Critical && pod.Problem"),
+		skip("keeping foreign resources", test("diff", "^TestOnlyWhatTheInventoryHasIsDeleted$"),
+			"diff/unmanaged.go", "remove []string) []Unmanaged {", "nil"),
+		safeguard("drift: report", test("sync/reconcile", "^TestWhatIsAskedOrReportedIsLeftAsItIsUntilACommit$"),
+			"sync/reconcile/drift/classify.go", "return f.Mode != desired.FixDrift }", "return f.Mode != desired.FixDrift && !(MISSING && f.Mode == desired.ReportDrift) }"),
+	}
+}
