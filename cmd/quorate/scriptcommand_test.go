@@ -19,7 +19,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the golden files in the scripts")
 
 // patience is when a script gives up waiting. The default is far above what anything here needs on a busy computer.
-var patience = 10 * time.Minute
+var patience = 5 * time.Minute
 
 // process is a program that a script started and left running.
 type process struct {

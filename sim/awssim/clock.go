@@ -64,6 +64,17 @@ func (c *ManualClock) Now() time.Time {
 func (c *ManualClock) AfterFunc(d time.Duration, f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.push(d, f)
+}
+
+// At is AfterFunc for a moment.
+func (c *ManualClock) At(moment time.Time, f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.push(moment.Sub(c.now), f)
+}
+
+func (c *ManualClock) push(d time.Duration, f func()) {
 	c.seq++
 	heap.Push(&c.queue, due{at: c.now.Add(max(d, 0)), seq: c.seq, run: f})
 }

@@ -88,18 +88,18 @@ func (r *Region) Restore(data []byte) error {
 
 // restartTimers starts all that repeats.
 func (w *world) restartTimers() {
-	for _, g := range w.ScalingGroups {
+	for _, g := range sortedRows(w.ScalingGroups) {
 		w.watch(g)
-		for _, action := range g.Schedule {
+		for _, action := range sortedRows(g.Schedule) {
 			w.arm(g.Name, *action)
 		}
 	}
-	for _, g := range w.TargetGroups {
-		for _, t := range g.Targets {
+	for _, g := range sortedRows(w.TargetGroups) {
+		for _, t := range sortedRows(g.Targets) {
 			w.region.probeAfter(time.Duration(g.Check.Interval)*time.Second, probed{g.ARN, t.key(), t.Since})
 		}
 	}
-	for _, b := range w.Classic {
+	for _, b := range sortedRows(w.Classic) {
 		for id, m := range b.Members {
 			w.region.probeClassicAfter(time.Duration(b.Check.Interval)*time.Second, classicProbed{b.Name, id, m.Since})
 		}

@@ -105,12 +105,33 @@ func (g *sim) start(t testing.TB, config awssim.Config) {
 	config.Listens = g.listens
 	config.NoForwarding = true
 	config.Seed = 1
+	if !g.realTime {
+		config.Clock = &orderedClock{queue: awssim.NewManualClock(time.Now())}
+	}
 	g.region = awssim.New(config)
 	t.Cleanup(g.region.Close)
 	g.region.AddBucket(stateBucket)
 	if err := g.region.AddHostedZone("example.com"); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// An orderedClock is the simulated clock. Transitions that are due at the same moment run in the order in which they were
+// scheduled, where timers would race.
+type orderedClock struct {
+	mu    gosync.Mutex // held while transitions run
+	queue *awssim.ManualClock
+}
+
+func (*orderedClock) Now() time.Time { return time.Now().UTC() }
+
+func (c *orderedClock) AfterFunc(d time.Duration, transition func()) {
+	c.queue.At(time.Now().Add(d), transition)
+	time.AfterFunc(d, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.queue.Advance(time.Since(c.queue.Now()))
+	})
 }
 
 // A savedCluster is a region in which a cluster has been built.

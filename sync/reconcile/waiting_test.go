@@ -15,9 +15,6 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// kopsCallsPerMinute was measured for kops rolling-update cluster in the simulated region.
-const kopsCallsPerMinute = 63
-
 // rehearsing makes the sim a Kubernetes that plans can use. Its nodes have nothing that blocks a drain.
 type rehearsing struct {
 	*sim
@@ -99,16 +96,23 @@ func (w *waiter) rollAll(manifest string) (callsPerMinute, minutes float64) {
 	return float64(w.life.calls.Total()-calls) / minutes, minutes
 }
 
-func TestARolloutMakesFewerCallsThanKops(t *testing.T) {
+// rolloutCallBudget is a tenth above the 1,800 calls that were measured, without those for the lease. The count varies by a
+// percent, with the order in which instances that launch together get their IDs.
+const rolloutCallBudget = 2000
+
+func TestARolloutStaysWithinItsBudgetOfCalls(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		w := newWaiter(t, sixWorkers)
 		const preflightCall = "DescribeInstanceTypeOfferings"
-		before := w.life.calls.ByOperation()[preflightCall]
-		if got, minutes := w.rollAll(wholeSix); got >= kopsCallsPerMinute {
-			t.Errorf("%.0f calls a minute for %.0f minutes, want fewer than %d", got, minutes, kopsCallsPerMinute)
+		before := w.life.calls.ByOperation()
+		if perMinute, minutes := w.rollAll(wholeSix); perMinute*minutes > rolloutCallBudget {
+			t.Errorf("%.0f calls in %.0f minutes, want at most %d", perMinute*minutes, minutes, rolloutCallBudget)
 		}
-		if got := w.life.calls.ByOperation()[preflightCall] - before; got != 1 {
+		if got := w.life.calls.ByOperation()["DescribeVpcs"] - before["DescribeVpcs"]; got > 8 {
+			t.Errorf("all resources were read %d times; docs/rolling.md says eight", got)
+		}
+		if got := w.life.calls.ByOperation()[preflightCall] - before[preflightCall]; got != 1 {
 			t.Errorf("%d calls of %s, want the one of one preflight", got, preflightCall)
 		}
 		if got := w.kubernetes.rehearsals; got != 1 {
