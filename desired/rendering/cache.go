@@ -121,12 +121,14 @@ func (c *cache) prune() {
 		c.pruned = time.Now()
 	}
 	c.mu.Unlock()
-	if !due {
+	// The file system's clock dates the entries, and may differ from this process's. The caller has just written to the directory.
+	dir, err := os.Stat(c.dir)
+	if !due || err != nil {
 		return
 	}
 	paths, _ := filepath.Glob(filepath.Join(c.dir, "*.json*"))
 	for _, path := range paths {
-		if info, err := os.Stat(path); err == nil && time.Since(info.ModTime()) > cacheLifetime {
+		if info, err := os.Stat(path); err == nil && dir.ModTime().Sub(info.ModTime()) > cacheLifetime {
 			_ = os.Remove(path)
 		}
 	}
