@@ -80,6 +80,7 @@ func TestTheLimitFallsWhenOthersUseTheQuotaAndRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &throttlingELB{bucket: rate.NewLimiter(2, 5)}
 		o := rateLimitOptions(t, server)
+		o.MaxAttempts = 300 // the SDK's backoff is random, so one call may get many of the throttled responses; their total counts
 		var mu sync.Mutex
 		lowest, last := 5.0, 0.0
 		o.OnAnswer = func(a Answer) {
