@@ -80,6 +80,8 @@ func (w Watcher) Recheck(ctx context.Context, c *Checkpoint, checks validation.C
 	switch {
 	case s.Ready() != c.status.Ready(), s.Reached() != c.status.Reached():
 		return Report{}, errors.New("the health of the control plane has changed")
+	case s.ClusterID("main") != c.status.ClusterID("main"):
+		return Report{}, errors.New("the cluster ID of etcd has changed")
 	case c.maintenance.IsDue(s):
 		return Report{}, errors.New("etcd needs maintenance")
 	}

@@ -27,6 +27,9 @@ func (r *run) applyEarly(ctx context.Context, c diff.Change, ready bool, out *Ou
 	if ready {
 		next = disruption.Attach(next, want)
 	}
+	if r.control.MayRoll() != nil && want.Role != topology.ControlPlane {
+		next = withHarmlessSettings(next, want, c)
+	}
 	part, whole := c.Partial(next), false
 	if empty && ready {
 		if whole, err = r.mayRepin(ctx, c); err != nil {
@@ -47,6 +50,18 @@ func (r *run) applyEarly(ctx context.Context, c diff.Change, ready bool, out *Ou
 		}
 	}
 	return false, cmp.Or(r.learn(r.applier.rows[c.Ref.Kind].update(ctx, part, r.known())), err)
+}
+
+// withHarmlessSettings adds the settings that replace no instance. While a rollout is halted, the group's turn may never come.
+func withHarmlessSettings(next, want topology.AutoScalingGroup, c diff.Change) topology.AutoScalingGroup {
+	next.Min = want.Min
+	next.Metrics = want.Metrics
+	next.ProtectFromScaleIn = want.ProtectFromScaleIn
+	if !c.Has(diff.SurplusField) {
+		next.Max = want.Max
+		next.SuspendedProcesses = want.SuspendedProcesses
+	}
+	return next
 }
 
 // repin writes all settings of an empty group, and its template.

@@ -62,8 +62,8 @@ type Report struct {
 	Repairs []controlplane.Repair
 	// Maintenance is what was done to free space in etcd. It does not affect [Report.State]; a NOSPACE alarm is among the Repairs.
 	Maintenance controlplane.Maintenance
-	// Halted means that a roll halted: nothing rolls until an author changes the manifests. Superseded means that the
-	// author has, and that the new ones may not proceed yet.
+	// Halted means that a roll halted: nothing rolls until an author fixes it or confirms a retry. Superseded means that the
+	// author has, and that the new manifests may not proceed yet.
 	Halted, Superseded bool
 	// Recovering means that a restore is in progress, or that the plan is refused and a roll or repair from before has not come to a
 	// safe point yet.

@@ -19,16 +19,19 @@ import (
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/keysample"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
 const (
-	// deadZoneWait is how long a restore waits for a minority of the control plane, which may be in a zone that is down. It is
+	// deadZoneWait is how long a restore waits for a node that may be in a zone that is down. It is
 	// twice the time that a node normally takes to boot or to shut down.
 	deadZoneWait = 4 * time.Minute
 	// restoreOverdue is when a restore asks for an operator. The documented manual restore took 13 minutes.
@@ -37,25 +40,32 @@ const (
 	queuedFor = 15 * time.Minute
 )
 
-// RestoreFinisher is [health.Prober.RemoveStaleLeases].
-type RestoreFinisher func(ctx context.Context, main health.Cluster) (revision int64, err error)
+// RestoreFinisher is [health.Prober.FinishRestore].
+type RestoreFinisher func(ctx context.Context, main health.Cluster, sample keysample.Sample) (health.Restored, error)
 
 // A restorer takes the restore of one run as far as it goes now.
 type restorer struct {
 	*run
 	restore.Restore
+	// recovered is set if etcd was found with quorum, and the restore was canceled for that.
+	recovered *controlplane.Status
 }
 
 // runRestore is [Applier.Run] while a restore is in progress. Nothing is validated, repaired or drained, because there is no API.
 // A pause does not stop it: the only safe point is its end.
 func (r *run) runRestore(ctx context.Context, in Input) Report {
-	s, report := restorer{r, in.Restore}, Report{Recovering: true}
+	s := restorer{run: r, Restore: in.Restore}
+	report := Report{Recovering: true}
 	phase := s.stopControlPlane
 	if s.Phase == restore.Restoring {
 		phase = s.startControlPlane
-		if r.proceeds() { // new instances get the templates of the commit, and a lost VPC is created again
-			report.Outcomes = r.steps(ctx, in.Steps)
-		}
+	}
+	switch {
+	case !r.proceeds():
+	case s.Phase == restore.Restoring: // new instances get the templates of the commit, and a lost VPC is created again
+		report.Outcomes = r.steps(ctx, in.Steps)
+	case s.Phase == restore.Queued && !s.findSubnets():
+		report.Outcomes = r.steps(ctx, slices.DeleteFunc(slices.Clone(in.Steps), func(step order.Step) bool { return !step.Prepares }))
 	}
 	out := Outcome{Ref: restore.Ref(r.applier.cluster), Effect: diff.Replace}
 	var requests awsapi.Requests
@@ -73,14 +83,19 @@ func (r *run) runRestore(ctx context.Context, in Input) Report {
 		in.Progress(out)
 	}
 	report.Outcomes = slices.Insert(report.Outcomes, 0, out)
+	report.Status = s.recovered
 	return report
+}
+
+func (s *restorer) withPermits(ctx context.Context) context.Context {
+	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+		return s.applier.checkPause.Issue(ctx, disruption.Restore, disruption.Finish, time.Now())
+	})
 }
 
 // stopControlPlane is the phase [restore.Stopping].
 func (s *restorer) stopControlPlane(ctx context.Context, _ *Outcome) error {
-	ctx = disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
-		return s.applier.checkPause.Issue(ctx, disruption.Restore, disruption.Finish, time.Now())
-	})
+	ctx = s.withPermits(ctx)
 	if err := s.dequeue(ctx); err != nil {
 		return err
 	}
@@ -114,15 +129,68 @@ func (s *restorer) dequeue(ctx context.Context) error {
 	if s.Phase != restore.Queued {
 		return nil
 	}
-	if s.now().Sub(s.Started) > queuedFor {
-		s.Phase = restore.Canceled
-		return cmp.Or(s.in.SaveRestore(ctx, s.Restore), condition.Wait(condition.Of(condition.RestoreExpired, "after", queuedFor)))
-	}
-	if err := cmp.Or(s.applier.checkPause.Allow(ctx, disruption.Start), s.checkBackupsExist(ctx)); err != nil {
+	why, err := s.findReasonToCancel(ctx)
+	if err != nil {
 		return err
 	}
-	s.Phase, s.Started = restore.Stopping, s.now().Truncate(time.Second)
+	if why != "" {
+		s.Phase = restore.Canceled
+		return cmp.Or(s.in.SaveRestore(ctx, s.Restore), condition.Wait(condition.Of(condition.RestoreExpired, "why", why)))
+	}
+	if !s.findSubnets() {
+		return condition.Wait(condition.Of(condition.RestoreStopping, "what", "the subnets in the new zones"))
+	}
+	if err := s.checkBackupsExist(ctx); err != nil {
+		return err
+	}
+	s.Phase = restore.Stopping
+	s.Started = s.now().Truncate(time.Second)
 	return s.in.SaveRestore(ctx, s.Restore)
+}
+
+// findReasonToCancel checks the confirmation again, right before the first instance is terminated.
+func (s *restorer) findReasonToCancel(ctx context.Context) (string, error) {
+	action, printed, _ := restore.ParseID(s.Confirmation)
+	if s.now().Sub(s.Started) > queuedFor || s.now().Sub(printed) > restore.ConfirmationTTL {
+		return "it has waited for too long", nil
+	}
+	if action == confirm.Restore {
+		status, err := s.control.Observe(ctx, s.in.Have)
+		if err != nil {
+			return "", err
+		}
+		if status.ClusterID("main") != "" {
+			s.recovered = &status
+			return "etcd has quorum again", nil
+		}
+	}
+	err := s.applier.checkPause.Allow(ctx, disruption.Start)
+	if disruption.IsPaused(err) || s.in.Paused.Code == condition.Paused {
+		return "the cluster is paused", nil
+	}
+	return "", err
+}
+
+// findSubnets notes the subnets of the groups that move to other zones, so that moving them needs no manifests. It reports whether
+// all of them exist.
+func (s *restorer) findSubnets() bool {
+	s.Groups = maps.Clone(s.Groups)
+	for name, group := range s.Groups {
+		have, exists := topology.Find[topology.AutoScalingGroup](s.in.Have, topology.AutoScalingGroup{Name: name}.Ref())
+		if !exists || slices.Equal(have.Zones, group.Zones) {
+			continue
+		}
+		group.SubnetIDs = nil
+		for _, subnet := range group.Subnets {
+			id, exists := s.known().ID(subnet)
+			if !exists {
+				return false
+			}
+			group.SubnetIDs = append(group.SubnetIDs, id)
+		}
+		s.Groups[name] = group
+	}
+	return true
 }
 
 // checkBackupsExist is for a restore that is resumed: etcd-manager or a lifecycle rule may have removed a backup since it was verified.
@@ -143,7 +211,7 @@ func (s *restorer) checkBackupsExist(ctx context.Context) error {
 	return nil
 }
 
-// terminateInstances returns nil once no etcd-manager can execute a command: it needs a majority of the members for that.
+// terminateInstances returns nil once no etcd-manager can execute a command.
 func (s *restorer) terminateInstances(ctx context.Context) error {
 	var left []string
 	for _, group := range topology.Of[topology.AutoScalingGroup](s.in.Have) {
@@ -165,19 +233,11 @@ func (s *restorer) terminateInstances(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var shuttingDown []string
-	for _, i := range instances {
-		if id := aws.ToString(i.InstanceId); i.State.Name == ec2types.InstanceStateNameShuttingDown {
-			shuttingDown = append(shuttingDown, id)
-		} else { // Auto Scaling would first wait for lifecycle hooks and load balancers
-			left, err = append(left, id), errors.Join(err, s.applier.groups.end(ctx, id))
-		}
-	}
-	stuckMinority := 2*len(shuttingDown) < len(s.Members(s.Backups[0].Etcd)) && s.now().Sub(s.Started) > deadZoneWait
-	if err != nil || len(left) == 0 && (len(shuttingDown) == 0 || stuckMinority) {
+	running, err := s.terminateAll(ctx, instances, s.Started)
+	if left = append(left, running...); err != nil || len(left) == 0 {
 		return err
 	}
-	return s.wait(condition.Of(condition.RestoreStopping, "what", printable.Some(append(left, shuttingDown...), 3, ", ")), s.Started)
+	return s.wait(condition.Of(condition.RestoreStopping, "what", printable.Some(left, 3, ", ")), s.Started)
 }
 
 // listInstances finds control-plane and API server instances by their tags, so that detached ones count, too.
@@ -244,6 +304,9 @@ func (s *restorer) snapshot(ctx context.Context, v topology.Volume, id string) e
 
 // startControlPlane is the phase [restore.Restoring]. A zone that is down fails some of its calls, and does not hold up the others.
 func (s *restorer) startControlPlane(ctx context.Context, out *Outcome) error {
+	if !s.Fence.At.IsZero() {
+		return s.finish(ctx, out) // the next plan creates the volumes that are missing now
+	}
 	missing, volumesErr := s.createVolumes(ctx)
 	startErr := errors.Join(volumesErr, s.startGroups(ctx))
 	var pending []string
@@ -271,11 +334,10 @@ func (s *restorer) startControlPlane(ctx context.Context, out *Outcome) error {
 
 // createVolumes gives the first member of each etcd cluster its volume before the others. missing says what is waited for.
 //
-// An etcd-manager caches the commands when it becomes leader, and only the one that executes a command drops it. If the others
-// formed a majority first, and the first member took over before they were done, they would restore again when it next goes down.
+// Its etcd-manager then leads from the start, and is the one that restores.
 func (s *restorer) createVolumes(ctx context.Context) (missing string, err error) {
 	creator := s.applier.env
-	creator.commit = "restore " + s.Request // the client tokens must not depend on which commit resumes the restore
+	creator.commit = s.Confirmation // the client tokens must not depend on which commit resumes the restore
 	for _, b := range s.Backups {
 		members := s.Members(b.Etcd)
 		if len(s.missingVolumes(members[1:])) == len(members[1:]) {
@@ -307,50 +369,26 @@ func (s *restorer) isAttachedOrOverdue(ctx context.Context, v topology.Volume) (
 	return len(found[v.Ref()].Attachments) > 0, err
 }
 
-// startGroups gives the groups their sizes back. The plan does that too, but it may be blocked, or there may be none.
+// startGroups gives the groups their zones and their sizes. The plan does that too, but it may be blocked, or there may be none.
 func (s *restorer) startGroups(ctx context.Context) (err error) {
 	for _, name := range slices.Sorted(maps.Keys(s.Groups)) {
-		size := int32(s.Groups[name])
+		want := s.Groups[name]
 		group, exists := topology.Find[topology.AutoScalingGroup](s.in.Have, topology.AutoScalingGroup{Name: name}.Ref())
-		if !exists || group.Min >= int(size) {
+		moves := len(want.SubnetIDs) > 0 && !slices.Equal(group.Zones, want.Zones)
+		if !exists || group.Min >= want.Min && !moves {
 			continue
 		}
-		in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &name, MinSize: &size}
-		if group.Max < int(size) {
-			in.MaxSize = &size
+		in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &name, MinSize: aws.Int32(int32(want.Min))}
+		if group.Max < want.Min {
+			in.MaxSize = in.MinSize
 		}
-		_, startErr := s.applier.groups.api.UpdateAutoScalingGroup(ctx, in)
+		if moves {
+			in.VPCZoneIdentifier = aws.String(strings.Join(want.SubnetIDs, ","))
+		}
+		_, startErr := s.applier.groups.api.UpdateAutoScalingGroup(s.withPermits(ctx), in)
 		err = errors.Join(err, settling(startErr, groupBusy))
 	}
 	return err
-}
-
-// finish follows when etcd-manager has deleted all commands, which it does after it has copied the last key.
-func (s *restorer) finish(ctx context.Context, out *Outcome) error {
-	status, err := s.control.Observe(ctx, s.in.Have)
-	if err != nil {
-		return err
-	}
-	for _, b := range s.Backups {
-		if !status.HasQuorum(b.Etcd) {
-			return s.wait(condition.Of(condition.RestoreNoQuorum, "etcd", b.Etcd), s.Stopped)
-		}
-	}
-	if s.Revision, err = s.applier.finishRestore(ctx, status.EtcdCluster("main")); err != nil {
-		return s.wait(condition.Of(condition.RestoreNoQuorum, "etcd", "main").Suffix(": "+err.Error()), s.Stopped)
-	}
-	s.Phase, s.Finished = restore.Finished, s.now()
-	if err := s.in.SaveRestore(ctx, s.Restore); err != nil {
-		return err
-	}
-	out.Reason = DescribeRestored(s.Restore)
-	return nil
-}
-
-// DescribeRestored reports a finished restore.
-func DescribeRestored(r restore.Restore) condition.Condition {
-	main := r.Backups[0]
-	return condition.Of(condition.Restored, "backup", main.Name, "keys", main.Keys, "from", main.Revision, "revision", r.Revision, "took", r.Finished.Sub(r.Started).Round(time.Second))
 }
 
 // wait hands the wait to an operator once the phase is overdue.

@@ -13,7 +13,7 @@ import (
 const maxTagValue = 256
 
 // retireEtcdVolume takes a volume away from its etcd member and keeps its data. etcd-manager finds volumes by their tags, so no
-// instance attaches it again, and the next plan creates an empty one in its place without quorate.dev/lost. It does not
+// instance attaches it again, and the next plan creates an empty one in its place without a confirmation. It does not
 // detach the volume: an instance that has it goes on using it. extra are further tags to set. It is idempotent.
 func (e env) retireEtcdVolume(ctx context.Context, id string, v topology.Volume, reason string, extra topology.Tags) error {
 	tags := topology.Tags{

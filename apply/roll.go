@@ -68,7 +68,7 @@ func (r *run) roll(ctx context.Context, s order.Step, out *Outcome) error {
 // mayPin keeps a group on its template until one of its instances may be replaced. What is wrong before that is not the
 // template's fault, and must not roll it back.
 func (r *run) mayPin(c diff.Change) (wait error) {
-	if !c.MovesPin() || repair.Read(r.in.Marks[c.Ref], "").From.Set() || len(surplusOf(c)) > 0 {
+	if !c.MovesPin() || repair.Read(r.in.Marks[c.Ref]).From.Set() || len(surplusOf(c)) > 0 {
 		return nil
 	}
 	for _, m := range c.Old {

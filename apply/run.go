@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -132,6 +133,9 @@ type Input struct {
 	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun; see desired.Policy.
 	Digest string
 	Paused condition.Condition
+	// EndedHalts are the halts that the manifests fix, or whose retry is confirmed, by group. They end if the plan proceeds.
+	EndedHalts    map[topology.Ref]repair.Mark
+	Confirmations confirm.Scope
 	// ConfirmCommit is called before an irreversible step begins; see [controlplane.Input]. It may be called from several goroutines.
 	ConfirmCommit func(context.Context) error
 	// Restore is the newest one on record. While it is in progress, a run does little else; SaveRestore records its next phase.
@@ -176,7 +180,8 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	}
 	r.validate(ctx, true)
 	report := Report{Repairs: slices.Concat(r.liftHalts(ctx), r.reboot(ctx), r.repair(ctx))}
-	report.Halted, report.Superseded = r.control.Halted(), r.in.Digest != in.Digest
+	report.Halted = r.control.Halted()
+	report.Superseded = !r.proceeds() && len(in.EndedHalts) > 0
 	if seen := r.control.Seen(); seen != nil {
 		var alarms []controlplane.Repair
 		report.Maintenance, alarms = r.control.Maintain(ctx)
@@ -226,7 +231,7 @@ func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change)
 // keeps their template has no mark.
 func (a *Applier) begun(ctx context.Context, in Input) bool {
 	for _, tags := range in.Marks {
-		if len(repair.Read(tags, "").Old) > 0 {
+		if len(repair.Read(tags).Old) > 0 {
 			return true
 		}
 	}
@@ -239,16 +244,11 @@ func (a *Applier) begun(ctx context.Context, in Input) bool {
 func (in Input) onlyBegun() Input {
 	proposed := in.Rolling
 	in.Want, in.Status, in.Rolling = in.Have, nil, map[topology.Ref]topology.RollingUpdate{}
-	if slices.ContainsFunc(in.Plan.Changes, func(c diff.Change) bool { return c.MovesPin() && repair.Read(in.Marks[c.Ref], "").From.Set() }) {
-		in.Digest = "earlier" // if the template of an earlier commit halts now, that does not count against this one
-	}
+	in.EndedHalts = nil
 	in.Plan.Changes = slices.DeleteFunc(slices.Clone(in.Plan.Changes), func(c diff.Change) bool {
 		behind := func(s order.Step) bool { return s.Change.Ref == c.Ref && len(s.After) > 0 }
 		return c.Effect != diff.Roll || c.Has("min") || c.Stops() || slices.ContainsFunc(in.Steps, behind)
 	})
-	for _, tags := range in.Marks {
-		in.Digest = cmp.Or(repair.HaltedFor(tags), in.Digest)
-	}
 	for _, g := range topology.Of[topology.AutoScalingGroup](in.Have) { // also those that the manifests remove
 		group := g.Ref()
 		pace, recorded := in.Approved[group]
@@ -258,19 +258,17 @@ func (in Input) onlyBegun() Input {
 		pace.AllowDowntime = pace.AllowDowntime && proposed[group].AllowDowntime
 		pace.SurgeOnly = pace.SurgeOnly || proposed[group].SurgeOnly
 		pace.ForceAfter, pace.Unmanaged = 0, false
-		pace.ReadyWithin = cmp.Or(repair.Read(in.Marks[group], "").From.Limit, pace.RecoveryLimit())
+		pace.ReadyWithin = cmp.Or(repair.Read(in.Marks[group]).From.Limit, pace.RecoveryLimit())
 		in.Rolling[group] = pace
 	}
 	return in
 }
 
-// liftHalts removes the halts of earlier manifests. Otherwise a pause would revive them in the middle of the next roll.
+// liftHalts removes the marks of the halts that have ended.
 func (r *run) liftHalts(ctx context.Context) (failed []controlplane.Repair) {
-	for group, tags := range r.in.Marks {
-		if halted := repair.HaltedFor(tags); halted != "" && halted != r.in.Digest {
-			if err := r.control.Writer.Unmark(ctx, group.Name, []string{topology.TagHalted}); err != nil {
-				failed = append(failed, controlplane.Repair{Advice: repair.Advice{Verb: repair.Forget, Group: group, Reason: ReasonOf(err)}, Err: err})
-			}
+	for group := range r.in.EndedHalts {
+		if err := r.control.Writer.Unmark(ctx, group.Name, []string{topology.TagHalted}); err != nil {
+			failed = append(failed, controlplane.Repair{Advice: repair.Advice{Verb: repair.Forget, Group: group, Reason: ReasonOf(err)}, Err: err})
 		}
 	}
 	return failed
@@ -309,7 +307,7 @@ func (a *Applier) begin(in Input) *run {
 		Observer:   a.observer(a.etcd, a.nodes, in.Rolling, r.known),
 		Input: controlplane.Input{
 			Plan: in.Plan, Want: in.Want, Have: in.Have, Marks: in.Marks, Planned: in.Status, Digest: in.Digest, Paused: in.Paused,
-			ConfirmCommit: in.ConfirmCommit, Policy: in.Maintenance,
+			ConfirmCommit: in.ConfirmCommit, Policy: in.Maintenance, EndedHalts: in.EndedHalts, Confirmations: in.Confirmations,
 		},
 	}
 	return r

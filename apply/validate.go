@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -90,7 +93,7 @@ func (r *run) observeWorkloads(ctx context.Context, in *validation.Input, record
 
 func (r *run) validationInput() validation.Input {
 	in := validation.Input{
-		Cluster: validation.Cluster{At: r.now(), Instances: r.in.Instances}, Old: map[string]bool{}, Digest: r.in.Digest,
+		Cluster: validation.Cluster{At: r.now(), Instances: r.in.Instances}, Old: map[string]bool{}, Digest: rolloutDigest(r.in.Want), Retries: len(r.in.EndedHalts) > 0,
 		Proceeds: r.proceeds(), Changes: !r.in.Plan.Empty(), Creates: !r.hasControlPlane() || r.isStopped(), Bake: r.in.Checks.Bake,
 		WantedAddons: diff.AddonHashes(r.in.Want), StoredAddons: diff.AddonHashes(r.in.Have),
 	}
@@ -113,11 +116,21 @@ func (r *run) validationInput() validation.Input {
 	return in
 }
 
+// rolloutDigest stands for what a rollout puts on the cluster: the templates and the addons.
+func rolloutDigest(want topology.Topology) string {
+	sum := sha256.New()
+	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
+		fmt.Fprintln(sum, group.Name, group.Template)
+	}
+	fmt.Fprintln(sum, diff.AddonHashes(want))
+	return fmt.Sprintf("%.8x", sum.Sum(nil))
+}
+
 func (r *run) validationGroup(want topology.AutoScalingGroup) validation.Group {
 	ref := want.Ref()
 	have, _ := r.in.Have.Get(ref)
 	pinned, _ := have.(topology.AutoScalingGroup)
-	change, marks, settings := r.in.Plan.Change(ref), repair.Read(r.in.Marks[ref], r.in.Digest), r.in.Rolling[ref]
+	change, marks, settings := r.in.Plan.Change(ref), r.control.ReadMarks(ref, r.in.Marks[ref]), r.in.Rolling[ref]
 	replaced := func(m diff.OldInstance) bool { return !m.Surplus && !m.Warm() }
 	return validation.Group{
 		Ref: ref, Role: want.Role, Template: pinned.Template, Min: strength(have, want, change), Desired: r.in.Desired[ref], Limit: settings.RecoveryLimit(),
@@ -191,6 +204,16 @@ func (v *validator) Health(group topology.Ref) repair.Health {
 		Unproven: !t.IsGroupValidated(group), Overdue: overdue.Text, Instance: overdue.Instance, Since: overdue.Since,
 		HaltCause: halt.Long(), RollsBack: halt.Exists() && (halt.Instance == "" || !t.IsHealthy(halt.Instance)),
 	}
+}
+
+// ChangedAddons are those of the rollout's record.
+func (v *validator) ChangedAddons() []string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.tracker == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(v.tracker.Record.Addons))
 }
 
 func (v *validator) isValidated(instance string) bool {

@@ -54,6 +54,11 @@ func (w Watcher) Observe(ctx context.Context, want topology.Topology, ids topolo
 	return w.reader.observer(w.etcd, w.reader.nodes, w.rolling, func() topology.Bindings { return ids }).Observe(ctx, want)
 }
 
+// LastLaunch is the newest attempt of a group to launch an instance.
+func (w Watcher) LastLaunch(ctx context.Context, group string) (repair.Launch, error) {
+	return w.reader.groups.LastLaunch(ctx, group)
+}
+
 // Advise checks the control plane, and says what is wrong with the groups of the cluster and what the next run would do about
 // it. It does nothing: the calls are describing ones, and as many as those of [Applier.Run] before its first step. What cannot
 // be found out about one group is an advice to wait, with the reason. The input is that of the run, of a plan that does not end

@@ -37,15 +37,19 @@ type Facts struct {
 	Steps []order.Step
 	// PlanFailure is why there is no plan, if the cluster was only observed.
 	PlanFailure condition.Condition
-	// Unconfirmed is set for a first plan that waits for its confirmation in Git.
-	Unconfirmed condition.Condition
+	// Unconfirmed is set for a plan that waits for a confirmation, and Drift for drift that is only reported.
+	Unconfirmed, Drift condition.Condition
+	// Halted says that a rollout has halted, and that these manifests do not end that.
+	Halted bool
 	// Stopped says that the control plane is at zero, as the manifests ask. Only the lease is asked about then.
 	Stopped bool
 	// Deregistered are the pinned images that no longer exist, and Notices are those of [reconcile.Planned.Notices].
 	Deregistered, Notices []condition.Condition
 	// Restoring is zero unless etcd is being restored.
 	Restoring condition.Condition
-	Control   Fact[Control]
+	// WaitingRestore is zero unless a restore is confirmed, and has not begun.
+	WaitingRestore condition.Condition
+	Control        Fact[Control]
 	// Holder says who holds the cluster's lease; empty if it is free.
 	Holder Fact[string]
 	Groups Fact[[]vitals.Group]

@@ -73,6 +73,9 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 	f := Facts{Cluster: planned.Cluster, State: state, Plan: planned.Plan, Steps: planned.Steps, PlanFailure: planned.PlanFailure, Unconfirmed: planned.AwaitsConfirmation()}
 	f.Stopped, f.Deregistered, f.Notices = planned.Stopped(), planned.DeregisteredImages(), planned.Notices()
 	f.ZoneLoss, f.Restoring = planned.ZoneLoss(), planned.Restoring()
+	f.WaitingRestore = planned.WaitingRestore()
+	f.Drift = planned.ReportedDrift()
+	f.Halted = planned.Halted()
 	if f.Stopped {
 		without = slices.DeleteFunc(Checks(), func(name string) bool { return appliesWhenStopped(name) && !slices.Contains(without, name) })
 	}

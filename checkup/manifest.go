@@ -23,8 +23,10 @@ func manifest(f Facts) []Finding {
 	if f.Cluster.Policy.Paused != "" {
 		found = append(found, warning("", "it is paused: "+f.Cluster.Policy.Paused, "when the reason is gone, run quorate resume, or remove quorate.dev/paused"))
 	}
-	if f.PlanFailure.Code != "" {
-		found = append(found, warning("", f.PlanFailure.String(), "").of(f.PlanFailure))
+	for _, why := range []condition.Condition{f.PlanFailure, f.WaitingRestore, f.Unconfirmed, f.Drift} {
+		if why.Code != "" {
+			found = append(found, warning("", why.Cause(), "").of(why))
+		}
 	}
 	for _, gone := range f.Deregistered {
 		found = append(found, warning("", gone.Cause(), "").of(gone))

@@ -1,7 +1,6 @@
 package desired
 
 import (
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -29,23 +29,18 @@ type annotation struct {
 var (
 	clusterAnnotations = map[string]annotation{
 		"deletion":  {isOwnName, "the cluster's name", "Deletes the cluster and every resource it owns ([deleting a cluster](#deleting-a-cluster))"},
-		"paused":    {isPauseReason, "your reason for pausing", "Pauses the cluster. Quorate finishes replacing the current node and starts nothing new ([pausing](#pausing))"},
+		"paused":    {isSentence, "your reason for pausing; `false` does not pause", "Pauses the cluster. Quorate finishes replacing the current node and starts nothing new ([pausing](#pausing))"},
 		"prune":     {isBool, "`true` (default), `false`", "Set to `false` to keep resources that you remove from the manifests"},
-		"resume":    {isSentence, "any new text", "Resumes a halted rollout"}, // any new text changes the digest, which ends a halt
 		alarmsTopic: {isTopic, "the ARN of an SNS topic in the cluster's region", "Creates [CloudWatch alarms](#alarms) for the cluster that notify this topic"},
 
-		confirmPlan: {isPlanID, "the id that `quorate plan` prints: `\"3f9a0c51be72\"`",
-			"Lets the service apply the first plan of an adopted cluster even though the plan deletes or replaces something. It applies to that plan only, and you can remove it afterwards ([adopting](adopting.md))"},
+		confirmAnnotation: {isConfirmations, "IDs that a plan or a status prints, separated by commas: `drift-3fa2b81c90de`",
+			"Confirms one action once, such as a restore, the retry of a halted rollout or the correction of drift. An ID that matches nothing has no effect ([confirmations](confirmations.md))"},
 
-		driftModes: {isDriftPolicy, "`fix` (default), `ask` or `report`, optionally per risk class: `\"fix, rolling=ask, destructive=report\"`",
+		driftModes: {isDriftPolicy, "`fix` (default) or `report`, optionally per risk class: `\"fix, rolling=report, destructive=report\"`",
 			"Sets what Quorate does when AWS is changed outside Git ([drift](drift.md))"},
 		driftSchedule: {isDriftSchedule, "a cron expression: `\"CRON_TZ=Europe/Berlin */30 6-20 * * *\"`",
 			"Sets when to check for drift. Times are in UTC unless you give a time zone. Default: the service's `--drift` interval, ten minutes"},
-		correctDrift: {isSentence, "the ID from the drift status, or any new text",
-			"With an ID, corrects that drift once. With any other text, corrects all drift ([drift](drift.md))"},
 
-		overridePreflight: {isPreflightID, "the id that a refused plan prints: `\"3fa94c07b1d2\"`",
-			"Turns failed preflight checks into warnings, until anything else in the manifests changes ([preflight](preflight.md))"},
 		lifecycleOverrides: {isLifecycleOverrides, "a list, as for kops: `\"IAMRole=ExistsAndWarnIfChanges, SecurityGroupRule=Ignore\"`",
 			"Marks resources that another team manages. Quorate only compares them, or ignores them ([ownership](ownership.md#leave-resources-to-another-team))"},
 		removeUnmanaged: {isUnmanagedPatterns, "`exposed`, or names from the plan: `\"exposed, iam-role/nodes.* inlinePolicies[old]\"`",
@@ -67,13 +62,11 @@ var (
 			"Lists workloads, instances, addons and checks that may fail without stopping a rollout or holding the change back from later environments. Add `bake` to skip the wait after the first new node ([health](rollout-health.md))"},
 		upgradeStepVersions: {isUpgradeSteps, "versions: `\"1.32.9,1.33.5\"`",
 			"Sets the intermediate versions of an upgrade across several Kubernetes minor versions. Default: the patch versions that the kops channel recommends"},
-		lost: {isLost, "ids: `\"vol-0a1b2c3d\"`",
-			"Confirms that an etcd volume or the cluster's VPC is permanently lost, so that Quorate may create a new one. Copy the ID from the commit status ([restoring](restoring.md))"},
 
 		replaceVolume: {isVolumeIDs, "ids: `\"vol-0a1b2c3d\"`",
 			"Gives the etcd member on this volume a new, empty one, which it fills from the other members. It acts once, and keeps the old volume ([replace an etcd member](replace-an-etcd-member.md))"},
 		restoreAnnotation: {isRestore, "a backup of etcd main, or a time: `\"2026-11-21T22:00:00Z\"`",
-			"Restores etcd from that backup, or from the last one before that time. Each value runs once ([restoring](restoring.md))"},
+			"Restores etcd from that backup, or from the last one before that time. It needs a confirmation ([restoring](restoring.md))"},
 		allowDowntime: {isBool, "`true`, `false` (default)",
 			"Lets Quorate take the API and etcd down, either to [stop the cluster](stopping.md) or to replace its only control-plane node. It has no effect on rollouts with several control-plane nodes"},
 		refreshImage: {isSentence, "any new text: `\"CVE-2026-1234\"`", "Resolves the image name of every group to an AMI again, once ([images](images.md))"},
@@ -86,8 +79,6 @@ var (
 			"Defragments an etcd member when its database reaches this share of the quota, and a quarter of it is unused ([etcd maintenance](etcd-maintenance.md))"},
 		defragSchedule: {isDefragSchedule, "a cron expression: `\"0 3 * * SUN\"`",
 			"Also defragments etcd at these times, if a maintenance window is open. Times are in UTC unless you give a time zone. Default: never"},
-		switchNetwork: {isOwnNetwork, "the name of the network plugin in `networking`: `calico`",
-			"Confirms a switch to this network plugin. During the switch, pods on old nodes cannot reach pods on new nodes"},
 	}
 	groupAnnotations = map[string]annotation{
 		cpuTarget: {isCPUTarget, "a percentage above 0, up to 100: `\"60\"`",
@@ -126,24 +117,17 @@ type Policy struct {
 	// DriftSchedule is a cron line that says when to check for them, after CRON_TZ=… if it has a time
 	// zone: quorate.dev/drift-schedule. Empty means the service's own.
 	DriftSchedule string
-	// Network is the network plugin that may take the place of another one: quorate.dev/switch-network.
-	Network string
 	// KopsVersion is the version of kops that the cluster is to come to, as in 1.36.2: quorate.dev/kops-version.
 	// Empty means the one that last wrote its state store.
 	KopsVersion string
-	// Lost are the ids of what is gone for good, so that it may be made anew: etcd volumes, or the VPC of a cluster
-	// that is to be founded again: quorate.dev/lost. A volume whose id is unknown goes by its name.
-	Lost []string
 	// ReplaceVolumes are the ids of etcd volumes whose members are to get empty ones: quorate.dev/replace-volume.
 	ReplaceVolumes []string
 	// Restore is quorate.dev/restore.
 	Restore RestoreRequest
 	// Restoring says that a restore is about to start or in progress. It comes from a plan, so manifests never set it.
 	Restoring bool
-	// Answer is the number of the drift that is to be put back: quorate.dev/correct-drift, where it is one.
-	Answer string
-	// ConfirmedPlan is the id of the first plan that may be carried out: quorate.dev/confirm-plan.
-	ConfirmedPlan string
+	// Confirm has the IDs of quorate.dev/confirm, and of --confirm.
+	Confirm []string
 	// Lifecycles say which resources belong to others: quorate.dev/lifecycle-overrides.
 	Lifecycles topology.LifecycleOverrides
 	// RemoveUnmanaged has "exposed", or patterns for the names of unmanaged items: quorate.dev/remove-unmanaged.
@@ -162,17 +146,14 @@ func (m manifest) policy() Policy {
 		Deletion: deletion,
 		Stopped:  m.isStopped(),
 		Prune:    m.Metadata.Annotations[annotationPrefix+"prune"] != "false",
-		Paused:   strings.TrimSpace(m.Metadata.Annotations[annotationPrefix+"paused"]),
+		Paused:   PauseReason(m.Metadata.Annotations[annotationPrefix+"paused"]),
 
 		VerifyBackups: parseVerifyInterval(m.Metadata.Annotations[annotationPrefix+verifyBackups]),
 
 		Drift:         DriftPolicy(m.Metadata.Annotations[annotationPrefix+driftModes]),
 		DriftSchedule: m.Metadata.Annotations[annotationPrefix+driftSchedule],
-		Network:       m.Metadata.Annotations[annotationPrefix+switchNetwork],
 		KopsVersion:   m.Metadata.Annotations[annotationPrefix+kopsVersion],
-		Lost:          splitList(m.Metadata.Annotations[annotationPrefix+lost]),
-		Answer:        answer(m.Cluster),
-		ConfirmedPlan: m.Metadata.Annotations[annotationPrefix+confirmPlan],
+		Confirm:       splitList(m.Metadata.Annotations[confirm.Annotation]),
 
 		Etcd:            m.etcdPolicy(),
 		ReplaceVolumes:  splitList(m.Metadata.Annotations[annotationPrefix+replaceVolume]),
@@ -189,44 +170,8 @@ func isOwnName(m manifest, value string) string {
 	return strconv.Quote(value) + " is not the name of this cluster; to delete the cluster and all its resources write " + strconv.Quote(m.Name()) + ", to keep it remove the annotation"
 }
 
-const confirmPlan = "confirm-plan"
-
-var planID = regexp.MustCompile(`^[0-9a-f]{12}$`)
-
-func isPlanID(_ manifest, value string) string {
-	if planID.MatchString(value) {
-		return ""
-	}
-	return strconv.Quote(value) + " is not the id of a plan; copy the line that quorate plan prints, or remove the annotation"
-}
-
-const switchNetwork = "switch-network"
-
-// isOwnNetwork asks for the name, so that a consent that is left over does not stand for the next switch.
-func isOwnNetwork(m manifest, value string) string {
-	if plugin := m.plugin(); value != plugin {
-		return fmt.Sprintf("%q is not the network plugin of this cluster; write %q, or remove the annotation", value, plugin)
-	}
-	return ""
-}
-
-const lost = "lost"
-
 func splitList(value string) []string {
 	return append([]string(nil), strings.FieldsFunc(value, func(c rune) bool { return c == ',' || unicode.IsSpace(c) })...)
-}
-
-var lostID = regexp.MustCompile(`^((vpc|vol)-[0-9a-f]+|[^.]+\.etcd-[^.]+\..+)$`)
-
-func isLost(_ manifest, value string) string {
-	all := splitList(value)
-	if wrong := slices.IndexFunc(all, func(id string) bool { return !lostID.MatchString(id) }); wrong >= 0 {
-		return strconv.Quote(all[wrong]) + " is neither the id of a VPC or a volume nor the name of an etcd volume; use the ID from the error message"
-	}
-	if len(all) == 0 {
-		return "it is empty; use the ID from the error message, or remove the annotation"
-	}
-	return ""
 }
 
 const replaceVolume = "replace-volume"
@@ -267,11 +212,13 @@ func isSentence(_ manifest, value string) string {
 	return ""
 }
 
-func isPauseReason(m manifest, value string) string {
-	if slices.Contains([]string{"false", "no", "off"}, strings.ToLower(strings.TrimSpace(value))) {
-		return "any value pauses the cluster; to resume it, remove the annotation"
+// PauseReason reads the value of quorate.dev/paused. It is empty if the value does not pause the cluster.
+func PauseReason(value string) string {
+	value = strings.TrimSpace(value)
+	if slices.Contains([]string{"false", "no", "off"}, strings.ToLower(value)) {
+		return ""
 	}
-	return isSentence(m, value)
+	return value
 }
 
 var annotationRules = []rule{
@@ -280,7 +227,6 @@ var annotationRules = []rule{
 
 func annotationRule(m manifest, r *report) {
 	checkAnnotations(m, m.Source, m.Metadata.Annotations, clusterAnnotations, r)
-	warnOfExpiredOverride(m, r)
 	for _, g := range m.groups {
 		checkAnnotations(m, g.Source, g.Metadata.Annotations, groupAnnotations, r)
 	}
@@ -297,7 +243,9 @@ func checkAnnotations(m manifest, s kopsspec.Source, written map[string]string, 
 		}
 		path := annotationPath(ours)
 		a, found := known[ours]
-		if ours == "bootstrap" {
+		if advice, replaced := replacedAnnotations[ours]; replaced {
+			r.errorf(s, path, "this annotation was replaced by %s; remove it, and %s", confirm.Annotation, advice)
+		} else if ours == "bootstrap" {
 			r.warnf(s, path, "this annotation has no effect; remove it")
 		} else if !found {
 			r.errorf(s, path, "%s", unknownAnnotation(ours, known))
@@ -309,6 +257,9 @@ func checkAnnotations(m manifest, s kopsspec.Source, written map[string]string, 
 
 // misspeltPrefix finds one of our annotations under a prefix such as quorate.io or qourate.dev.
 func misspeltPrefix(name string, known map[string]annotation) (meant string, is bool) {
+	if name == confirmAnnotation {
+		return confirm.Annotation, true
+	}
 	domain, rest, _ := strings.Cut(name, "/")
 	label, _, _ := strings.Cut(domain, ".")
 	_, exists := known[rest]
@@ -322,6 +273,9 @@ func annotationPath(name string) string {
 
 // unknownAnnotation refuses rather than ignores: a policy that was misspelt is a policy that is missing.
 func unknownAnnotation(name string, known map[string]annotation) string {
+	if _, isClusters := clusterAnnotations[name]; isClusters {
+		return "it belongs on the Cluster; move it there"
+	}
 	if meant, ok := kopsspec.Nearest(name, maps.Keys(known)); ok {
 		return "there is no such annotation; did you mean " + annotationPrefix + meant + "?"
 	}

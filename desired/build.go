@@ -37,9 +37,8 @@ type Cluster struct {
 	Region string
 	// Digest stands for what the manifests say: any change of theirs but layout and comments changes it.
 	Digest string
-	// Unanswered is the digest without an answer to drift: a commit that does no more than answer asks for
-	// nothing new. It is Digest where there is no answer.
-	Unanswered string
+	// SpecDigest is Digest without quorate.dev/confirm: a commit that only confirms something asks for no other cluster.
+	SpecDigest string
 	// SecretsDigest changes with the keysets and secrets in the state store. It is empty before the store was read.
 	SecretsDigest string
 	// FollowedImages lists the AMIs of the groups with quorate.dev/follow-image; see [Cluster.WithImages].
@@ -152,10 +151,8 @@ func BuildChecked(store string, files []File, schemaOf SchemaFunc, judge Judge) 
 }
 
 func (m manifest) cluster() Cluster {
-	asked := m
-	asked.Cluster = unanswered(m.Cluster)
 	return Cluster{
-		Name: m.Name(), File: m.Source.At("").File, Region: m.region, Digest: m.digest(), Unanswered: asked.digest(),
+		Name: m.Name(), File: m.Source.At("").File, Region: m.region, Digest: m.digest(), SpecDigest: m.specDigest(),
 		Policy: m.policy(), Rolling: m.rollingUpdates(), KubernetesVersion: m.Spec.KubernetesVersion, UpgradeSteps: m.upgradeSteps(),
 		ConfigBase: m.Spec.ConfigBase, API: m.apiName(), manifest: m,
 	}

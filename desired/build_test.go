@@ -35,8 +35,8 @@ func TestTheClusterKeepsWhatPoliciesAreSetBy(t *testing.T) {
 	if diff := cmp.Diff(Policy{Deletion: true, Prune: true}, c.Policy); diff != "" {
 		t.Error(diff)
 	}
-	c = buildOne(t, edit{"  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/lost: \"vpc-0a, vol-1b b.etcd-main.k.example.com\"}\n"})
-	if diff := cmp.Diff([]string{"vpc-0a", "vol-1b", "b.etcd-main.k.example.com"}, c.Policy.Lost); diff != "" {
+	c = buildOne(t, edit{"  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/confirm: \"plan-0a, retry-1b lost-2c\", quorate.dev/paused: \"false\"}\n"})
+	if diff := cmp.Diff(Policy{Prune: true, Confirm: []string{"plan-0a", "retry-1b", "lost-2c"}}, c.Policy); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/examples"
 )
 
-func TestAnAnswerToDriftIsNoNewManifest(t *testing.T) {
+func TestAConfirmationIsNoPartOfTheSpecDigest(t *testing.T) {
 	of := func(annotations string) Cluster {
 		clusters, problems := Build([]File{{Name: "a.yaml", Data: []byte(strings.Replace(string(examples.HA), "name: ha.example.com\n", "name: ha.example.com\n"+annotations, 1))}})
 		if len(clusters) != 1 {
@@ -16,22 +16,14 @@ func TestAnAnswerToDriftIsNoNewManifest(t *testing.T) {
 		return clusters[0]
 	}
 	none := of("")
-	for annotations, c := range map[string]struct {
-		answer string
-		asNone bool
-	}{
-		"  annotations: {quorate.dev/correct-drift: \"0123456789ab\"}\n":                              {"0123456789ab", true},
-		"  annotations: {quorate.dev/correct-drift: \" fedcba987654 \"}\n":                            {"fedcba987654", true},
-		"  annotations: {quorate.dev/correct-drift: please}\n":                                        {"", false},
-		"  annotations: {quorate.dev/correct-drift: \"0123456789ab\", quorate.dev/resume: seen it}\n": {"0123456789ab", false},
+	for annotations, isSameSpec := range map[string]bool{
+		"  annotations: {quorate.dev/confirm: drift-0123456789ab}\n":                            true,
+		"  annotations: {quorate.dev/confirm: please}\n":                                        true,
+		"  annotations: {quorate.dev/confirm: drift-0123456789ab, quorate.dev/drift: report}\n": false,
 	} {
-		c2 := of(annotations)
-		if c2.Policy.Answer != c.answer || (c2.Unanswered == none.Unanswered) != c.asNone || c2.Digest == none.Digest {
-			t.Errorf("%s: answer %q, as without: %t, the same digest: %t", annotations, c2.Policy.Answer, c2.Unanswered == none.Unanswered, c2.Digest == none.Digest)
+		if c := of(annotations); (c.SpecDigest == none.SpecDigest) != isSameSpec || c.Digest == none.Digest {
+			t.Errorf("%s: the digests are %s and %s, and without it %s", annotations, c.Digest, c.SpecDigest, none.Digest)
 		}
-	}
-	if none.Unanswered != none.Digest {
-		t.Error("without an answer there are two digests")
 	}
 }
 
@@ -50,7 +42,7 @@ func TestTheDigestStandsForWhatIsSaidAndNotForHow(t *testing.T) {
 	}
 	for _, e := range []edit{
 		{"maxSize: 6", "maxSize: 7"},
-		{"name: ha.example.com\n", "name: ha.example.com\n  annotations: {quorate.dev/resume: seen it}\n"},
+		{"name: ha.example.com\n", "name: ha.example.com\n  annotations: {quorate.dev/confirm: retry-0a}\n"},
 	} {
 		if got := of("a.yaml", strings.Replace(manifest, e.old, e.new, 1)); got == first {
 			t.Errorf("%q does not change it", e)

@@ -3,8 +3,6 @@ package desired
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,13 +11,13 @@ import (
 	"github.com/robfig/cron/v3"
 
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/confirm"
 )
 
 // Annotations about differences that appear after a commit was applied to its end.
 const (
 	driftModes    = "drift"
 	driftSchedule = "drift-schedule"
-	correctDrift  = "correct-drift"
 )
 
 // A DriftMode is what is done about drift.
@@ -29,18 +27,16 @@ type DriftMode string
 const (
 	// FixDrift puts back what the manifest says.
 	FixDrift DriftMode = "fix"
-	// AskDrift changes nothing until a commit answers.
-	AskDrift DriftMode = "ask"
-	// ReportDrift changes nothing, and tells.
+	// ReportDrift changes nothing until the correction is confirmed.
 	ReportDrift DriftMode = "report"
 )
 
-var driftModeNames = []string{string(FixDrift), string(AskDrift), string(ReportDrift)}
+var driftModeNames = []string{string(FixDrift), string(ReportDrift)}
 
 // DriftClasses are the risk classes of changes, as diff names them, that a mode can be given to.
 var DriftClasses = []string{"metadata", "in place", "rolling", "quorum-affecting", "destructive"}
 
-// A DriftPolicy is the value of quorate.dev/drift, such as "fix, rolling=ask, destructive=report". The zero
+// A DriftPolicy is the value of quorate.dev/drift, such as "fix, rolling=report, destructive=report". The zero
 // value fixes everything.
 type DriftPolicy string
 
@@ -61,7 +57,7 @@ func isDriftPolicy(_ manifest, value string) string {
 func parseDrift(value string) (modes map[string]DriftMode, complaint string) {
 	modes = map[string]DriftMode{}
 	if value == "" {
-		return modes, `it says nothing; write fix, ask or report, and if you like other modes for some classes: "fix, rolling=ask"`
+		return modes, `it says nothing; write fix or report, and if you like other modes for some classes: "fix, rolling=report"`
 	}
 	for entry := range strings.SplitSeq(value, ",") {
 		class, mode, named := strings.Cut(entry, "=")
@@ -72,6 +68,8 @@ func parseDrift(value string) (modes map[string]DriftMode, complaint string) {
 		switch _, twice := modes[class]; {
 		case named && !slices.Contains(DriftClasses, class):
 			return nil, unknownWord("class of changes", class, DriftClasses)
+		case mode == "ask":
+			return nil, "ask was replaced by report, which prints an ID for " + confirm.Annotation + "; write report"
 		case !slices.Contains(driftModeNames, mode):
 			return nil, unknownWord("way to treat drift", mode, driftModeNames)
 		case twice && named:
@@ -90,29 +88,6 @@ func unknownWord(what, word string, known []string) string {
 		return text + "; did you mean " + meant + "?"
 	}
 	return text + "; they are " + strings.Join(known, ", ")
-}
-
-// answers are the numbers by which drift that waits for a decision is told apart.
-var answers = regexp.MustCompile(`^[0-9a-f]{12}$`)
-
-// answer is the number that quorate.dev/correct-drift names. Any other text asks for all that drifted.
-func answer(c kopsspec.Cluster) string {
-	if value := strings.TrimSpace(c.Metadata.Annotations[annotationPrefix+correctDrift]); answers.MatchString(value) {
-		return value
-	}
-	return ""
-}
-
-// unanswered is the cluster without its answer to drift.
-func unanswered(c kopsspec.Cluster) kopsspec.Cluster {
-	if answer(c) == "" {
-		return c
-	}
-	c.Metadata.Annotations = maps.Clone(c.Metadata.Annotations)
-	if delete(c.Metadata.Annotations, annotationPrefix+correctDrift); len(c.Metadata.Annotations) == 0 {
-		c.Metadata.Annotations = nil // as if there had never been any
-	}
-	return c
 }
 
 // leastDriftPause is the shortest time between two checks for drift: each costs AWS some 45 calls.

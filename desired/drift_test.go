@@ -7,11 +7,11 @@ import (
 
 func TestADriftPolicyGivesEachClassItsMode(t *testing.T) {
 	for policy, want := range map[DriftPolicy]string{
-		"":                                     "fix,fix,fix,fix,fix",
-		"report":                               "report,report,report,report,report",
-		"fix, rolling=ask, destructive=report": "fix,fix,ask,fix,report",
-		"ask,in place = fix":                   "ask,fix,ask,ask,ask",
-		"quorum-affecting=ask":                 "fix,fix,fix,ask,fix",
+		"":       "fix,fix,fix,fix,fix",
+		"report": "report,report,report,report,report",
+		"fix, rolling=report, destructive=report": "fix,fix,report,fix,report",
+		"report,in place = fix":                   "report,fix,report,report,report",
+		"quorum-affecting=report":                 "fix,fix,fix,report,fix",
 	} {
 		var modes []string
 		for _, class := range DriftClasses {
@@ -25,13 +25,14 @@ func TestADriftPolicyGivesEachClassItsMode(t *testing.T) {
 
 func TestABadDriftPolicyIsRefusedWithWhatToWrite(t *testing.T) {
 	for value, want := range map[string]string{
-		"":                         "it says nothing; write fix, ask or report",
-		"fixed":                    `"fixed" is no way to treat drift; did you mean fix?`,
-		"fix, roling=ask":          `"roling" is no class of changes; did you mean rolling?`,
-		"fix, rolling=":            `"" is no way to treat drift; they are fix, ask, report`,
-		"fix, =ask":                `"" is no class of changes; they are metadata, in place`,
-		"rolling=ask, rolling=fix": `"rolling" is listed twice`,
-		"fix, report":              "two words are for all classes",
+		"":                            "it says nothing; write fix or report",
+		"fixed":                       `"fixed" is no way to treat drift; did you mean fix?`,
+		"fix, roling=report":          `"roling" is no class of changes; did you mean rolling?`,
+		"fix, rolling=":               `"" is no way to treat drift; they are fix, report`,
+		"fix, =report":                `"" is no class of changes; they are metadata, in place`,
+		"rolling=report, rolling=fix": `"rolling" is listed twice`,
+		"fix, rolling=ask":            "ask was replaced by report",
+		"fix, report":                 "two words are for all classes",
 	} {
 		if got := isDriftPolicy(manifest{}, value); !strings.HasPrefix(got, want) {
 			t.Errorf("%q: %s", value, got)

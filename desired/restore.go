@@ -13,16 +13,16 @@ import (
 const restoreAnnotation = "restore"
 
 // A RestoreRequest is the value of quorate.dev/restore: a backup of etcd main or a time, then optional words such as
-// events=BACKUP and attempt=2. The zero value asks for nothing.
+// events=BACKUP. The zero value asks for nothing.
 type RestoreRequest struct {
-	// Text is the value with single spaces. It identifies the request, which runs once.
+	// Text is the value with single spaces.
 	Text string
 	// Time is the given time, or when the given backup was taken.
 	Time time.Time
 	// Backups are the backups that are given by name, by etcd cluster.
 	Backups map[string]string
-	// Attempt is 0 if it is not given.
-	Attempt int
+	// Again is set by quorate restore, which also asks for a request that was restored before.
+	Again bool
 }
 
 // ParseRestore reads a value of quorate.dev/restore for this cluster. The error says what to write instead.
@@ -48,13 +48,10 @@ func (m manifest) parseRestore(value string) (r RestoreRequest, err error) {
 		key, text, _ := strings.Cut(word, "=")
 		_, isBackup := backupTime(text)
 		isEtcd := slices.ContainsFunc(m.Spec.EtcdClusters, func(e kopsspec.EtcdCluster) bool { return e.Name == key })
-		if attempt, _ := strconv.Atoi(text); key == "attempt" && attempt > 0 {
-			r.Attempt = attempt
-		} else if isEtcd && isBackup && key != "main" {
-			r.Backups[key] = text
-		} else {
-			return RestoreRequest{}, fmt.Errorf("%q is not understood; after the backup or the time, you can write events=BACKUP or attempt=NUMBER", word)
+		if !isEtcd || !isBackup || key == "main" {
+			return RestoreRequest{}, fmt.Errorf("%q is not understood; after the backup or the time, you can write events=BACKUP", word)
 		}
+		r.Backups[key] = text
 	}
 	return r, nil
 }
@@ -75,9 +72,4 @@ func isRestore(m manifest, value string) string {
 		return "a cluster that is being deleted cannot be restored; remove this annotation or quorate.dev/deletion"
 	}
 	return ""
-}
-
-// Accepted reports whether manifests with this request were applied, which happens only after its restore has started.
-func (r RestoreRequest) Accepted(s Settings) bool {
-	return r.Text == strings.Join(strings.Fields(s.Annotations[""][annotationPrefix+restoreAnnotation]), " ")
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -31,6 +32,10 @@ type Settings struct {
 	VerifyBackups time.Duration `json:"verifyBackups,omitempty"`
 	// Paused is the value of quorate.dev/paused.
 	Paused string `json:"paused,omitempty"`
+	// WaitingRestore is the value of quorate.dev/restore while that restore has not begun. It comes from a plan.
+	WaitingRestore string `json:"waitingRestore,omitempty"`
+	// Confirmations come from a plan, too.
+	Confirmations confirm.Record `json:"confirmations,omitzero"`
 	// Stopped is [Policy.Stopped].
 	Stopped bool `json:"stopped,omitempty"`
 	// Etcd is [Policy.Etcd].

@@ -26,13 +26,14 @@ func (p Policy) compare(have topology.Topology, instances []topology.Instance) P
 		if !found && p.waits(w, have) || found && p.isBlockedTemplate(ref) {
 			continue
 		}
-		w, managed := p.applyLifecycles(&plan, p.keepUnmanagedEntries(w, h), h)
+		w, managed := p.applyLifecycles(&plan, p.keepUnmanagedEntries(p.keepAsFound(w, h), h), h)
 		if !managed {
 			overridden = append(overridden, ref)
 			continue
 		}
 		w = spread(p.hold(w, h), h, instances)
 		c, differs := p.changeOf(w, h, found, instances)
+		c.allowRevert(p.UnlaunchedUpgrade)
 		c.refuseSkips(instances)
 		c.refuseSpotShare(instances)
 		c.refuseRename(want, have)
@@ -79,8 +80,8 @@ func (p Policy) changeOf(want, have topology.Resource, found bool, instances []t
 		c.Effect, c.Have = Create, nil
 		return c, true
 	}
-	c.Fields = append(p.requestedReplacement(c.Ref), rows[c.Ref.Kind].compare(want, have)...)
-	p.consent(c.Fields)
+	c.Fields = append(p.requestedReplacement(c.Ref), rows[c.Ref.Kind].compare(p.resolveKey(want), have)...)
+	p.confirmNetworkSwitch(c.Fields)
 	if group, ok := want.(topology.AutoScalingGroup); ok && !p.Stopped && !p.isFrozen(group) {
 		c.Old = p.outOfDate(group, instances)
 		if c.Old = append(c.Old, p.expired(c, instances)...); p.leavesToOwner(group, c.Old, instances) {

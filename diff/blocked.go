@@ -8,7 +8,10 @@ import (
 
 // isFrozen reports whether a group keeps its template and its instances, whatever the manifests say.
 func (p Policy) isFrozen(group topology.AutoScalingGroup) bool {
-	return p.Blocked[group.Ref()].Code != "" || p.Stopped && keepsRunning(group)
+	if p.Blocked[group.Ref()].Code != "" || slices.Contains(p.AsFound[group.Ref()], TemplatePart) {
+		return true
+	}
+	return p.Stopped && keepsRunning(group)
 }
 
 // isBlockedTemplate reports whether a resource is the launch template of a blocked group. EC2 could launch no new version of it.

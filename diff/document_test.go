@@ -187,7 +187,7 @@ func TestWhatARunningClusterCannotChangeIsNotBegun(t *testing.T) {
 		"pods move":                          {"100.96.0.0/12", "10.0.0.0/8", "set podCIDR: 100.96.0.0/12, or a range that contains it"},
 		"pods get fewer addresses":           {"100.96.0.0/12", "100.96.0.0/16", "set podCIDR: 100.96.0.0/12, or a range that contains it"},
 		"pods get more":                      {"100.96.0.0/12", "100.96.0.0/11", ""},
-		"pods get addresses of the VPC":      {"ipam: kubernetes", "ipam: eni", "annotate the cluster with quorate.dev/switch-network: cilium"},
+		"pods get addresses of the VPC":      {"ipam: kubernetes", "ipam: eni", "cannot reach each other"},
 		"pods speak by another tunnel":       {"tunnel: vxlan", "tunnel: geneve", ""},
 		"etcd keeps its backups elsewhere":   {"s3://state/ha.example.com", "s3://elsewhere", "set backupStore: s3://state/ha.example.com/backups/etcd/main"},
 		"etcd gets another patch":            {"3.5.31", "3.5.21", ""},
@@ -212,7 +212,7 @@ func TestWhatARunningClusterCannotChangeIsNotBegun(t *testing.T) {
 		})
 	}
 	eni := file(strings.Replace(clusterSpec, "ipam: kubernetes", "ipam: eni", 1))
-	if plan := (Policy{Network: "cilium"}).Between(made(t, eni), made(t, file(clusterSpec)), nil); len(plan.Forbidden()) > 0 {
+	if plan := (Policy{ConfirmNetwork: func(_, _ string) (string, bool) { return "", true }}).Between(made(t, eni), made(t, file(clusterSpec)), nil); len(plan.Forbidden()) > 0 {
 		t.Errorf("what people agreed to is refused: %+v", plan.Forbidden())
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/google/go-cmp/cmp"
@@ -68,18 +67,11 @@ type fieldKey struct {
 var fieldIndexes sync.Map
 
 func valueOf(r topology.Resource, name string) any {
-	resource := reflect.ValueOf(r)
-	key := fieldKey{resource.Type(), name}
-	if index, found := fieldIndexes.Load(key); found {
-		return resource.Field(index.(int)).Interface()
+	index := findField(r, name)
+	if index < 0 {
+		panic(fmt.Sprintf("%T has no field %s", r, name))
 	}
-	for field, value := range resource.Fields() {
-		if tag, _, _ := strings.Cut(field.Tag.Get("json"), ","); tag == name {
-			fieldIndexes.Store(key, field.Index[0])
-			return value.Interface()
-		}
-	}
-	panic(fmt.Sprintf("%T has no field %s", r, name))
+	return reflect.ValueOf(r).Field(index).Interface()
 }
 
 // by compares as the function for a kind does.

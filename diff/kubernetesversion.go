@@ -25,6 +25,19 @@ func stepReason(want, have string) condition.Condition {
 	return condition.Condition{}
 }
 
+// allowRevert lets a group go back to an older minor version if the newer one was never launched.
+func (c *Change) allowRevert(unlaunched bool) {
+	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Reason.Code == condition.KubernetesDowngrade })
+	if !unlaunched || i < 0 {
+		return
+	}
+	c.Fields[i].Effect = InPlace
+	c.Fields[i].Reason = condition.Condition{}
+	c.Effect = None
+	c.Reason = condition.Condition{}
+	c.settle()
+}
+
 // refuseSkips refuses to roll a group of API servers whose instances are more than a step behind: the group may
 // have taken each step while its instances took none.
 func (c *Change) refuseSkips(instances []topology.Instance) {

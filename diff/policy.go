@@ -25,8 +25,15 @@ type Policy struct {
 	RestoredAt time.Time
 	// Marked are the ids of instances whose nodes ask to be replaced.
 	Marked map[string]bool
-	// Network is the network plugin that the author agreed to switch to.
-	Network string
+	// ConfirmNetwork is asked about a change of the network plugin. It returns the value of quorate.dev/confirm that allows it, and
+	// whether that was given. If it is nil, the change is refused.
+	ConfirmNetwork func(from, to string) (value string, confirmed bool)
+	// KeyARNs has the KMS key that each alias of an etcd volume stands for.
+	KeyARNs map[string]string
+	// AsFound are the parts of resources that stay as AWS has them, because they have drifted; see [Change.PartOf].
+	AsFound map[topology.Ref][]string
+	// UnlaunchedUpgrade says that no API server was ever launched with the newer Kubernetes version that some groups have.
+	UnlaunchedUpgrade bool
 	// Deferred are groups whose instances keep the template that they have for now, or that are not made yet,
 	// each with the reason. What else differs in them is a change all the same.
 	Deferred map[topology.Ref]string

@@ -80,6 +80,9 @@ func (p Policy) planMemberReplacements(plan *Plan, have topology.Topology, insta
 	if p.Restoring {
 		for i := range plan.Changes {
 			p.allowVacatedGroup(plan, &plan.Changes[i], have, instances)
+			if c := &plan.Changes[i]; p.needsNewVolume(*c) {
+				c.allow(Replace) // the restore does it
+			}
 		}
 	}
 	if p.Restoring || !p.hasMembersToSpare(have) {

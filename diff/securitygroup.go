@@ -12,7 +12,7 @@ var securityGroupFields = []field{
 	missingTags,
 }
 
-// networkChange refuses another network plugin until the author has agreed to what it does. Without a record of the
+// networkChange refuses another network plugin until that is confirmed. Without a record of the
 // old one there is nothing to compare.
 func networkChange(want, have topology.SecurityGroup) []FieldChange {
 	if want.Network == have.Network || want.Network == "" || have.Network == "" {
@@ -20,15 +20,20 @@ func networkChange(want, have topology.SecurityGroup) []FieldChange {
 	}
 	return []FieldChange{{
 		Path: "network", Have: have.Network, Want: want.Network, Effect: Forbid,
-		Reason: condition.Of(condition.NetworkWouldBeCut, "network", want.Network, "old", have.Network),
+		Reason: condition.Of(condition.NetworkIsCut),
 	}}
 }
 
-// consent allows what the cluster's authors have agreed to.
-func (p Policy) consent(fields []FieldChange) {
+// confirmNetworkSwitch allows the fields that cut the pod network if that is confirmed, and otherwise says how to confirm it.
+func (p Policy) confirmNetworkSwitch(fields []FieldChange) {
 	for i, f := range fields {
-		if f.Path == "network" && f.Want == p.Network || f.Path == ciliumIPAM && p.Network == "cilium" {
-			fields[i].Effect, fields[i].Reason = InPlace, condition.Of(condition.NetworkIsCut)
+		if f.Reason.Code != condition.NetworkIsCut || p.ConfirmNetwork == nil {
+			continue
+		}
+		if value, confirmed := p.ConfirmNetwork(f.Have, f.Want); confirmed {
+			fields[i].Effect = InPlace
+		} else {
+			fields[i].Reason = condition.Of(condition.NetworkWouldBeCut, "confirm", value, "old", f.Have)
 		}
 	}
 }

@@ -114,9 +114,7 @@ func movedPods(want, have string) condition.Condition {
 	return condition.Of(condition.PodRangeMoved, "old", have)
 }
 
-func otherIPAM(_, have string) condition.Condition {
-	return condition.Of(condition.NetworkWouldBeCut, "network", "cilium", "old", "ipam: "+have)
-}
+func otherIPAM(_, _ string) condition.Condition { return condition.Of(condition.NetworkIsCut) }
 
 // rangeOf is the zero prefix for what is none.
 func rangeOf(text string) netip.Prefix {

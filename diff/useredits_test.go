@@ -64,7 +64,8 @@ func TestAnotherNetworkPluginNeedsConsent(t *testing.T) {
 		"nobody knows the old one": {"", "", None},
 	} {
 		t.Run(name, func(t *testing.T) {
-			plan := Policy{Network: tc.agreed}.Between(made(t, masters("calico")), made(t, masters(tc.have)), nil)
+			confirm := func(_, to string) (string, bool) { return "network-0a", to == tc.agreed }
+			plan := Policy{ConfirmNetwork: confirm}.Between(made(t, masters("calico")), made(t, masters(tc.have)), nil)
 			got := None
 			for _, c := range plan.Changes {
 				got = c.Effect

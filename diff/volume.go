@@ -33,11 +33,20 @@ func growOnly(want, have int) (Effect, condition.Condition) {
 
 // keyChange compares the key only if the manifest names one. AWS tells a key for every
 // encrypted volume, and Quorate cannot see whether that is the account's default. It tells
-// the ARN, whose last part is the id; what an alias stands for it does not tell.
+// the ARN, whose last part is the id. For an alias, see resolveKey.
 func keyChange(want, have topology.Volume) []FieldChange {
 	key := want.KMSKey
-	if key == "" || key == have.KMSKey || strings.HasSuffix(have.KMSKey, ":key/"+key) || strings.Contains(key, "alias/") {
+	if key == "" || key == have.KMSKey || strings.HasSuffix(have.KMSKey, ":key/"+key) {
 		return nil
 	}
 	return []FieldChange{{Path: "kmsKey", Have: have.KMSKey, Want: key, Effect: Forbid, Reason: condition.Of(condition.VolumeImmutable)}}
+}
+
+// resolveKey returns a volume with the key that its alias stands for. If that is unknown, the key is not compared.
+func (p Policy) resolveKey(want topology.Resource) topology.Resource {
+	if v, isVolume := want.(topology.Volume); isVolume && v.HasKeyAlias() {
+		v.KMSKey = p.KeyARNs[v.KMSKey]
+		return v
+	}
+	return want
 }

@@ -44,7 +44,7 @@ func Of(f Facts) Report {
 	if f.Restoring.Code != "" { // all that is down is down on purpose
 		return Report{Cluster: f.Cluster.Name, At: f.At, Waiting: slices.Concat([]condition.Condition{f.Restoring}, f.paused(), f.unheld(), f.forbidden())}
 	}
-	waiting := append([]condition.Condition{}, slices.Concat(f.paused(), f.unheld(), f.forbidden(), f.explainUnconfirmed(), f.inTheWay(), f.withoutQuorum(), f.broken(), f.Deregistered, f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest())...) // JSON has a list, also of none
+	waiting := append([]condition.Condition{}, slices.Concat(f.explainRestore(), f.paused(), f.unheld(), f.forbidden(), f.explainUnconfirmed(), f.inTheWay(), f.withoutQuorum(), f.broken(), f.Deregistered, f.controlPlane(), f.drains(), f.workers(), f.upgradeSteps(), f.rolls(), f.rest(), ifSet(f.Drift))...) // JSON has a list, also of none
 	return Report{Cluster: f.Cluster.Name, At: f.At, Waiting: waiting}
 }
 
@@ -74,11 +74,29 @@ func (f Facts) forbidden() []condition.Condition {
 	return all
 }
 
+// explainRestore comes before a pause: the operator who ends that must know what follows.
+func (f Facts) explainRestore() []condition.Condition {
+	switch {
+	case f.Unconfirmed.Code == condition.RestoreUnconfirmed && len(f.Plan.Forbidden()) == 0:
+		return ifSet(f.Unconfirmed)
+	case f.Cluster.Policy.Paused != "":
+		return ifSet(f.WaitingRestore.By(condition.Operator))
+	}
+	return ifSet(f.WaitingRestore)
+}
+
 func (f Facts) explainUnconfirmed() []condition.Condition {
-	if f.Unconfirmed.Code == "" || len(f.Plan.Forbidden()) > 0 {
+	if f.Unconfirmed.Code == condition.RestoreUnconfirmed || len(f.Plan.Forbidden()) > 0 {
 		return nil
 	}
-	return []condition.Condition{f.Unconfirmed}
+	return ifSet(f.Unconfirmed)
+}
+
+func ifSet(c condition.Condition) []condition.Condition {
+	if c.Code == "" {
+		return nil
+	}
+	return []condition.Condition{c}
 }
 
 // inTheWay are the resources of others that block the deletion of the cluster.
@@ -117,16 +135,6 @@ func (f Facts) broken() []condition.Condition {
 // advice is what is known to be wrong with groups. What could not be observed is told once, for the whole control plane.
 func (f Facts) advice() []repair.Advice {
 	return slices.DeleteFunc(slices.Clone(f.Control.Value.Advice), func(a repair.Advice) bool { return a.Reason.Unseen() })
-}
-
-// halted reports that a roll of these manifests halted anywhere: then no instance is replaced until an author has decided.
-func (f Facts) halted() bool {
-	for _, marks := range f.State.Facts.Marks {
-		if repair.Read(marks, f.Cluster.Digest).Halt.Set() {
-			return true
-		}
-	}
-	return false
 }
 
 // told reports that something was said of the group already.
@@ -252,7 +260,7 @@ func (f Facts) upgradeSteps() []condition.Condition {
 // rolls tell how far the replacing of instances is, and what the gate says of the next control-plane node. Of a roll that
 // halted, the halt says all there is to say.
 func (f Facts) rolls() []condition.Condition {
-	if f.halted() {
+	if f.Halted {
 		return nil
 	}
 	var all []condition.Condition
@@ -320,7 +328,7 @@ func (f Facts) gate() (text string, no condition.Condition) {
 // rest are the steps that are to be taken; without those that a halt holds back.
 func (f Facts) rest() []condition.Condition {
 	steps := f.Steps
-	if f.halted() {
+	if f.Halted {
 		steps = slices.DeleteFunc(slices.Clone(steps), func(s order.Step) bool { return s.Change.Effect == diff.Roll })
 	}
 	if len(steps) == 0 || len(f.Plan.Forbidden()) > 0 || f.Cluster.Policy.Paused != "" || f.Unconfirmed.Code != "" {

@@ -72,7 +72,7 @@ func (l launch) try(ctx context.Context, api *ec2.Client, in Input, f *Findings)
 	if err != nil {
 		return err
 	}
-	_, err = api.RunInstances(ctx, request)
+	_, err = api.RunInstances(ctx, request, func(o *ec2.Options) { o.Retryer = capacityIsFinal{o.Retryer} })
 	action, denied := awsapi.Denied(err)
 	switch {
 	case awsapi.DeniedByOrganizations(err):
@@ -81,7 +81,7 @@ func (l launch) try(ctx context.Context, api *ec2.Client, in Input, f *Findings)
 	case denied && strings.Contains(err.Error(), noSubnet):
 	case denied:
 		f.problem(l.template.Ref(), condition.Of(condition.LaunchDenied, "action", action, "group", l.group.Name, "how", awsapi.Remedy(action)))
-	case !refused(err):
+	case !refused(err) && !lacksCapacity(err):
 		return err
 	case toldElsewhere(err), lagging(err):
 	case lasting(err) && !slices.ContainsFunc(in.Changes, func(c Change) bool { return c.Ref == l.group.Subnets[0] && c.has("ipv6CIDR") }):
@@ -90,6 +90,16 @@ func (l launch) try(ctx context.Context, api *ec2.Client, in Input, f *Findings)
 		f.warn("EC2 cannot launch an instance of %s at the moment: %s", l.group.Name, awsapi.Explain(err))
 	}
 	return nil
+}
+
+func lacksCapacity(err error) bool { return awsapi.Code(err) == "InsufficientInstanceCapacity" }
+
+// capacityIsFinal does not retry a launch in a zone that is full or down. EC2 reports that as a server error, and the retries would
+// delay a restore by minutes.
+type capacityIsFinal struct{ aws.Retryer }
+
+func (r capacityIsFinal) IsErrorRetryable(err error) bool {
+	return !lacksCapacity(err) && r.Retryer.IsErrorRetryable(err)
 }
 
 // refused reports that AWS has answered, and says no.

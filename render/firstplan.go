@@ -1,7 +1,6 @@
 package render
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate/diff"
@@ -17,9 +16,6 @@ type FirstPlan struct {
 	Causes map[topology.Ref]string `json:"-"`
 	// Disruptive are the changes that remove, replace or overwrite something.
 	Disruptive []topology.Ref `json:"disruptive,omitempty"`
-	// ID is the value of quorate.dev/confirm-plan that confirms them; empty if there are none.
-	ID        string `json:"id,omitempty"`
-	Confirmed bool   `json:"confirmed,omitempty"`
 }
 
 // cause is empty for any other plan.
@@ -33,26 +29,21 @@ func (f *FirstPlan) cause(ref topology.Ref) string {
 	return "cause: " + f.Causes[ref]
 }
 
-// firstPlanText is what is said below the plan, and the annotation that is missing; both may be empty.
-func (p Plan) firstPlanText() (sentences []string, annotation string) {
+// firstPlanText is what is said below the plan; it may be empty.
+func (p Plan) firstPlanText() (sentences []string) {
 	f := p.FirstPlan
 	if f == nil {
-		return nil, ""
+		return nil
 	}
 	if f.Terraform {
 		sentences = append(sentences, "This cluster seems to be made with kops update cluster --target terraform. Once Quorate manages it, do not run terraform apply or destroy on it: see docs/terraform.md.")
 	}
 	const intro = "Quorate has never applied this cluster, and this first plan "
-	disrupts := intro + "removes, replaces or overwrites something in " + printable.Count(len(f.Disruptive), "change") + "."
 	switch {
 	case len(p.Lines) == 0 || p.counts()[diff.Forbid] > 0:
-	case f.ID == "":
-		sentences = append(sentences, intro+"only adds, so it needs no confirmation.")
-	case f.Confirmed:
-		sentences = append(sentences, disrupts+" quorate.dev/confirm-plan confirms that.")
-	default:
-		sentences = append(sentences, disrupts, "To keep something as it is, write it into the manifests. To let the service go ahead, commit this under metadata.annotations of the Cluster:")
-		annotation = fmt.Sprintf("quorate.dev/confirm-plan: %q", f.ID)
+		return sentences
+	case len(f.Disruptive) == 0:
+		return append(sentences, intro+"only adds, so it needs no confirmation.")
 	}
-	return sentences, annotation
+	return append(sentences, intro+"removes, replaces or overwrites something in "+printable.Count(len(f.Disruptive), "change")+". To keep something as it is, write it into the manifests.")
 }

@@ -163,9 +163,14 @@ func fieldLines(fields []diff.FieldChange) (lines []string) {
 
 // markdownNotes lists what is no change, and the warnings that the summary has no room for.
 func markdownNotes(p Plan) string {
-	notes, annotation := p.firstPlanText()
-	if annotation != "" {
-		notes[len(notes)-1] += " `" + annotation + "`"
+	notes := p.firstPlanText()
+	for _, r := range p.Confirmations {
+		if !r.Confirmed {
+			notes = append(notes, "To "+Prose(r.Effect)+", commit this under metadata.annotations of the Cluster: `"+Code(r.Line())+"`")
+		}
+	}
+	for _, sentence := range p.listDrift() {
+		notes = append(notes, driftHeading+": `"+Code(sentence)+"`")
 	}
 	if all := append(p.listBlockers(), p.allWarnings()...); len(all) > maxRowLines {
 		for _, text := range all {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
@@ -40,6 +41,10 @@ type Plan struct {
 	Warnings []string
 	// FirstPlan is nil for a cluster that is new, or that Quorate has applied before.
 	FirstPlan *FirstPlan
+	// Drift has the corrections that are left out, because their drift is only reported.
+	Drift []diff.Change
+	// Confirmations are the actions that need one.
+	Confirmations []confirm.Request
 	// Rollout is how instances are replaced; without stages none is.
 	Rollout Rollout
 	// Cost is zero if the plan was not priced; Bill asks Text for its lines.
@@ -191,14 +196,26 @@ type jsonPlan struct {
 	Summary   map[string]int   `json:"summary"`
 	FirstPlan *FirstPlan       `json:"firstPlan,omitempty"`
 
-	Security []diff.SecurityFinding `json:"security,omitempty"`
+	Security      []diff.SecurityFinding `json:"security,omitempty"`
+	Drift         []jsonDrift            `json:"drift,omitempty"`
+	Confirmations []confirm.Request      `json:"confirmations,omitempty"`
+}
+
+// jsonDrift has the effect that the correction would have.
+type jsonDrift struct {
+	Ref    topology.Ref       `json:"ref"`
+	Effect diff.Effect        `json:"effect"`
+	Fields []diff.FieldChange `json:"fields"`
 }
 
 // JSON writes the plan as one indented object; lists are never null.
 func JSON(w io.Writer, p Plan) error {
 	out := jsonPlan{
 		Cluster: p.Cluster, Region: p.Region, Overview: Summarize(p), Changes: []jsonChange{}, Kept: p.Kept, Notes: p.Notes, Leftover: p.aged(), Warnings: p.allWarnings(),
-		Unmanaged: p.Unmanaged, Cost: costJSON(p.Cost), Summary: map[string]int{}, FirstPlan: p.FirstPlan, Security: p.Security,
+		Unmanaged: p.Unmanaged, Cost: costJSON(p.Cost), Summary: map[string]int{}, FirstPlan: p.FirstPlan, Security: p.Security, Confirmations: p.Confirmations,
+	}
+	for _, c := range p.Drift {
+		out.Drift = append(out.Drift, jsonDrift{c.Ref, c.Effect, orEmpty(c.Fields)})
 	}
 	for _, l := range p.Lines {
 		out.Changes = append(out.Changes, jsonChange{

@@ -56,6 +56,8 @@ func Summarize(p Plan) Summary {
 		s.Add("Security", orElse(p.securityLines(), p.accessLine())...)
 		s.Add("Cost", p.costSummary())
 	}
+	s.Add("Drift", p.listDrift()...)
+	s.Add("Confirm", p.listOpenRequests()...)
 	s.Add("Warnings", slices.DeleteFunc(p.allWarnings(), func(w string) bool { return slices.Contains(blockers, w) })...)
 	return s
 }
@@ -310,9 +312,6 @@ func (p Plan) listBlockers() []string {
 		if s.Now != "" && s.Now != GateOpen {
 			lines = append(lines, "the control plane is not ready: "+s.Now)
 		}
-	}
-	if _, annotation := p.firstPlanText(); annotation != "" {
-		lines = append(lines, "this is the first plan of an existing cluster, and it is disruptive; confirm it with the annotation "+annotation)
 	}
 	return lines
 }

@@ -28,7 +28,7 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 	b := &strings.Builder{}
 	if len(p.Lines)+len(p.Security) > p.counts()[diff.Forbid] {
 		summary := Summarize(p)
-		summary.Rows = slices.DeleteFunc(summary.Rows, func(r Row) bool { return r.Label == "Warnings" || r.Label == "Refused" }) // they follow in full
+		summary.Rows = slices.DeleteFunc(summary.Rows, func(r Row) bool { return slices.Contains([]string{"Warnings", "Refused", "Drift", "Confirm"}, r.Label) }) // they follow in full
 		summary.writeText(b, p.Cluster)
 	}
 	fmt.Fprintf(b, "Plan for %s in %s: %s\n", p.Cluster, p.Region, p.Summary())
@@ -48,6 +48,7 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 		b.WriteString("      " + line)
 	}
 	textRollout(b, p.Rollout)
+	textDrift(b, p)
 	for _, k := range p.Kept {
 		fmt.Fprintf(b, "  = %s stays: %s\n", k.Ref, printable.Line(k.Reason))
 	}
@@ -72,19 +73,12 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 	if p.Bill {
 		textCost(b, p.Cost)
 	}
-	textFirstPlan(b, p)
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-func textFirstPlan(b *strings.Builder, p Plan) {
-	sentences, annotation := p.firstPlanText()
-	for _, sentence := range sentences {
+	for _, sentence := range p.firstPlanText() {
 		fmt.Fprintln(b, sentence)
 	}
-	if annotation != "" {
-		fmt.Fprintln(b, "    "+annotation)
-	}
+	textRequests(b, p.Confirmations)
+	_, err := io.WriteString(w, b.String())
+	return err
 }
 
 func textLine(b *strings.Builder, l Line, paint Painter) {

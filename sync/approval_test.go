@@ -386,7 +386,7 @@ func (k *talk) Post(_ context.Context, s commitstatus.Status) error {
 	defer k.mu.Unlock()
 	name := strings.TrimPrefix(s.Context, "quorate/apply/")
 	says := unsaid.ReplaceAllString(fmt.Sprintf("%s %s: %s", name, s.State, s.Description), "$1")
-	if s.Context != "quorate/apply" && s.Description != "observing AWS" && !strings.Contains(s.Description, "comes back") && k.seen[name] != says {
+	if s.Context != "quorate/apply" && !strings.HasPrefix(name, "quorate/drift/") && s.Description != "observing AWS" && !strings.Contains(s.Description, "comes back") && k.seen[name] != says {
 		k.seen[name] = says
 		k.fresh = append(k.fresh, "  "+time.Now().In(k.zone).Format("15:04 ")+says+"\n")
 	}
@@ -625,7 +625,7 @@ func (g *pretended) waits(in apply.Input, why condition.Condition, acted bool) a
 // Recover has nothing to repair.
 func (g *pretended) Recover(context.Context, apply.Input) apply.Report { return apply.Report{} }
 
-func (g *pretended) MarkApplied(context.Context, []string, string) error { return nil }
+func (g *pretended) MarkApplied(context.Context, []string) error { return nil }
 
 // ruled is a source of manifests with rules.
 type ruled struct {

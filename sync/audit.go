@@ -56,8 +56,8 @@ func (s *controller) writeAuditLog(ctx context.Context, cluster string, write fu
 // fillRecord fills in what a record tells of a cluster whatever a reconcile comes to.
 func fillRecord(r reconcile.Result, record *audit.Record, c desired.Cluster, commit string, reason schedule.Reason) {
 	if d := r.Planned.Drift; d != nil {
-		record.Maintenance = d.Known && !d.Answered()
-		if d.Fixing() > 0 {
+		record.Maintenance = d.Known
+		if d.Known && d.Fixing() > 0 {
 			reason = schedule.Drift // whatever the reconcile was made for
 		}
 	}

@@ -39,11 +39,12 @@ func TestNoDriftIsPostedOncePerCommit(t *testing.T) {
 		}
 		subnet := topology.Ref{Kind: topology.KindSubnet, Name: "a.one.example.com"}
 		w.mu.Lock()
-		report = &drift.Report{Known: true, Findings: []drift.Finding{{Ref: subnet, Path: "dns64", Mode: "report", Risk: diff.RiskInPlace, Since: time.Now()}}}
+		report = &drift.Report{Known: true, Findings: []drift.Finding{{Ref: subnet, Path: "dns64", Mode: "report", Risk: diff.RiskInPlace, Occurrence: drift.Occurrence{Since: time.Now()}}}}
+		report.Correct.Value = "drift-0a"
 		w.mu.Unlock()
 		time.Sleep(15 * time.Minute)
 		synctest.Wait()
-		if got := w.wall.last("quorate/drift/one.example.com"); got.State != commitstatus.Failure || !strings.HasSuffix(got.Description, ": subnet/a dns64; commit it, or set correct-drift: "+report.Answer()+" [DriftBlocked]") {
+		if got := w.wall.last("quorate/drift/one.example.com"); got.State != commitstatus.Failure || got.Description != "1 drifted: subnet/a dns64, since 01-01 13:00; commit it, or set quorate.dev/confirm: drift-0a [DriftBlocked]" {
 			t.Errorf("said %+v", got)
 		}
 	})
@@ -63,7 +64,7 @@ func TestACorrectionIsOnRecordAsDrift(t *testing.T) {
 	}{
 		"a commit":                           {&drift.Report{}, "", "poll"},
 		"a correction":                       {found(desired.FixDrift), "drift", "drift"},
-		"drift that is left, with a commit":  {found(desired.AskDrift), "", "poll"},
+		"drift that is left, with a commit":  {found(desired.ReportDrift), "", "poll"},
 		"a service that tells no such thing": {nil, "", "poll"},
 	} {
 		t.Run(name, func(t *testing.T) {

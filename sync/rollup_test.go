@@ -83,7 +83,7 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 		expect("after a restart", "c", fine, states{})
 
 		answer(two, func() reconcile.Result {
-			finding := drift.Finding{Ref: topology.Ref{Kind: topology.KindSubnet, Name: "a"}, Path: "dns64", Mode: "report", Since: time.Now()}
+			finding := drift.Finding{Ref: topology.Ref{Kind: topology.KindSubnet, Name: "a"}, Path: "dns64", Mode: "report", Occurrence: drift.Occurrence{Since: time.Now()}}
 			return reconcile.Result{Planned: reconcile.Planned{Drift: &drift.Report{Known: true, Findings: []drift.Finding{finding}}}}
 		})
 		time.Sleep(11 * time.Minute)

@@ -154,7 +154,7 @@ func TestASuccessSaysWhetherTheCommitChangedAnything(t *testing.T) {
 	repaired.Report.Repairs[0].Reason = because("it hangs")
 	refused.Planned.Plan.Changes[0].Effect, refused.Report.Outcomes[0].Acted = diff.Forbid, false
 	drifted := changing(&drift.Report{Known: true, Findings: []drift.Finding{{}}}, "w")
-	answered := changing(&drift.Report{Known: true, Findings: []drift.Finding{{Released: true}}}, "w")
+	answered := changing(&drift.Report{}, "w")
 	type said = map[string][]string
 	for _, c := range []struct {
 		name string

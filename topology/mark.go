@@ -14,9 +14,8 @@ const (
 	TagEnded = "quorate.dev/ended"
 	// TagUnhealthy is on a group whose instance is away although it had been back before.
 	TagUnhealthy = "quorate.dev/unhealthy"
-	// TagApplied is on the cluster's security groups and says which manifests were applied to their end, or are on
-	// their way. It stays, and kops minds tags of others on Auto Scaling groups, but not on these. sync/reconcile/drift writes and
-	// reads its value.
+	// TagApplied is on the cluster's security groups once a service has fully applied the cluster. It proves that when the state
+	// store is lost. kops minds tags of others on Auto Scaling groups, but not on these.
 	TagApplied = "quorate.dev/applied"
 )
 

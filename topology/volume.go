@@ -63,3 +63,6 @@ func IsRetiredVolume(tags Tags) bool {
 	}
 	return tags[TagRetiredFrom] != ""
 }
+
+// HasKeyAlias reports whether the KMS key is given by an alias, or by the ARN of one.
+func (v Volume) HasKeyAlias() bool { return strings.Contains(v.KMSKey, "alias/") }

@@ -14,12 +14,12 @@ import (
 // FactsOf reads what is the same for all groups, of workers too. The callers find out what they lack.
 func (r *Run) FactsOf(group topology.AutoScalingGroup, live Group) repair.Group {
 	template, _ := topology.Find[topology.LaunchTemplate](r.Want, group.LaunchTemplate)
-	marks := repair.Read(live.Marks, r.Digest)
+	marks := r.ReadMarks(group.Ref(), live.Marks)
 	return repair.Group{
 		Ref: group.Ref(), Now: r.Now(), Limit: r.Rolling[group.Ref()].RecoveryLimit(), Digest: r.Digest, Marks: marks,
 		Made:    repair.Made{InstanceType: template.InstanceType, Image: template.Image, InstanceGroup: group.Tags[topology.TagGroup]},
 		Desired: live.Desired, Deleting: live.Deleting, Suspended: live.Suspended, Pinned: live.Pinned, Rolls: r.rolls(group, marks),
-		Health: r.Validator.Health(group.Ref()),
+		Health: r.Validator.Health(group.Ref()), RetryID: RetryHalt(r.Confirmations, group.Ref(), marks.Halt).ID,
 	}
 }
 

@@ -2,10 +2,16 @@ package controlplane
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -39,7 +45,7 @@ func (r *Run) Begin(ctx context.Context, group topology.AutoScalingGroup) error 
 	if err != nil {
 		return err
 	}
-	marks := repair.Read(live.Marks, r.Digest)
+	marks := r.ReadMarks(group.Ref(), live.Marks)
 	if r.waitsForPause(group, marks) {
 		return r.Pausing()
 	}
@@ -53,9 +59,9 @@ func (r *Run) Begin(ctx context.Context, group topology.AutoScalingGroup) error 
 // was made from.
 func (r *Run) MayRoll() error {
 	reason := r.haltReason
-	for _, tags := range r.Marks {
-		if reason.Code == "" && repair.Read(tags, r.Digest).Halt.Set() {
-			reason = condition.Of(condition.RollHaltedBefore)
+	for _, group := range slices.SortedFunc(maps.Keys(r.Marks), topology.CompareRefs) {
+		if halt := r.ReadMarks(group, r.Marks[group]).Halt; reason.Code == "" && halt.Set() {
+			reason = condition.Of(condition.RollHaltedBefore, "group", group, "confirm", RetryHalt(r.Confirmations, group, halt).ID)
 		}
 	}
 	if reason.Code == "" {
@@ -84,13 +90,67 @@ func (r *Run) holdFor(j Judgement) {
 	}
 }
 
+// maxHaltAddons fit into a tag beside the rest of the mark.
+const maxHaltAddons = 16
+
 // halt writes the mark; everything else follows from it.
 func (r *Run) halt(ctx context.Context, j Judgement) error {
 	image, err := r.Writer.ImageOf(ctx, j.Group.LaunchTemplate, j.Facts.Pinned)
 	if err != nil {
 		return err
 	}
-	return r.Writer.Mark(ctx, j.Group.Name, topology.TagHalted, j.Facts.HaltMark(j.Advice, image))
+	pinned, _ := topology.Find[topology.AutoScalingGroup](r.Have, j.Group.Ref())
+	mark := j.Facts.HaltMark(j.Advice, image)
+	mark.Digest = pinned.Template
+	addons := r.Validator.ChangedAddons()
+	mark.Addons = hashAddons(r.Have, addons[:min(len(addons), maxHaltAddons)])
+	return r.Writer.Mark(ctx, j.Group.Name, topology.TagHalted, mark)
+}
+
+// ReadMarks leaves out a halt that has ended, and the repairs of other manifests: a commit may have fixed their cause.
+func (in Input) ReadMarks(group topology.Ref, tags topology.Tags) repair.Marks {
+	marks := repair.Read(tags)
+	if marks.Halt == in.EndedHalts[group] {
+		marks.Halt = repair.Mark{}
+	}
+	if marks.Ended.Digest != in.Digest {
+		marks.Ended = repair.Mark{}
+	}
+	return marks
+}
+
+// RetryHalt is the request that ends a halt although nothing that failed has changed.
+func RetryHalt(scope confirm.Scope, group topology.Ref, halt repair.Mark) confirm.Request {
+	return scope.Request(confirm.Retry, "retry the halted rollout of "+group.String(), group, halt.Digest, halt.At.Unix())
+}
+
+// HasFix reports whether the manifests have changed what failed: the group's template, or an addon of that rollout.
+func HasFix(want topology.Topology, group topology.Ref, halt repair.Mark) bool {
+	wanted, stays := topology.Find[topology.AutoScalingGroup](want, group)
+	switch {
+	case !stays:
+		return true
+	case wanted.BootFilesPending != "":
+		return false // its template is not known yet
+	case wanted.Template != halt.Digest:
+		return true
+	case halt.Addons == "":
+		return false
+	}
+	wantedAddons := strings.Split(hashAddons(want, slices.Collect(maps.Keys(diff.AddonHashes(want)))), ",")
+	return slices.ContainsFunc(strings.Split(halt.Addons, ","), func(hash string) bool { return !slices.Contains(wantedAddons, hash) })
+}
+
+// hashAddons has a short hash of each named addon with its content.
+func hashAddons(t topology.Topology, names []string) string {
+	contents := diff.AddonHashes(t)
+	var hashes []string
+	for _, name := range names {
+		if contents[name] != "" {
+			hashes = append(hashes, fmt.Sprintf("%.2x", sha256.Sum256([]byte(name+" "+contents[name]))))
+		}
+	}
+	return strings.Join(hashes, ",")
 }
 
 // Pausing is what a step waits for while the cluster is paused.
@@ -117,7 +177,7 @@ func (p *replacement) haltedOrPaused() error {
 	if err := p.MayRoll(); err != nil || p.mine.Group.IsZero() {
 		return err
 	}
-	if p.waitsForPause(p.group, repair.Read(p.status.facts.Groups[p.group.Name].Marks, p.Digest)) {
+	if p.waitsForPause(p.group, repair.Read(p.status.facts.Groups[p.group.Name].Marks)) {
 		return p.Pausing()
 	}
 	return nil

@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -42,7 +43,7 @@ func TestAHaltIsRecordedAtTheLimitAndBeforeAnythingIsUndone(t *testing.T) {
 		s.pace.ReadyWithin = setting
 		s.halt()
 		a := s.sites["a"]
-		want := repair.Mark{Digest: "first", At: a.launched.Add(limit), Instance: "i-4a", Version: "2", Good: "1", Image: "ami-2"}
+		want := repair.Mark{At: a.launched.Add(limit), Instance: "i-4a", Version: "2", Good: "1", Image: "ami-2"}
 		if got := s.marks("a").Halt; got.String() != want.String() || a.pinned != "2" {
 			t.Errorf("the tag is %q with version %s pinned, want %q", got, a.pinned, want)
 		}
@@ -59,11 +60,12 @@ func TestZonesThatRolledBeforeAHaltKeepTheNewVersion(t *testing.T) {
 	s.wantEnded("i-1a", "i-2b", "i-5b")
 }
 
-func TestOnlyACommitEndsAHalt(t *testing.T) {
+func TestAHaltOutlivesTimeAndOtherCommits(t *testing.T) {
 	s := newScene(t, "2")
 	s.halt()
 	s.reach(s.ready)
 	s.works["2"] = true
+	s.digest = "second"
 	if err := s.minutes(120); reasonOf(err).Code != condition.RollHalted {
 		t.Errorf("the outcome is %v", err)
 	}
@@ -72,16 +74,17 @@ func TestOnlyACommitEndsAHalt(t *testing.T) {
 	if s.repairs(r); !r.Halted() {
 		t.Error("the halt is not reported")
 	}
-	s.digest = "second"
+	s.endHalt()
 	s.reach(s.all("2"))
 }
 
-func TestACommitThatFixesNothingHaltsAgain(t *testing.T) {
+func TestARetryThatFixesNothingHaltsAgain(t *testing.T) {
 	s := newScene(t, "2")
-	for _, s.digest = range []string{"first", "second"} {
+	for range 2 {
 		s.halt()
 		s.minutes(30)
 		s.wantVersions("1", "1", "1")
+		s.endHalt()
 	}
 	s.wantEnded("i-1a", "i-4a", "i-5a", "i-6a")
 }
@@ -90,7 +93,8 @@ func TestARevertRemovesTheTagsOfAHaltAndReplacesNothingMore(t *testing.T) {
 	s := newScene(t, "2")
 	s.halt()
 	s.reach(s.ready)
-	s.version, s.digest = "1", "revert"
+	s.version = "1"
+	s.endHalt()
 	s.reach(s.all("1"))
 	s.wantEnded("i-1a", "i-4a")
 }
@@ -141,7 +145,7 @@ func TestWhenTheRollOfAGroupMayBegin(t *testing.T) {
 		"a pause lets a begun roll finish":          {role: topology.ControlPlane, paused: "freeze", from: "7", wantFrom: "7"},
 		"a halt elsewhere stops workers":            {role: topology.Worker, haltedAt: "first", waits: condition.RollHaltedBefore},
 		"a halt stops a begun roll too":             {role: topology.ControlPlane, haltedAt: "first", from: "7", wantFrom: "7", waits: condition.RollHaltedBefore},
-		"a halt of another commit stops nothing":    {role: topology.ControlPlane, newTemplate: true, haltedAt: "older", wantFrom: "1"},
+		"a halt of another commit stops it too":     {role: topology.ControlPlane, newTemplate: true, haltedAt: "older", waits: condition.RollHaltedBefore},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, "1")
@@ -161,5 +165,35 @@ func TestWhenTheRollOfAGroupMayBegin(t *testing.T) {
 				t.Errorf("outcome %v and way back %q, want %q and %q", err, from, c.waits, c.wantFrom)
 			}
 		})
+	}
+}
+
+func TestOnlyAChangeOfWhatFailedIsAFix(t *testing.T) {
+	manifests := func(template, coredns, cilium string) topology.Topology {
+		channel := fmt.Sprintf("spec:\n  addons:\n  - {name: coredns, manifestHash: %s}\n  - {name: cilium, manifestHash: %s}\n", coredns, cilium)
+		want, err := topology.New(
+			topology.AutoScalingGroup{Name: groupIn("a").Name, Template: template, Ownership: topology.Owned},
+			topology.StoreFile{Path: topology.Channel, Content: channel, Ownership: topology.Owned},
+		)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return want
+	}
+	failed := manifests("bad", "new", "old")
+	halt := repair.Mark{At: noon, Digest: "bad", Addons: hashAddons(failed, []string{"coredns"})}
+	for name, c := range map[string]struct {
+		want  topology.Topology
+		isFix bool
+	}{
+		"nothing has changed":       {failed, false},
+		"another addon has changed": {manifests("bad", "new", "new"), false},
+		"the template has changed":  {manifests("good", "new", "old"), true},
+		"the addon has changed":     {manifests("bad", "old", "old"), true},
+		"the group is removed":      {topology.Topology{}, true},
+	} {
+		if got := HasFix(c.want, groupIn("a"), halt); got != c.isFix {
+			t.Errorf("%s: HasFix is %t", name, got)
+		}
 	}
 }

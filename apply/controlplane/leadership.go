@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -37,15 +38,13 @@ type TransferAttempts struct {
 	Count int
 	// Last is when the last attempt was made.
 	Last time.Time
-	// Digest is that of the manifests that the attempts were made for.
-	Digest string
 	// Error is that of the last attempt; empty if it had none.
 	Error string
 }
 
 // String is the tag's value. A long error is cut.
 func (t TransferAttempts) String() string {
-	return printable.Shorten(fmt.Sprintf("count=%d at=%s for=%s error=%s", t.Count, t.Last.UTC().Format(time.RFC3339), t.Digest, t.Error), maxTagValue)
+	return printable.Shorten(fmt.Sprintf("count=%d at=%s error=%s", t.Count, t.Last.UTC().Format(time.RFC3339), t.Error), maxTagValue)
 }
 
 // ParseTransferAttempts reads what [TransferAttempts.String] wrote. Any other value counts as no attempt.
@@ -53,7 +52,6 @@ func ParseTransferAttempts(value string) TransferAttempts {
 	var t TransferAttempts
 	var at string
 	value, t.Error, _ = strings.Cut(value, " error=")
-	value, t.Digest, _ = strings.Cut(value, " for=")
 	_, err := fmt.Sscanf(value, "count=%d at=%s", &t.Count, &at)
 	if err == nil {
 		t.Last, err = time.Parse(time.RFC3339, at)
@@ -64,9 +62,15 @@ func ParseTransferAttempts(value string) TransferAttempts {
 	return t
 }
 
-// transferAttempts are those made for the current manifests: a new commit starts over.
+// RetryTransfer is the request that starts the attempts over. stuck is false while there are attempts left.
+func (n Node) RetryTransfer(scope confirm.Scope) (request confirm.Request, stuck bool) {
+	request = scope.Request(confirm.Retry, "try again to move etcd's leadership off "+n.Instance, n.Instance, n.transfers.Last.Unix())
+	return request, n.transfers.Count >= maxTransferAttempts
+}
+
+// transferAttempts start over if a retry is confirmed, and the manifests may proceed.
 func (r *Run) transferAttempts(n Node) TransferAttempts {
-	if n.transfers.Digest != r.Digest {
+	if retry, stuck := n.RetryTransfer(r.Confirmations); stuck && retry.Confirmed && r.Paused.Code == "" {
 		return TransferAttempts{}
 	}
 	return n.transfers
@@ -81,7 +85,8 @@ func (r *Run) transferState(n Node) rollout.Transfer {
 	why := cmp.Or(attempts.Error, "the member still leads, or was elected again")
 	if attempts.Count >= maxTransferAttempts {
 		detail := condition.Long{Whole: fmt.Sprintf(" (%s), so the node in %s stays in service", why, n.Zone)}
-		failure := condition.Of(condition.EtcdLeaderStuck, "etcd", n.Leads()[0], "count", attempts.Count, "detail", detail, "instance", n.Instance)
+		retry, _ := n.RetryTransfer(r.Confirmations)
+		failure := condition.Of(condition.EtcdLeaderStuck, "etcd", n.Leads()[0], "count", attempts.Count, "detail", detail, "instance", n.Instance, "confirm", retry.ID)
 		return rollout.Transfer{Failure: failure.Begun(attempts.Last)}
 	}
 	next := attempts.Last.Add(transferBackoff << (attempts.Count - 1))
@@ -99,7 +104,7 @@ func transferFailed(etcd string, attempt int, why string) condition.Condition {
 // that it counts even if this process dies.
 func (p *replacement) transferLeadership(ctx context.Context) error {
 	before := p.transferAttempts(p.mine).Count
-	attempts := TransferAttempts{Count: before + 1, Last: p.Now(), Digest: p.Digest}
+	attempts := TransferAttempts{Count: before + 1, Last: p.Now()}
 	record := func() error {
 		if !p.facts.Leads || p.facts.Downtime {
 			return nil // there is nothing to transfer, unless an election has just happened
@@ -123,10 +128,12 @@ func (p *replacement) transferLeadership(ctx context.Context) error {
 	return nil
 }
 
-// clearTransferAttempts removes the attempts of earlier manifests, which would count again if a commit returned to those.
+// clearTransferAttempts removes the attempts of a rollout that no longer replaces the node, which would count against the next one.
 func (r *Run) clearTransferAttempts(ctx context.Context, s Status) (err error) {
 	for _, n := range s.Nodes {
-		if n.transfers.Count > 0 && n.transfers.Digest != r.Digest && r.Paused.Code == "" {
+		_, isOld := r.old(n.Group)
+		goes := isOld || slices.Contains(r.broken, n.Group) || r.Plan.ReplacesMembersOf(n.Group)
+		if n.transfers.Count > 0 && !goes && r.Paused.Code == "" {
 			err = errors.Join(err, r.Writer.UntagInstance(ctx, n.Instance, topology.TagLeadershipTransfer))
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane/health"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/confirm"
 )
 
 // stuckLeader rolls zones a and b, and then gives up on the leader in c.
@@ -32,6 +33,7 @@ func wantLeaderStuck(t *testing.T, err error, why string) {
 func TestALeaderThatCannotBeRelievedReturnsToServiceAndStays(t *testing.T) {
 	s := stuckLeader(t)
 	snapshot := s.backups["main"]
+	s.digest = "second" // another commit is no retry
 	for range 90 {
 		wantLeaderStuck(t, s.minutes(1), errRefused.Error())
 		s.wantInService(letters...)
@@ -80,7 +82,11 @@ func TestALeaderThatIsAlwaysElectedAgainReturnsToService(t *testing.T) {
 
 func TestWhatResumesARolloutAfterFailedTransfers(t *testing.T) {
 	for name, remedy := range map[string]func(*scene){
-		"a new commit":                func(s *scene) { s.digest, s.fails = "second", nil },
+		"a confirmed retry": func(s *scene) {
+			retry, _ := s.status(s.next()).Nodes[2].RetryTransfer(confirm.Scope{})
+			s.adjust = func(r *Run) { r.Confirmations.Given = []string{retry.ID} }
+			s.fails = nil
+		},
 		"leadership is moved by hand": func(s *scene) { s.leader = "a" },
 		"the instance is terminated":  func(s *scene) { s.launch("c") },
 		"a revert, and the same again": func(s *scene) {
@@ -120,7 +126,7 @@ func TestABrokenLeaderIsRepairedAlthoughTransfersFail(t *testing.T) {
 }
 
 func TestTransferAttemptsFitInATag(t *testing.T) {
-	want := TransferAttempts{Count: 3, Last: noon, Digest: "0123456789abcdef0123", Error: "from member a to b: error=1 for=2"}
+	want := TransferAttempts{Count: 3, Last: noon, Error: "from member a to b: error=1 for=2"}
 	if got := ParseTransferAttempts(want.String()); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

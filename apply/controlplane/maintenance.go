@@ -148,7 +148,7 @@ func (m *maintenanceRun) mayDefragment(etcd, member string) condition.Condition 
 		return m.Policy.Hold
 	}
 	for _, marks := range m.Marks {
-		if repair.Read(marks, "").From.Set() {
+		if repair.Read(marks).From.Set() {
 			return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", "a rollout is in progress")
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -61,6 +62,9 @@ type Input struct {
 	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun.
 	Digest string
 	Paused condition.Condition
+	// EndedHalts are the marks of halts that no longer count, by group.
+	EndedHalts    map[topology.Ref]repair.Mark
+	Confirmations confirm.Scope
 	// Policy says how etcd is maintained.
 	Policy MaintenancePolicy
 	// ConfirmCommit returns a [*condition.WaitError] unless the manifests are known to be the newest. It is called before an
@@ -75,6 +79,8 @@ type Validator interface {
 	// RecordDrain is called before each step of a drain.
 	RecordDrain(ctx context.Context, node kube.Node) error
 	Health(group topology.Ref) repair.Health
+	// ChangedAddons are the sorted names of the addons that the rollout has changed.
+	ChangedAddons() []string
 }
 
 // Writer is all that is changed in AWS from here. Nothing of it asks whether it may: that was done.

@@ -32,6 +32,8 @@ type scene struct {
 	detached []repair.Advice
 	// failedTransfers are the numbers of the attempts to transfer leadership that failed.
 	failedTransfers []int
+	// endedHalts is [Input.EndedHalts].
+	endedHalts map[topology.Ref]repair.Mark
 	// adjust, if set, changes each run.
 	adjust func(*Run)
 }
@@ -71,6 +73,7 @@ func (s *scene) wire(r *Run) {
 	if s.paused != "" {
 		r.Paused = condition.Of(condition.Paused, "why", s.paused)
 	}
+	r.EndedHalts = s.endedHalts
 	r.Digest, r.Rolling = s.digest, map[topology.Ref]topology.RollingUpdate{}
 	for _, l := range letters {
 		r.Rolling[groupIn(l)] = s.pace
@@ -123,7 +126,12 @@ func (s *scene) repairs(r *Run) []Repair {
 }
 
 func (s *scene) marks(letter string) repair.Marks {
-	return repair.Read(s.sites[letter].marks, s.digest)
+	return Input{Digest: s.digest, EndedHalts: s.endedHalts}.ReadMarks(groupIn(letter), s.sites[letter].marks)
+}
+
+// endHalt does what the planner does for a fix or a confirmed retry.
+func (s *scene) endHalt() {
+	s.endedHalts = map[topology.Ref]repair.Mark{groupIn("a"): s.marks("a").Halt}
 }
 
 // halfway takes zone a out of service, where a disruption budget stops its drain.

@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -73,7 +74,7 @@ type Node struct {
 	witnesses []repair.Witness
 	// timed reports that it is written on the instance how long it took to become ready.
 	timed bool
-	// transfers are the attempts to move etcd leadership off the instance, for whichever manifests.
+	// transfers are the attempts to move etcd leadership off the instance.
 	transfers TransferAttempts
 }
 
@@ -247,11 +248,33 @@ func notHealthy(r health.Report, member quorum.Member) condition.Condition {
 	return condition.Of(condition.EtcdMemberUnhealthy, "member", member.Name, "etcd", r.Name, "why", why)
 }
 
-// HasQuorum reports whether most members of an etcd cluster are healthy.
-func (s Status) HasQuorum(etcd string) bool {
-	members := s.report(etcd).Members
-	healthy := slices.DeleteFunc(slices.Clone(members), func(m quorum.Member) bool { return m.Health != quorum.Healthy })
-	return 2*len(healthy) > len(members)
+// ClusterID is that of an etcd cluster, in hexadecimal. It is empty unless the cluster was seen with quorum.
+func (s Status) ClusterID(etcd string) string {
+	if id := s.report(etcd).ClusterID; id != 0 {
+		return fmt.Sprintf("%x", id)
+	}
+	return ""
+}
+
+// IsLeaderless is [health.Report.Leaderless].
+func (s Status) IsLeaderless(etcd string) bool { return s.report(etcd).Leaderless }
+
+// MemberNames returns the members that an etcd cluster lists, and those that are healthy. Both are empty without quorum.
+func (s Status) MemberNames(etcd string) (listed, healthy []string) {
+	for _, m := range s.report(etcd).Members {
+		if m.Health == quorum.Healthy {
+			healthy = append(healthy, m.Name)
+		}
+	}
+	return s.report(etcd).Listed, healthy
+}
+
+// GroupOf is the group whose node carries a member; zero if there is none.
+func (s Status) GroupOf(etcd, member string) topology.Ref {
+	if i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.carries(etcd, member) }); i >= 0 {
+		return s.Nodes[i].Group
+	}
+	return topology.Ref{}
 }
 
 // EtcdCluster has the addresses at which the members of an etcd cluster were probed.

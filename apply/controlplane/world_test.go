@@ -364,4 +364,5 @@ type noWorkloads struct{}
 
 func (noWorkloads) MayReplace(topology.Ref, string, bool) (wait condition.Condition) { return wait }
 func (noWorkloads) RecordDrain(context.Context, kube.Node) error                     { return nil }
+func (noWorkloads) ChangedAddons() []string                                          { return nil }
 func (noWorkloads) Health(topology.Ref) repair.Health                                { return repair.Health{} }

@@ -37,6 +37,8 @@ type Step struct {
 	// Takeover is the load balancer that a step moves clients to: it must be able to serve them by then. Other steps
 	// have none.
 	Takeover topology.Ref
+	// Prepares is set for a step that sets up what is around the groups, and changes neither a group nor etcd.
+	Prepares bool
 	// Early is set for a change of an existing group. The part of it that removes no capacity does not wait for After.
 	Early bool
 	// Prerequisites are the steps that prepare the network, template and files of such a group, sorted.
@@ -66,6 +68,9 @@ func Steps(plan diff.Plan, now Status) []Step {
 	}
 	in := sorted(changes)
 	steps := append(behind(in.detached, nil, ""), byNeed(in.surroundings, nil)...)
+	for i := range steps {
+		steps[i].Prepares = true
+	}
 	steps = append(steps, behind(in.etcd, steps, "after a crash, only the new templates tell that the control plane has yet to roll")...)
 	prerequisites := last(steps)
 	steps = append(steps, behind(in.groups, steps, "instances start only when everything around them is in place")...)

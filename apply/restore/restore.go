@@ -1,7 +1,7 @@
 // Package restore answers one question: which etcd restores has a cluster had, and how far is the current one?
 //
 // It holds plain values. apply/restore.go carries a restore out, and sync/reconcile/restore.go plans and starts it.
-// docs/adr/0044-a-restore-runs-once.md explains the design.
+// ADRs 44 and 51 explain the design.
 package restore
 
 import (
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/keysample"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -20,14 +21,14 @@ import (
 type Phase string
 
 const (
-	// Queued is a restore that quorate restore has recorded for the holder of the lease. Nothing has been changed yet.
+	// Queued is a restore that is on record for the holder of the lease. No instance has been terminated yet.
 	Queued Phase = "Queued"
 	// Canceled removes a queued restore from the log, as if it had never been requested.
 	Canceled Phase = "Canceled"
 	// Stopping terminates the control plane, retires the etcd volumes, and writes the commands for etcd-manager.
 	// Everything in it can be repeated, because nothing runs that could read a command.
 	Stopping Phase = "Stopping"
-	// Restoring starts the control plane on empty volumes, and waits for etcd-manager. No command is written in it.
+	// Restoring starts the control plane on empty volumes, waits for etcd-manager, and fences it. No command is written in it.
 	Restoring Phase = "Restoring"
 	// Finished means that every etcd cluster has quorum with the data of its backup.
 	Finished Phase = "Finished"
@@ -36,30 +37,55 @@ const (
 // A Log lists the restores of a cluster, oldest first. All but the last are finished or were superseded.
 type Log struct {
 	Restores []Restore `json:"restores"`
-	// Refusals are by request. They are final: otherwise a request would run by itself once its time is no longer in the future,
-	// or once its corrupt backup has expired.
+	// Refusals are the confirmations that are void for good, each with its reason if that needs more than a new ID.
 	Refusals map[string]condition.Condition `json:"refusals,omitempty"`
+	Etcd     Etcd                           `json:"etcd,omitzero"`
 }
 
 // A Restore has all that is needed to finish it, so that it needs neither Git nor manifests once it has started.
 type Restore struct {
 	// Request is the value of quorate.dev/restore, with single spaces.
 	Request string `json:"request"`
-	Phase   Phase  `json:"phase"`
+	// Confirmation is the ID that it was confirmed with, and identifies it.
+	Confirmation string `json:"confirmation"`
+	Phase        Phase  `json:"phase"`
 	// Started is when the restore was recorded. Stopped and Finished are the ends of the first two phases.
 	Started  time.Time `json:"started"`
 	Stopped  time.Time `json:"stopped,omitzero"`
 	Finished time.Time `json:"finished,omitzero"`
 	// Backups has one for each etcd cluster, main first.
 	Backups []Backup `json:"backups"`
-	// Groups are the minimum sizes of the control-plane and API server groups, by name.
-	Groups map[string]int `json:"groups,omitempty"`
+	// Sample is of the backup of etcd main. It is dropped once the result has been compared with it.
+	Sample keysample.Sample `json:"sample,omitempty"`
+	// Groups are the control-plane and API server groups, by name.
+	Groups map[string]Group `json:"groups,omitempty"`
 	// Volumes are the ones to create, and OldVolumes the IDs of those that they replace, lost ones included.
 	Volumes    []topology.Volume `json:"volumes,omitempty"`
 	OldVolumes []string          `json:"oldVolumes,omitempty"`
 	// Revision is that of etcd main when the restore finished. etcd-manager copies the keys into a new etcd cluster, so it is
 	// unrelated to the revision of the backup.
 	Revision int64 `json:"revision,omitempty"`
+	// Fence is zero until etcd-manager has executed all commands.
+	Fence Fence `json:"fence,omitzero"`
+	// ClusterID is that of the restored etcd main, and Mismatches counts its keys that differ from the sample.
+	ClusterID  string `json:"clusterID,omitempty"`
+	Mismatches int    `json:"mismatches,omitempty"`
+}
+
+// A Group is how a group starts again.
+type Group struct {
+	Min     int            `json:"min"`
+	Zones   []string       `json:"zones"`
+	Subnets []topology.Ref `json:"subnets"`
+	// SubnetIDs are set before the control plane stops, if the group moves to other zones.
+	SubnetIDs []string `json:"subnetIDs,omitempty"`
+}
+
+// A Fence has the IDs of what [Membership.Fence] takes out of use.
+type Fence struct {
+	At        time.Time               `json:"at"`
+	Instances []string                `json:"instances,omitempty"`
+	Volumes   map[topology.Ref]string `json:"volumes,omitempty"`
 }
 
 // A Backup is what one etcd cluster is restored from.
@@ -91,16 +117,20 @@ func (l Log) Last() Restore {
 	return l.Restores[len(l.Restores)-1]
 }
 
-// Has reports whether a request was started before. It never starts again.
+// Has reports whether a request was started before. It starts again only with a new confirmation.
 func (l Log) Has(request string) bool {
 	return slices.ContainsFunc(l.Restores, func(r Restore) bool { return r.Request == request })
 }
 
-// Add appends a restore, unless its request is there already.
+// Add appends a restore, unless it is there already.
 func (l *Log) Add(r Restore) {
-	if !l.Has(r.Request) {
+	if l.index(r) < 0 {
 		l.Restores = append(l.Restores, r)
 	}
+}
+
+func (l Log) index(r Restore) int {
+	return slices.IndexFunc(l.Restores, func(other Restore) bool { return other.Confirmation == r.Confirmation })
 }
 
 // The errors of [Log.Advance].
@@ -109,10 +139,11 @@ var (
 	ErrBegun    = errors.New("the restore has begun")
 )
 
-// Advance moves the restore with the same request to the phase of r. It never moves one to an earlier phase.
+// Advance moves the restore with the same confirmation to the phase of r. It never moves one to an earlier phase, and never
+// changes a fence.
 func (l *Log) Advance(r Restore) error {
 	order := []Phase{Queued, Stopping, Restoring, Finished}
-	switch i := slices.IndexFunc(l.Restores, func(other Restore) bool { return other.Request == r.Request }); {
+	switch i := l.index(r); {
 	case i < 0 && r.Phase != Canceled:
 		return ErrCanceled
 	case i < 0:
@@ -121,9 +152,21 @@ func (l *Log) Advance(r Restore) error {
 	case r.Phase == Canceled:
 		l.Restores = slices.Delete(l.Restores, i, i+1)
 	case slices.Index(order, r.Phase) > slices.Index(order, l.Restores[i].Phase):
-		l.Restores[i] = r
+		if l.Restores[i] = r; r.Phase == Finished {
+			l.Etcd = r.resultingEtcd()
+		}
+	case l.Restores[i].Phase == Restoring && l.Restores[i].Fence.At.IsZero():
+		l.Restores[i].Fence = r.Fence
 	}
 	return nil
+}
+
+func (r Restore) resultingEtcd() Etcd {
+	etcd := Etcd{ClusterID: r.ClusterID, QuorumSeen: r.Finished}
+	if r.Mismatches > 0 {
+		etcd.Alert = Alert{Since: r.Finished, Mismatches: r.Mismatches}
+	}
+	return etcd
 }
 
 // InProgress is false for the zero value.

@@ -16,8 +16,9 @@ type Input struct {
 	Groups []Group
 	// Old are the ids of the instances that the plan replaces or removes.
 	Old map[string]bool
-	// Digest is that of the manifests.
-	Digest string
+	// Digest stands for the wanted templates and addons. Retries is set if a halt has just ended.
+	Digest  string
+	Retries bool
 	// Proceeds is set if the plan is carried out, and Changes if it is not empty. Without Proceeds, Checks, Bake and
 	// WantedAddons are not read, and no rollout begins or ends.
 	Proceeds, Changes bool

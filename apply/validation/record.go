@@ -13,7 +13,7 @@ type Record struct {
 	// Active is set from the first change until the cluster is as the manifests say and nothing is worse than before. A halt
 	// or another commit does not end it, so the damage of a failed rollout never gets into a baseline.
 	Active bool `json:"active,omitempty"`
-	// Digest is that of the manifests which are being applied.
+	// Digest is [Input.Digest] of the present attempt.
 	Digest string `json:"digest,omitempty"`
 	// Baseline stays after the rollout: promotion and soak compare with it, too.
 	Baseline Baseline `json:"baseline"`

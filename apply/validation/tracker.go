@@ -70,7 +70,9 @@ func (t *Tracker) begin() {
 	if !r.Active || !in.Proceeds {
 		return
 	}
-	if r.Digest != in.Digest {
+	halted := slices.ContainsFunc(in.Groups, func(g Group) bool { return g.Halted })
+	if (r.Digest != in.Digest || in.Retries) && !halted {
+		r.Digest = in.Digest
 		t.restartTimers(func(id string) bool { return !t.isStarting(id) })
 		for _, w := range r.Watches {
 			w.Inherited = true
@@ -78,7 +80,7 @@ func (t *Tracker) begin() {
 		clear(r.Canaries)
 		clear(r.Causes)
 	}
-	if r.Digest, r.Bake = in.Digest, in.Bake; t.ignores(bakeSubject) {
+	if r.Bake = in.Bake; t.ignores(bakeSubject) {
 		r.Bake = 0
 	}
 	for _, g := range in.Groups {

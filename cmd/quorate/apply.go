@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,12 +37,17 @@ func applyCommand() *cobra.Command {
 AWS matches the manifests and the cluster is healthy. While it waits (for AWS, a
 zone or etcd), it prints why.
 
+Answering yes, or --yes, confirms a first plan. A restore, the retry of a halted
+rollout and the correction of reported drift each need the ID that the plan
+prints, in --confirm or in quorate.dev/confirm.
+
 Stopping it at any point loses nothing: run it again to continue. Exits 0 on
 success, and 1 if a step failed, a change is forbidden, or there was no progress
 for the time given by --stuck.`,
 	}
 	chosen.flags(c)
 	c.Flags().BoolVarP(&a.yes, "yes", "y", false, "apply without asking for confirmation")
+	confirmFlag(c, &a.confirmed)
 	c.Flags().DurationVar(&a.pause, "pause", 5*time.Second, "interval between reconciles while waiting; if not set, doubled during a rollout")
 	c.Flags().DurationVar(&a.stuck, "stuck", 20*time.Minute, "give up after this long without progress")
 	accessConfig := accessFlags(c, true)
@@ -56,6 +62,7 @@ for the time given by --stuck.`,
 				break
 			}
 			a.warnings = warnings
+			a.cluster = withConfirmations(a.cluster, a.confirmed)
 			err = a.run(c.Context())
 		}
 		return err
@@ -71,6 +78,7 @@ type application struct {
 	cluster      desired.Cluster
 	warnings     []desired.Problem
 	yes          bool
+	confirmed    []string
 	pause, stuck time.Duration
 }
 
@@ -116,6 +124,8 @@ func (a *application) converge(ctx context.Context, session *sync.Session) error
 	}
 	if err == nil && result.Planned.Gone() {
 		fmt.Fprintf(a.c.OutOrStdout(), "Gone: %s, with %d AWS calls.\n", result.Planned.Ended(), a.service.Calls())
+	} else if drift := result.Planned.ReportedDrift(); err == nil && drift.Code != "" {
+		fmt.Fprintf(a.c.OutOrStdout(), "Applied, apart from drift that is only reported: %s.\n", drift)
 	} else if err == nil {
 		fmt.Fprintf(a.c.OutOrStdout(), "Converged: %d resources as the manifest says, with %d AWS calls.\n", result.Planned.State.Topology.Len(), a.service.Calls())
 	}
@@ -125,16 +135,40 @@ func (a *application) converge(ctx context.Context, session *sync.Session) error
 // agreed shows the plan and asks, unless there is nothing to change or --yes was given. A
 // plan with a forbidden change is not applied, so the user is not asked about it.
 func (a *application) agreed(ctx context.Context, p reconcile.Planned) (bool, error) {
-	if err := render.Text(a.c.OutOrStdout(), p.Render(a.warnings...), painter(a.c)); err != nil {
+	if err := a.show(p); err != nil {
 		return false, err
 	}
-	if forbidden := p.Plan.Forbidden(); len(forbidden) > 0 {
-		return false, errors.New(strings.TrimSpace(fmt.Sprintf("nothing was changed: %s is not allowed: %s\n%s", forbidden[0].Ref, forbidden[0].Reason, p.OverrideHint())))
+	if why := p.UnconfirmedAction(); why.Code != "" {
+		return false, unconfirmed(why)
 	}
 	if a.yes || p.Plan.Empty() {
 		return true, nil
 	}
-	return a.ask(ctx)
+	return a.ask(ctx, "Apply?")
+}
+
+// show prints the plan, and fails if it has a forbidden change.
+func (a *application) show(p reconcile.Planned) error {
+	if err := render.Text(a.c.OutOrStdout(), p.Render(a.warnings...), painter(a.c)); err != nil {
+		return err
+	}
+	if forbidden := p.Plan.Forbidden(); len(forbidden) > 0 {
+		return errors.New(strings.TrimSpace(fmt.Sprintf("nothing was changed: %s is not allowed: %s\n%s", forbidden[0].Ref, forbidden[0].Reason, p.OverrideHint())))
+	}
+	return nil
+}
+
+func unconfirmed(why condition.Condition) error {
+	return fmt.Errorf("nothing was changed: %s; without a commit, give the ID in --confirm", why)
+}
+
+func confirmFlag(c *cobra.Command, ids *[]string) {
+	c.Flags().StringSliceVar(ids, "confirm", nil, "confirm one action by the `ID` that the plan prints, as quorate.dev/confirm does; can be repeated")
+}
+
+func withConfirmations(c desired.Cluster, ids []string) desired.Cluster {
+	c.Policy.Confirm = slices.Concat(c.Policy.Confirm, ids)
+	return c
 }
 
 // answerLimit bounds the question: the lease is ours meanwhile, and the service repairs nothing.
@@ -142,9 +176,9 @@ const answerLimit = 5 * time.Minute
 
 // ask takes yes for yes. Ctrl-C counts as an answer. Missing input does not:
 // a script that runs this command expects it to apply.
-func (a *application) ask(ctx context.Context) (bool, error) {
+func (a *application) ask(ctx context.Context, question string) (bool, error) {
 	out := a.c.OutOrStdout()
-	fmt.Fprint(out, "Apply? Only 'yes' is accepted: ")
+	fmt.Fprint(out, question+" Only 'yes' is accepted: ")
 	answers := make(chan string, 1)
 	go func() {
 		defer close(answers)
@@ -182,9 +216,9 @@ func (a *application) reconciles(ctx context.Context, session *sync.Session) (re
 			return result, errStopped
 		case result.Err != nil:
 			return result, explained(result.Err)
-		case result.Converged():
+		case result.Settled():
 			return result, nil
-		case result.BlockedByImage():
+		case result.BlockedByImage(), result.Report.Stopped() && !report.Acted(), result.AwaitsConfirmation() && !result.InProgress():
 			return result, errors.New(result.Reason())
 		case result.Hold.Code == condition.Paused && !result.InProgress():
 			return result, fmt.Errorf("stopped: %s", result.Hold)

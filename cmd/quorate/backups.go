@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/actual/vitals"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile/backups"
 )
@@ -37,7 +38,8 @@ func backupsCommand() *cobra.Command {
 		Example: "  quorate backups clusters --cluster ha.example.com --verify",
 		Long: `List etcd-manager's backups and the EBS snapshots of the etcd volumes, newest
 first, with their age, size and verification result. It needs neither a running
-cluster nor valid manifests, and changes nothing.
+cluster nor valid manifests, and changes nothing. It ends with the annotations
+that restore the newest backup, or the one given by --backup.
 
 With --verify, it restores the newest backup of each etcd cluster into a
 scratch directory on this computer, checks it, and deletes it again. A backup
@@ -63,6 +65,14 @@ type backupList struct {
 	Backups   []backupRow           `json:"backups"`
 	Snapshots []vitals.EtcdSnapshot `json:"snapshots"`
 	Problems  []string              `json:"problems,omitempty"`
+	// Restore is nil if etcd main has no backup, or if the cluster cannot be observed.
+	Restore *restoreOffer `json:"restore,omitempty"`
+}
+
+// A restoreOffer has the confirmations that restore one backup of etcd main.
+type restoreOffer struct {
+	Backup        string            `json:"backup"`
+	Confirmations []confirm.Request `json:"confirmations"`
 }
 
 type backupRow struct {
@@ -104,15 +114,39 @@ func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desi
 		}
 		list.Snapshots = append(list.Snapshots, snapshots...)
 	}
-	if x.output == "json" {
-		err = writeJSON(c.OutOrStdout(), list)
-	} else {
-		err = list.writeText(c.OutOrStdout(), x.all)
+	if list.Restore, err = x.offerRestore(ctx, cluster, list.Backups); err != nil {
+		list.Problems = append(list.Problems, "cannot print the confirmation of a restore: "+explained(err).Error())
 	}
-	if err == nil && !verified {
+	if err = x.write(c.OutOrStdout(), list); err == nil && !verified {
 		return exitError(codeError)
 	}
 	return err
+}
+
+func (x *backupsOptions) write(w io.Writer, list backupList) error {
+	if x.output == "json" {
+		return writeJSON(w, list)
+	}
+	return list.writeText(w, x.all)
+}
+
+// offerRestore is for the first of the rows that belongs to etcd main, and is not known to be corrupt.
+func (x *backupsOptions) offerRestore(ctx context.Context, cluster desired.Cluster, rows []backupRow) (*restoreOffer, error) {
+	i := slices.IndexFunc(rows, func(b backupRow) bool {
+		return b.Etcd == "main" && (b.Verification == nil || b.Verification.Outcome != backups.Corrupt)
+	})
+	if i < 0 {
+		return nil, nil
+	}
+	planner, err := x.access().Planner(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	requests, err := planner.RestoreRequests(ctx, cluster, rows[i].Name)
+	if err != nil {
+		return nil, err
+	}
+	return &restoreOffer{Backup: rows[i].Name, Confirmations: requests}, nil
 }
 
 // listRows returns the selected backups, newest first. With --verify it verifies the first.
@@ -157,6 +191,13 @@ func (l backupList) writeText(w io.Writer, all bool) error {
 	_ = table.Flush() // it writes to memory
 	for _, problem := range l.Problems {
 		fmt.Fprintf(&text, "\nwarning: %s\n", printable.Line(problem))
+	}
+	if offer := l.Restore; offer != nil {
+		for _, request := range offer.Confirmations {
+			fmt.Fprintf(&text, "\nTo %s, commit this under metadata.annotations of the Cluster within four hours:\n", request.Effect)
+			fmt.Fprintf(&text, "    quorate.dev/restore: %q\n    %s\n", offer.Backup, request.Line())
+		}
+		fmt.Fprintln(&text, "\nWithout Git, give the two values to quorate restore as --from and --confirm. For another backup, use --backup NAME.")
 	}
 	_, err := io.WriteString(w, text.String())
 	return err

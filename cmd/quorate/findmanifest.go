@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
@@ -116,6 +117,6 @@ func summarize(document string) manifestSummary {
 	}
 	return manifestSummary{
 		name: doc.Metadata.Name, configBase: strings.TrimRight(doc.Spec.ConfigBase, "/"), region: match(regionOfZone),
-		paused: doc.Metadata.Annotations["quorate.dev/paused"],
+		paused: desired.PauseReason(doc.Metadata.Annotations["quorate.dev/paused"]),
 	}
 }

@@ -88,7 +88,7 @@ annotation quorate.dev/paused is still set: remove that in a commit.
 		} else {
 			fmt.Fprintf(out, "%s was not paused by quorate pause, the UI or a comment.\n", found.name)
 		}
-		return found.checkAnnotation(ctx)
+		return found.reportWhatWaits(ctx, out)
 	})
 	return c
 }
@@ -189,9 +189,13 @@ func callerIdentity(ctx context.Context, provider *access.Provider, region strin
 	return fmt.Sprintf("%s@%s, AWS identity unknown", name, access.Identity("").Host)
 }
 
-// checkAnnotation fails if quorate.dev/paused is set in the manifest on this host or in the last accepted one.
-func (c locatedCluster) checkAnnotation(ctx context.Context) error {
+// reportWhatWaits prints a restore that has not begun. It fails if quorate.dev/paused is set in the manifest on this host or in the
+// last accepted one.
+func (c locatedCluster) reportWhatWaits(ctx context.Context, out io.Writer) error {
 	accepted, _, err := reconcile.AcceptedSettings(ctx, c.store)
+	if accepted.WaitingRestore != "" {
+		fmt.Fprintf(out, "Warning: the manifests ask to restore etcd from %s. That begins now if its confirmation is still valid; see quorate status.\n", printable.Line(accepted.WaitingRestore))
+	}
 	switch {
 	case accepted.Paused != "":
 		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); remove it from the manifest, and push or apply that", c.name, printable.Line(accepted.Paused))

@@ -27,8 +27,8 @@ func planCommand() *cobra.Command {
   quorate plan clusters --cluster ha.example.com --cost`,
 		Long: `Compare manifests (by default those under the current folder) with AWS, and
 print every change in the order in which it would be applied. It makes only
-read-only calls and dry runs. Exits 0 without changes, 2 with changes, and 1 on
-an error or a forbidden change.
+read-only calls and dry runs. Exits 0 without changes, 2 with changes or
+drift, and 1 on an error or a forbidden change.
 
 Credentials come from the AWS SDK's default chain: environment variables, shared
 config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`,
@@ -36,6 +36,7 @@ config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`,
 	p.selection.flags(c)
 	p.comment.flags(c)
 	c.Flags().BoolVar(&p.bill, "cost", false, "show each resource's monthly cost before and after the change (text output)")
+	confirmFlag(c, &p.confirmed)
 	accessConfig := accessFlags(c, false)
 	cli.AddOutputFlag(c, &p.output, "text", "json", "markdown")
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -54,9 +55,10 @@ config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`,
 // planning is one run of the plan command.
 type planning struct {
 	selection
-	access *access.Provider
-	output string
-	bill   bool
+	access    *access.Provider
+	output    string
+	bill      bool
+	confirmed []string
 	// comment is used if it has a number.
 	comment commenter
 	plans   []render.Plan
@@ -85,7 +87,7 @@ func (p *planning) run(ctx context.Context, c *cobra.Command, cluster desired.Cl
 		return err
 	}
 	planner.Prices = known
-	planned, err := planner.Plan(ctx, cluster)
+	planned, err := planner.Plan(ctx, withConfirmations(cluster, p.confirmed))
 	if err != nil {
 		return explained(err)
 	}
@@ -97,7 +99,7 @@ func (p *planning) run(ctx context.Context, c *cobra.Command, cluster desired.Cl
 	switch {
 	case len(planned.Plan.Forbidden()) > 0:
 		return exitError(codeError)
-	case !planned.Plan.Empty():
+	case !planned.Plan.Empty(), len(shown.Drift) > 0:
 		return exitError(codeChanges)
 	}
 	return nil

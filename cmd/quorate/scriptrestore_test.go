@@ -44,8 +44,8 @@ func awaitBackupCommand(ts *testscript.TestScript, neg bool, args []string) {
 // crashRestoresCommand is: crash-restores BACKUP
 //
 // It commits -restores restores of the cluster in clusters/ha.yaml, one after another. During each it kills the service at random
-// moments, and deletes its state directory. The service is started by: sh serve. After each restore, etcd must have the key
-// in-backup and no later one, and etcd-manager must have restored each etcd cluster once more.
+// moments, and deletes its state directory. A zone fails and returns at two of those. The service is started by: sh serve.
+// After each restore, etcd must have the key in-backup and no later one. A new key must then survive a rollout of the control plane.
 func crashRestoresCommand(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) == 1, "crash-restores BACKUP")
 	random := rand.New(rand.NewPCG(*scriptSeed, 0))
@@ -53,27 +53,56 @@ func crashRestoresCommand(ts *testscript.TestScript, neg bool, args []string) {
 	kills := map[string]int{} // by the phase of the restore
 	for attempt := 1; attempt <= *crashedRestores; attempt++ {
 		ts.Check(ts.Exec("etcd", "clusters/ha.yaml", "put", "after-backup"))
-		annotateCommand(ts, false, []string{"clusters/ha.yaml", "ha.example.com", fmt.Sprintf("quorate.dev/restore=%s attempt=%d", args[0], attempt)})
+		captureCommand(ts, false, []string{"ID", `confirm: (overwrite-\S+)`, "quorate", "backups", "clusters", "--backup", args[0]})
+		annotateCommand(ts, false, []string{"clusters/ha.yaml", "ha.example.com", "quorate.dev/restore=" + args[0], "quorate.dev/confirm=" + ts.Getenv("ID")})
 		pushCommand(ts, false, []string{"clusters", fmt.Sprint("Restore ", attempt)})
-		for range killsPerRestore {
+		zone := "us-east-1" + string(rune('a'+random.IntN(3)))
+		fails := random.IntN(killsPerRestore)
+		returns := fails + random.IntN(killsPerRestore-fails)
+		for kill := range killsPerRestore {
+			if kill == fails {
+				awaitCalls(ts, 1+random.IntN(maxCallsBetweenKills))
+				faultsCommandOfScript(ts, false, []string{fmt.Sprintf(`{"zonesDown": [%q]}`, zone)})
+			}
 			awaitCalls(ts, 1+random.IntN(maxCallsBetweenKills))
 			endCommand(ts, false, []string{"service", "KILL"})
 			kills[restorePhase(ts, attempt)]++
 			ts.Check(os.RemoveAll(ts.MkAbs("state")))
 			startCommand(ts, false, []string{"service", "sh", "serve"})
-		}
-		awaitCommand(ts, false, []string{"quorate/apply/ha.example.com: success: .*restored "})
-		for key, want := range map[string]string{"in-backup": "in-backup\n", "after-backup": ""} {
-			ts.Check(ts.Exec("etcd", "clusters/ha.yaml", "get", key))
-			if got := ts.ReadFile("stdout"); got != want {
-				ts.Fatalf("after restore %d, %s is %q; want %q", attempt, key, got, want)
+			if kill == returns {
+				faultsCommandOfScript(ts, false, []string{"{}"})
 			}
 		}
-		if n := strings.Count(ts.ReadFile("etcd.log"), "restored a backup"); n != 2*attempt {
-			ts.Fatalf("after restore %d, etcd-manager has restored %d backups; want one of main and one of events for each", attempt, n)
-		}
+		awaitCommand(ts, false, []string{"quorate/apply/ha.example.com: success: .*restored "})
+		wantKeys(ts, fmt.Sprint("restore ", attempt), map[string]string{"in-backup": "in-backup\n", "after-backup": ""})
+		rollAfterRestore(ts, attempt)
 	}
 	fmt.Printf("%d restores, with kills of the service by phase: %v\n", *crashedRestores, kills)
+}
+
+// rollAfterRestore fails if a rollout of the control plane restores a backup, or loses a write.
+func rollAfterRestore(ts *testscript.TestScript, attempt int) {
+	countRestores := func() int { return strings.Count(ts.ReadFile("etcd.log"), "restored a backup") }
+	before := countRestores()
+	ts.Check(ts.Exec("etcd", "clusters/ha.yaml", "put", "after-restore"))
+	for _, zone := range []string{"a", "b", "c"} {
+		annotateCommand(ts, false, []string{"clusters/ha.yaml", "master-us-east-1" + zone, "quorate.dev/roll-at=" + time.Now().UTC().Format(time.RFC3339)})
+	}
+	pushCommand(ts, false, []string{"clusters", fmt.Sprint("Roll the control plane ", attempt)})
+	awaitCommand(ts, false, []string{"quorate/apply/ha.example.com: success: applied "})
+	wantKeys(ts, fmt.Sprint("rollout ", attempt), map[string]string{"after-restore": "after-restore\n"})
+	if again := countRestores() - before; again > 0 {
+		ts.Fatalf("etcd-manager has restored %d backups in rollout %d", again, attempt)
+	}
+}
+
+func wantKeys(ts *testscript.TestScript, after string, values map[string]string) {
+	for key, want := range values {
+		ts.Check(ts.Exec("etcd", "clusters/ha.yaml", "get", key))
+		if got := ts.ReadFile("stdout"); got != want {
+			ts.Fatalf("after %s, %s is %q; want %q", after, key, got, want)
+		}
+	}
 }
 
 // awaitCalls waits until the region has answered so many more calls.

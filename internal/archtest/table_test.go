@@ -18,7 +18,7 @@ var table = map[string]row{
 	"topology":  {nil, "everybody imports the model, so it may import nobody"},
 	"condition": {[]string{"internal/printable"}, "every package that waits or refuses imports it, so it imports only what formats text"},
 
-	"desired":              {[]string{"condition", "desired/instancetype", "desired/kopsspec", "desired/rendering", "topology"}, pureStage},
+	"desired":              {[]string{"condition", "desired/instancetype", "desired/kopsspec", "desired/rendering", "internal/confirm", "topology"}, pureStage},
 	"desired/channel":      {nil, "it reads kops's channel, and knows nothing of manifests"},
 	"desired/instancetype": {nil, "it is AWS's list of what it sells, and no opinion of ours"},
 	"desired/kopsspec":     {[]string{"internal/printable"}, "it is the manifest format and knows nothing of what we make of it"},
@@ -34,27 +34,27 @@ var table = map[string]row{
 	"actual/vitals":    {[]string{"internal/awsapi", "topology"}, "it reads what no plan asks for, so no plan can come to depend on it"},
 
 	"diff":   {[]string{"condition", "internal/printable", "topology"}, pureStage},
-	"render": {[]string{"condition", "diff", "internal/prices", "internal/printable", "topology"}, "it shows a plan and must not be able to change or run one"},
+	"render": {[]string{"condition", "diff", "internal/confirm", "internal/prices", "internal/printable", "topology"}, "it shows a plan and must not be able to change or run one"},
 	"preflight": {
 		[]string{"actual", "condition", "desired/instancetype", "internal/awsapi", "internal/launchtemplate", "internal/printable", "topology"},
 		"it asks AWS about what would be made, in the words of the topology; AWS's list of types is data",
 	},
 
 	"apply": {
-		[]string{"apply/controlplane/...", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/pace", "apply/restore", "apply/validation", "condition", "diff", "internal/awsapi", "internal/kopskeys", "internal/launchtemplate", "internal/printable", "topology"},
+		[]string{"apply/controlplane/...", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/pace", "apply/restore", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/keysample", "internal/kopskeys", "internal/launchtemplate", "internal/printable", "topology"},
 		"apply runs a plan, so it reads diff; every other stage stays unknown to it. Of the keysets that it writes it publishes the half that is no secret",
 	},
 	"apply/controlplane": {
-		[]string{"apply/controlplane/...", "apply/disruption", "apply/kube", "apply/order", "condition", "diff", "internal/awsapi", "internal/printable", "topology"},
+		[]string{"apply/controlplane/...", "apply/disruption", "apply/kube", "apply/order", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/printable", "topology"},
 		"it guards quorum and can be read alone: of the plan it knows what is replaced, of Kubernetes the nodes, and of AWS how long a permit is valid",
 	},
-	"apply/controlplane/health":  {[]string{"apply/controlplane/quorum", "condition"}, "it observes, in the words of the gate, and decides nothing"},
+	"apply/controlplane/health":  {[]string{"apply/controlplane/quorum", "condition", "internal/keysample"}, "it observes, in the words of the gate, and decides nothing"},
 	"apply/kube":                 {[]string{"condition", "internal/printable", "topology"}, "it knows Kubernetes and no AWS: which instance a node is, is all that they share"},
 	"apply/disruption":           {[]string{"condition", "diff", "internal/awsapi", "topology"}, "it classifies changes and issues permits; the checks behind a permit are its callers'"},
 	"apply/order":                {[]string{"apply/disruption", "diff", "internal/printable", "topology"}, pureStage},
 	"apply/validation":           {[]string{"apply/kube", "condition", "internal/printable", "topology"}, pureStage},
 	"apply/creation":             {[]string{"topology"}, pureStage},
-	"apply/restore":              {[]string{"condition", "topology"}, pureStage},
+	"apply/restore":              {[]string{"condition", "internal/confirm", "internal/keysample", "topology"}, pureStage},
 	"apply/pace":                 {[]string{"condition", "topology"}, pureStage},
 	"apply/controlplane/repair":  {[]string{"condition", "internal/printable", "topology"}, pureStage},
 	"apply/controlplane/rollout": {[]string{"condition"}, pureStage},
@@ -67,7 +67,7 @@ var table = map[string]row{
 	"sync/access": {
 		[]string{
 			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "explain", "internal/durable",
-			"internal/awsapi", "internal/etcdbackup", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/queue", "sync/reconcile/...", "sync/state", "topology",
+			"internal/awsapi", "internal/etcdbackup", "internal/keysample", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/queue", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
 	},
@@ -83,7 +83,7 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual", "actual/inventory", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/restore", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/prices", "internal/printable",
+			"actual", "actual/inventory", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/restore", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/confirm", "internal/prices", "internal/printable",
 			"internal/awsapi", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/zoneloss", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
@@ -92,8 +92,8 @@ var table = map[string]row{
 		[]string{"actual", "desired", "desired/kopsbin", "desired/kopsfields", "desired/rendering", "internal/awsapi", "internal/kopskeys", "internal/kopsstore", "topology"},
 		"it joins what kops says of a cluster with what is there; planning and applying take both as any other topology",
 	},
-	"sync/reconcile/drift":    {[]string{"condition", "desired", "diff", "internal/durable", "sync/hosts/commitstatus", "sync/state", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
-	"sync/reconcile/identity": {[]string{"actual", "apply/creation", "condition", "desired", "internal/awsapi", "internal/kopsstore", "sync/state", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
+	"sync/reconcile/drift":    {[]string{"condition", "desired", "diff", "internal/confirm", "internal/durable", "sync/hosts/commitstatus", "sync/state", "topology"}, "it judges a plan by the policy of its manifest, and asks AWS nothing"},
+	"sync/reconcile/identity": {[]string{"actual", "apply/creation", "condition", "desired", "internal/awsapi", "internal/confirm", "internal/kopsstore", "sync/state", "topology"}, "it compares what AWS shows with what is known, and decides nothing of a plan"},
 	"sync/reconcile/backups":  {[]string{"condition", "desired", "internal/awsapi", "internal/etcdbackup", "internal/kopsstore", "internal/printable", "sync/state"}, "it lists and verifies backups, and decides nothing of a plan"},
 	"sync/reconcile/lease":    {nil, "who may work on a cluster is decided without knowing what the work is, or where the lease is kept"},
 
@@ -160,10 +160,12 @@ var table = map[string]row{
 		"it says in words what a plan and a check of the control plane show",
 	},
 
-	"internal/awsapi":   {[]string{"condition", "internal/printable"}, "it knows AWS and no kind"},
-	"internal/archtest": {nil, "it only looks"},
-	"internal/cli":      {nil, "both programs import it, and it knows the commands of neither"},
-	"internal/durable":  {nil, "it keeps bytes and does not know what they mean"},
+	"internal/awsapi":    {[]string{"condition", "internal/printable"}, "it knows AWS and no kind"},
+	"internal/archtest":  {nil, "it only looks"},
+	"internal/confirm":   {nil, "every stage that needs a confirmation imports it, so it may import nobody"},
+	"internal/keysample": {nil, "the reader of backups and the prober of etcd must hash alike, and know nothing of each other"},
+	"internal/cli":       {nil, "both programs import it, and it knows the commands of neither"},
+	"internal/durable":   {nil, "it keeps bytes and does not know what they mean"},
 
 	"sim/awssim": {[]string{"desired/instancetype", "sim/simnet", "internal/prices"}, "the simulator must not learn from the product what AWS would do; the lists of types and prices are AWS's"},
 	"sim/simnet": {nil, "it is a network and carries whatever it is given"},
@@ -225,7 +227,7 @@ var table = map[string]row{
 	"internal/batch":          {nil, "it decides when to write, without knowing what"},
 	"internal/pathpattern":    {nil, "it compares a pattern with a path and knows what neither is for"},
 	"internal/zoneloss":       {[]string{"internal/printable", "topology"}, "it is a function of a topology"},
-	"internal/etcdbackup":     {[]string{"internal/durable", "internal/kopsstore", "internal/sandbox"}, "it opens backups, which hold every Secret, so it is small, and knows no AWS"},
+	"internal/etcdbackup":     {[]string{"internal/durable", "internal/keysample", "internal/kopsstore", "internal/sandbox"}, "it opens backups, which hold every Secret, so it is small, and knows no AWS"},
 	"internal/sandbox":        {nil, "it confines whatever program it is given"},
 	"internal/printable":      {nil, "everybody who shows what others wrote imports it, so it may import nobody"},
 	"internal/prices":         {[]string{"topology"}, "a bill is a function of a topology and a table; fetching prices is somebody else's"},
@@ -252,7 +254,7 @@ var table = map[string]row{
 
 	"cmd/quorate": {
 		[]string{
-			"actual/vitals", "apply/...", "checkup", "condition", "desired/...", "diff", "explain", "render", "sync/...", "topology",
+			"actual/vitals", "apply/...", "checkup", "condition", "desired/...", "diff", "explain", "internal/confirm", "render", "sync/...", "topology",
 			"internal/awsapi", "internal/cli", "internal/durable", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/pricelist", "internal/prices", "internal/printable",
 		},
 		"it has flags, output and exit codes, and nobody imports it",

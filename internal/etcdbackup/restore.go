@@ -16,6 +16,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
+
+	"github.com/quorate/quorate/internal/keysample"
 )
 
 // childArgument is the only argument of the process that restores a snapshot.
@@ -24,9 +26,9 @@ const childArgument = "--internal-restore-etcd-snapshot"
 // A report is a line of JSON from the child process. The last one counts. etcd and bbolt crash on some damaged pages,
 // so before each step the child reports what a crash in it would mean.
 type report struct {
-	Corrupt string  `json:"corrupt,omitempty"`
-	Failure string  `json:"failure,omitempty"`
-	Result  *Result `json:"result,omitempty"`
+	Corrupt string         `json:"corrupt,omitempty"`
+	Failure string         `json:"failure,omitempty"`
+	Result  *sampledResult `json:"result,omitempty"`
 }
 
 // As an init function, the child works in every program that links this package, test binaries included.
@@ -72,7 +74,25 @@ func restoreSnapshot(ifCrashed func(report)) report {
 	if all.Count != status.TotalKey || all.Rev < status.Revision {
 		return report{Corrupt: fmt.Sprintf("the snapshot has %d keys at revision %d, but restores %d keys at revision %d", status.TotalKey, status.Revision, all.Count, all.Rev)}
 	}
-	return report{Result: &Result{Revision: all.Rev, Keys: int64(all.Count)}}
+	sample, err := sampleKeys(store)
+	if err != nil {
+		return report{Failure: "sample the keys: " + err.Error()}
+	}
+	return report{Result: &sampledResult{Result{Revision: all.Rev, Keys: int64(all.Count)}, sample}}
+}
+
+func sampleKeys(store mvcc.ReadView) (keysample.Sample, error) {
+	var keys []keysample.Key
+	for _, r := range keysample.Ranges {
+		found, err := store.Range(context.Background(), []byte(r.From), []byte(r.To), mvcc.RangeOptions{})
+		if err != nil {
+			return nil, err
+		}
+		for _, kv := range found.KVs {
+			keys = append(keys, keysample.Key{Name: kv.Key, Value: kv.Value, Leased: kv.Lease != 0})
+		}
+	}
+	return keysample.New(keys), nil
 }
 
 // checkBuckets rejects a database that is not etcd's, which would restore as an empty cluster.

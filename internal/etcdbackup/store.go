@@ -1,7 +1,7 @@
 // Package etcdbackup answers: which backups has etcd-manager taken, and can this one be restored?
 //
 // Start with [Open]. A backup holds every Secret of its cluster, so [Store.List] opens nothing, and [Store.Verify] returns
-// only numbers. ADR 45 has the design.
+// only numbers and hashes. ADR 45 has the design.
 package etcdbackup
 
 import (

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/keysample"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/sandbox"
 )
@@ -52,14 +53,20 @@ var slot = make(chan struct{}, 1)
 // It needs disk space for twice the database, plus 128 MiB. The error is a [*CorruptError] if the backup is bad, and
 // wraps [fs.ErrNotExist] if there is no such backup. Any other error says nothing about the backup.
 func (s Store) Verify(ctx context.Context, name string) (Result, error) {
+	result, _, err := s.VerifyAndSample(ctx, name)
+	return result, err
+}
+
+// VerifyAndSample is [Store.Verify], and also returns what the result of a restore is compared with.
+func (s Store) VerifyAndSample(ctx context.Context, name string) (Result, keysample.Sample, error) {
 	if name != path.Base(name) || name == "." || name == ".." {
-		return Result{}, fmt.Errorf("%q is not the name of a backup", name)
+		return Result{}, nil, fmt.Errorf("%q is not the name of a backup", name)
 	}
 	select {
 	case slot <- struct{}{}:
 		defer func() { <-slot }()
 	case <-ctx.Done():
-		return Result{}, fmt.Errorf("wait for another verification: %w", ctx.Err())
+		return Result{}, nil, fmt.Errorf("wait for another verification: %w", ctx.Err())
 	}
 	result, err := s.verify(ctx, name)
 	if corrupt, is := errors.AsType[*CorruptError](err); is {
@@ -67,23 +74,29 @@ func (s Store) Verify(ctx context.Context, name string) (Result, error) {
 	} else if err != nil {
 		err = fmt.Errorf("verify backup %s/%s: %w", s.url, name, err)
 	}
-	return result, err
+	return result.Result, result.Sample, err
 }
 
-func (s Store) verify(ctx context.Context, name string) (_ Result, err error) {
+// sampledResult is what the process that restores a snapshot finds.
+type sampledResult struct {
+	Result
+	Sample keysample.Sample `json:"sample"`
+}
+
+func (s Store) verify(ctx context.Context, name string) (_ sampledResult, err error) {
 	version, err := s.readEtcdVersion(ctx, name)
 	if err != nil {
-		return Result{}, err
+		return sampledResult{}, err
 	}
 	RemoveLeftovers()
 	dir, err := os.MkdirTemp("", scratchPrefix)
 	if err != nil {
-		return Result{}, fmt.Errorf("create a scratch directory: %v", err) //nolint:errorlint // ErrNotExist is about the backup
+		return sampledResult{}, fmt.Errorf("create a scratch directory: %v", err) //nolint:errorlint // ErrNotExist is about the backup
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	unlock, err := durable.Lock(dir)
 	if err != nil {
-		return Result{}, err
+		return sampledResult{}, err
 	}
 	defer unlock()
 	size, err := s.download(ctx, name, filepath.Join(dir, snapshotFile))
@@ -94,7 +107,7 @@ func (s Store) verify(ctx context.Context, name string) (_ Result, err error) {
 		}
 	}
 	if err != nil {
-		return Result{}, err
+		return sampledResult{}, err
 	}
 	result, err := restoreInSandbox(ctx, dir, size)
 	result.EtcdVersion, result.DatabaseSize = version, size
@@ -200,10 +213,10 @@ func checkDigest(file *os.File, size int64) error {
 }
 
 // restoreInSandbox runs [restoreSnapshot] in a child process. Its standard error is dropped: a panic may quote keys.
-func restoreInSandbox(ctx context.Context, dir string, size int64) (Result, error) {
+func restoreInSandbox(ctx context.Context, dir string, size int64) (sampledResult, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return Result{}, err
+		return sampledResult{}, err
 	}
 	const memory = 1 << 30
 	out, err := sandbox.Run(ctx, sandbox.Command{
@@ -212,22 +225,22 @@ func restoreInSandbox(ctx context.Context, dir string, size int64) (Result, erro
 		Limits: sandbox.Limits{Memory: memory, CPUTime: 15 * time.Minute, WallTime: time.Hour, Writes: 4 * (size + 128<<20), MappedFiles: 2*size + 2<<30},
 	})
 	if err != nil {
-		return Result{}, fmt.Errorf("restore into a scratch directory: %v", err) //nolint:errorlint // ErrNotExist is about the backup
+		return sampledResult{}, fmt.Errorf("restore into a scratch directory: %v", err) //nolint:errorlint // ErrNotExist is about the backup
 	}
 	var last report
 	for reports := json.NewDecoder(bytes.NewReader(out.Stdout)); reports.More(); {
 		last = report{}
 		if err := reports.Decode(&last); err != nil {
-			return Result{}, errors.New("the restore process wrote an unreadable report")
+			return sampledResult{}, errors.New("the restore process wrote an unreadable report")
 		}
 	}
 	switch {
 	case last.Corrupt != "":
-		return Result{}, &CorruptError{Reason: last.Corrupt}
+		return sampledResult{}, &CorruptError{Reason: last.Corrupt}
 	case last.Failure != "":
-		return Result{}, errors.New("restore into a scratch directory: " + last.Failure)
+		return sampledResult{}, errors.New("restore into a scratch directory: " + last.Failure)
 	case last.Result == nil || out.ExitCode != 0:
-		return Result{}, fmt.Errorf("the restore process exited with code %d; check the free space in %s", out.ExitCode, os.TempDir())
+		return sampledResult{}, fmt.Errorf("the restore process exited with code %d; check the free space in %s", out.ExitCode, os.TempDir())
 	}
 	return *last.Result, nil
 }

@@ -48,9 +48,9 @@ func zonesOf(letters string) []string {
 
 const clusterHead = "metadata:\n  name: " + clusterName + "\n"
 
-// resumed is a manifest with the annotation by which a roll that halted goes on.
-func resumed(text string, times int) string {
-	return strings.Replace(text, clusterHead, clusterHead+fmt.Sprintf("  annotations: {quorate.dev/resume: \"%d\"}\n", times), 1)
+// confirmed is a manifest with a confirmation.
+func confirmed(text, id string) string {
+	return strings.Replace(text, clusterHead, clusterHead+"  annotations: {quorate.dev/confirm: "+id+"}\n", 1)
 }
 
 // Masters is a manifest of control-plane nodes in public subnets, which is the least around them. They are named by

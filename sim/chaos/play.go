@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -171,6 +172,8 @@ func (d *day) note(ctx context.Context, end ending) {
 	}
 }
 
+var retryID = regexp.MustCompile(`retry-[0-9a-f]{12}`)
+
 // resume judges a roll that halted: a sentence says what to do, and at most one zone is not as it should be.
 // Then, as all faults are over, it lets it go on.
 func (d *day) resume(ctx context.Context, text string) (ending, error) {
@@ -178,7 +181,8 @@ func (d *day) resume(ctx context.Context, text string) (ending, error) {
 	d.figures.Halts++
 	said := d.last.Reason
 	d.mu.Unlock()
-	if !strings.Contains(said, "halted") || !strings.Contains(said, "quorate.dev/resume") {
+	retry := retryID.FindString(said)
+	if !strings.Contains(said, "halted") || retry == "" {
 		d.breach("it halted, and nobody is told what to do: %s", said)
 	}
 	for end := d.clock.Now().Add(momentLimit); !d.nearlyWhole(ctx); wait(ctx, reconcilePause) {
@@ -188,8 +192,7 @@ func (d *day) resume(ctx context.Context, text string) (ending, error) {
 		}
 	}
 	d.tell("resumed")
-	d.resumes++
-	if err := d.commit(resumed(text, d.resumes)); err != nil {
+	if err := d.commit(confirmed(text, retry)); err != nil {
 		return stuck, err
 	}
 	return d.await(ctx), nil

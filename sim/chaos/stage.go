@@ -72,7 +72,6 @@ type Stage struct {
 	masters     string
 	machineType string
 	days        int
-	resumes     int
 }
 
 // NewStage sets up a region with a hosted zone and a state store, in which nothing is.

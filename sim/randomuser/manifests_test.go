@@ -26,7 +26,7 @@ type tree struct {
 	spareMoved                   bool // its file is in otherFolder
 
 	// Annotations.
-	drift, correctDrift, kopsVersion, paused, removeUnmanaged string
+	drift, confirm, kopsVersion, paused, removeUnmanaged string
 
 	typo           typo
 	clusterDeleted bool // the file with the Cluster
@@ -87,7 +87,7 @@ func (t tree) clusterManifest() string {
 	text := string(examples.HA)
 	text = text[:strings.LastIndex(text, "---\n")]
 	annotations := "  annotations:\n"
-	for _, a := range [][2]string{{"drift", t.drift}, {"correct-drift", t.correctDrift}, {"kops-version", t.kopsVersion}, {"paused", t.paused}, {"remove-unmanaged", t.removeUnmanaged}} {
+	for _, a := range [][2]string{{"drift", t.drift}, {"confirm", t.confirm}, {"kops-version", t.kopsVersion}, {"paused", t.paused}, {"remove-unmanaged", t.removeUnmanaged}} {
 		if a[1] != "" {
 			annotations += fmt.Sprintf("    quorate.dev/%s: %q\n", a[0], a[1])
 		}

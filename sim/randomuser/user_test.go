@@ -72,7 +72,7 @@ func (w *world) play(t *testing.T, seed int) {
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
 	start := tree{
 		controlPlaneType: w.head().controlPlaneType, workerType: w.head().workerType, workerMax: 2,
-		spare: random.IntN(2) == 0, drift: choose(random, "fix", "ask", "report"),
+		spare: random.IntN(2) == 0, drift: choose(random, "fix", "report", "report"),
 	}
 	w.commit(fmt.Sprintf("begins with drift=%s spare=%t", start.drift, start.spare), start)
 	w.converge()
@@ -130,13 +130,13 @@ func (w *world) watch() {
 		w.settle(v, seen)
 		return w.settled || notManaged.MatchString(v.statuses) || seen && needsUser.MatchString(v.statuses) ||
 			v.reconciles >= since+5 && (w.outage || w.pausedCLI || w.head().paused != "" || len(w.tampering) > 0 && v.applied()) ||
-			seen && strings.Contains(v.statuses, "correct-drift: ")
+			seen && strings.Contains(v.statuses, "confirm: drift-")
 	})
 }
 
 // settle notes that the head has converged, if it has: from then on, earlier commits allow no removal.
 func (w *world) settle(v view, current bool) {
-	corrected := len(w.tampering) == 0 || w.head().drift != "fix" && strings.Contains(v.statuses, "correct-drift: ")
+	corrected := len(w.tampering) == 0 || w.head().drift != "fix" && strings.Contains(v.statuses, "confirm: drift-")
 	if !current || !v.applied() || !corrected || w.outage || w.pausedCLI || w.head().paused != "" || v.state != "ready" && len(w.tampering) == 0 {
 		return
 	}
@@ -167,8 +167,8 @@ var remedies = []struct {
 	{regexp.MustCompile(`(autoscaling-group/\w+) is unmanaged.*remove-unmanaged`), func(w *world, group string) {
 		w.edit("sets quorate.dev/remove-unmanaged", func(t *tree) { t.removeUnmanaged = group + ".*" })
 	}},
-	{regexp.MustCompile(`set correct-drift: ([0-9a-f]{12})`), func(w *world, answer string) {
-		w.edit("sets quorate.dev/correct-drift", func(t *tree) { t.correctDrift = answer })
+	{regexp.MustCompile(`quorate.dev/confirm: (drift-[0-9a-f]{12})`), func(w *world, answer string) {
+		w.edit("sets quorate.dev/confirm", func(t *tree) { t.confirm = answer })
 	}},
 }
 

@@ -27,8 +27,10 @@ type clusterSpec struct {
 	Moved bool
 	// ReadyWithin is the value of quorate.dev/ready-within, unless it is empty.
 	ReadyWithin string
-	// Restore is the value of quorate.dev/restore, likewise.
-	Restore string
+	// Restore and Confirm are the values of quorate.dev/restore and quorate.dev/confirm, likewise.
+	Restore, Confirm string
+	// RollControlPlaneAt is the value of quorate.dev/roll-at on the control-plane groups, likewise.
+	RollControlPlaneAt string
 }
 
 //go:embed testdata/cluster.yaml

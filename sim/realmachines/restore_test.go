@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// testRestore destroys the nodes and the volumes of two zones, and restores the cluster by one commit.
+// testRestore destroys the nodes and the volumes of two zones, restores the cluster by one commit, and rolls its control plane.
 func (c *cluster) testRestore(t *testing.T) {
 	if len(c.spec.Zones) < 3 {
 		t.Skip("it needs three control-plane nodes")
@@ -43,6 +43,7 @@ func (c *cluster) testRestore(t *testing.T) {
 	logf(t, "quorate check:\n%s", out)
 
 	c.spec.Restore = backup
+	c.spec.Confirm = restoreID.FindString(c.run(t, "quorate backups clusters --backup "+backup))
 	c.commit(t, c.spec, "Restore etcd")
 	began := time.Now()
 	eventually(t, func(ctx context.Context) error {
@@ -65,7 +66,23 @@ func (c *cluster) testRestore(t *testing.T) {
 		t.Errorf("the endpoints of the API are not the control-plane nodes (-want +got):\n%s", diff)
 	}
 	eventually(t, func(ctx context.Context) error { return placeOrder(ctx, c.shopHost) })
+
+	c.run(t, "kubectl -n data create configmap after-restore --from-literal value=kept")
+	want = c.run(t, listData)
+	c.spec.RollControlPlaneAt = time.Now().UTC().Format(time.RFC3339)
+	nodes = c.nodes(t, "")
+	c.commit(t, c.spec, "Roll the control plane")
+	c.awaitStatus(t, `^success: `)
+	c.validate(t)
+	if replaced := subtract(nodes, c.nodes(t, "")); len(replaced) != len(c.spec.Zones) {
+		t.Errorf("the rollout replaced %v; want the control-plane nodes", replaced)
+	}
+	if diff := cmp.Diff(want, c.run(t, listData)); diff != "" {
+		t.Errorf("the rollout after the restore changed the data (-want +got):\n%s", diff)
+	}
 }
+
+var restoreID = regexp.MustCompile(`restore-[0-9a-f]{12}-\w+`)
 
 var backupName = regexp.MustCompile(`/main/([^/]+)/_etcd_backup.meta$`)
 

@@ -5,7 +5,6 @@ package resizing
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -137,11 +136,11 @@ func loseVolume(t *testing.T, s *chaos.Stage) {
 		lost = v.ID
 	}
 	s.Region.RebootInstance(instances[at].ID)
-	consent := fmt.Sprintf("quorate.dev/lost: %q", lost)
 	r, err := s.Reconcile(t.Context(), chaos.Masters("abcde"))
-	if forbidden := r.Planned.Plan.Forbidden(); err != nil || len(forbidden) != 1 || !strings.Contains(forbidden[0].Reason.String(), consent) {
+	if forbidden := r.Planned.Plan.Forbidden(); err != nil || len(forbidden) != 1 || !strings.Contains(forbidden[0].Reason.String(), lost) {
 		t.Fatalf("nobody asked for another volume (%v), and what is refused is %v", err, forbidden)
 	}
+	consent := r.Planned.Confirmations()[0].Line()
 	build(t, s, strings.Replace(chaos.Masters("abcde"), "\nmetadata:\n", "\nmetadata:\n  annotations: {"+consent+"}\n", 1), "abcde")
 	if after := s.Members(t.Context())["main"]["b"]; after == before {
 		t.Errorf("member b is %x as before", after)

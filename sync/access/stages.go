@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/explain"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/etcdbackup"
+	"github.com/quorate/quorate/internal/keysample"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -63,6 +64,7 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		OpenBackups: func(ctx context.Context, url string) (etcdbackup.Store, error) {
 			return etcdbackup.Open(ctx, c.stores, url)
 		},
+		KeyARN:       func(ctx context.Context, alias string) (string, error) { return actual.KeyARN(ctx, c.reader, alias) },
 		Watcher:      p.watcher(c, cluster),
 		CanProbeEtcd: c.prober.TLS != nil || p.cfg.Environment.Etcd != nil,
 	}
@@ -113,7 +115,7 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 	c.lease.Store(held)
 	return apply.New(apply.Config{
 		Clients: writer, Cluster: cluster.Name, Commit: commit, Etcd: p.etcd(c), Nodes: c.nodes, Records: records{p, cluster}, Keys: keys, Now: p.cfg.Environment.Now,
-		FinishRestore: c.prober.RemoveStaleLeases,
+		FinishRestore: p.restoreFinisher(c),
 		CheckPause:    func(ctx context.Context) error { return p.checkPause(ctx, cluster) },
 	}), nil
 }
@@ -195,6 +197,16 @@ func (p *Provider) etcd(c connection) apply.Etcd {
 		return replaced
 	}
 	return c.prober
+}
+
+func (p *Provider) restoreFinisher(c connection) apply.RestoreFinisher {
+	type finisher interface {
+		FinishRestore(context.Context, health.Cluster, keysample.Sample) (health.Restored, error)
+	}
+	if replaced, is := p.cfg.Environment.Etcd.(finisher); is {
+		return replaced.FinishRestore
+	}
+	return c.prober.FinishRestore
 }
 
 // watcher observes the control plane, and can change nothing.

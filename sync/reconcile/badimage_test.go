@@ -46,13 +46,13 @@ func TestABadImageIsExplainedUntilTheNextCommitRepairsIt(t *testing.T) {
 		}
 
 		n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
-		halted := "halted: us-east-1a did not recover within 15 min with template version 2 (image …): instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; nothing else is changed: commit a fix, or set quorate.dev/resume"
+		halted := "halted: us-east-1a did not recover within 15 min with template version 2 (image …): instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced: fix it, or set quorate.dev/confirm: retry-…"
 		n.wantHeard(halted)
 		n.wantExplained("halted,", `ha.example.com waits for one thing
 
   `+halted+`
     since … (… min)
-    who can unblock it: author: commit a fix, or set quorate.dev/resume
+    who can unblock it: author: fix it, or set quorate.dev/confirm: retry-…
     code: RollHalted
 `)
 

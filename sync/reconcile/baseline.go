@@ -97,6 +97,7 @@ func (r *Reconciler) QuickCheck(ctx context.Context, req Request, b *Baseline) (
 	result = b.result
 	result.Planned.At = r.cfg.Now()
 	result.Report, err = planner.Watcher.Recheck(ctx, b.health, work{Request: req, cfg: r.cfg}.healthChecks())
+	r.noteQuorum(req.Cluster, result)
 	return result, err
 }
 

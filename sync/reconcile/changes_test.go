@@ -195,9 +195,10 @@ func (c *conversation) waits() string {
 
 func (c *conversation) refused() string {
 	c.Helper()
-	before := c.sim.region.MutatingCalls()
+	countChanges := func() int { return c.sim.region.MutatingCalls() - int(c.life.stateWrites.Load()) }
+	before := countChanges()
 	result := c.reconcile()
-	if calls := c.sim.region.MutatingCalls() - before; calls > 0 {
+	if calls := countChanges() - before; calls > 0 {
 		c.Errorf("%d calls changed something", calls)
 	}
 	return result.Report.Reason() + "\n"

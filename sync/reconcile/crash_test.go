@@ -29,6 +29,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/keysample"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/sketchtest"
@@ -193,6 +194,11 @@ type world struct {
 	nodes apply.Nodes // nil without access to Kubernetes
 }
 
+// FinishRestore finds the mismatches that the test has set.
+func (w *world) FinishRestore(context.Context, health.Cluster, keysample.Sample) (health.Restored, error) {
+	return health.Restored{Mismatches: w.Etcd.(*sim).mismatches}, nil
+}
+
 // access reaches the life's region, and the world.
 func (l *life) access(w *world) access.Config {
 	return access.Config{OnAnswer: l.calls.add, Environment: access.Environment{
@@ -246,11 +252,15 @@ func (unreachable) Observe(_ context.Context, clusters []health.Cluster) (report
 type repository struct {
 	reconcile.Operator
 	unapproved bool
+	// adopts makes a disruptive first plan wait for its confirmation.
+	adopts bool
 	// full is what writing the audit log fails with.
 	full error
 }
 
 func (repository) TracksDrift() bool { return true }
+
+func (r repository) ConfirmsPlans() bool { return !r.adopts }
 
 func (r repository) RecordStart(reconcile.Result, string) error { return r.full }
 

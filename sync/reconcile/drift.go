@@ -6,20 +6,25 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/reconcile/drift"
-	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
 // driftTracker keeps its history in the state store, or on the local disk if this service may not write there.
-func (r *Reconciler) driftTracker(ctx context.Context, c desired.Cluster) (*drift.Tracker, error) {
-	events, err := r.cfg.Backend.Events(ctx, c)
-	if err != nil {
-		return nil, err
+func (r *Reconciler) driftTracker(ctx context.Context, req Request) (*drift.Tracker, error) {
+	c := req.Cluster
+	tracker := &drift.Tracker{Role: drift.Operator, Log: r.cfg.Log}
+	var err error
+	if req.Source.TracksDrift() {
+		tracker.Role = drift.Service
+		if tracker.Events, err = r.cfg.Backend.Events(ctx, c); err != nil {
+			return nil, err
+		}
 	}
-	tracker := &drift.Tracker{Log: r.cfg.Log, Events: events, ReadOnly: r.cfg.PlanOnly}
 	if r.cfg.PlanOnly {
 		tracker.Store = drift.File(filepath.Join(r.cfg.CacheDir, "drift", c.Name+".json"))
 		return tracker, nil
@@ -31,23 +36,81 @@ func (r *Reconciler) driftTracker(ctx context.Context, c desired.Cluster) (*drif
 
 // applyDriftPolicy takes the drift that must not be corrected out of the plan.
 func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planned *Planned) error {
-	if p.drift == nil || !planned.compared {
+	if !planned.compared || c.ConfigBase == "" {
 		return nil
 	}
-	c.SecretsDigest = planned.Cluster.SecretsDigest
-	var err error
-	if planned.applied, err = p.loadAppliedMarks(ctx, c, planned.State); err != nil {
-		return err
+	tracker := p.drift
+	if tracker == nil {
+		store, err := p.Store(ctx, c)
+		if err != nil {
+			return err
+		}
+		tracker = &drift.Tracker{Role: drift.Preview, Store: drift.Stored(store)}
 	}
-	plan, report, err := p.drift.Evaluate(ctx, c, planned.applied, planned.State.Bindings, planned.Plan, planned.At)
+	c.SecretsDigest = planned.Cluster.SecretsDigest
+	c.Topology = planned.Cluster.Topology
+	in := drift.Input{
+		Cluster: c, Have: planned.State.Topology, IDs: planned.State.Bindings, Plan: planned.Plan, Replan: planned.replan,
+		Requested: planned.requestedResources(), NeverApplied: !planned.wasApplied(), Confirmations: planned.confirmations, Now: planned.At,
+	}
+	if p.planOnly { // its history is its own, so its IDs would not be valid for the service that applies
+		in.NeverApplied = true
+		in.Confirmations = nil
+	}
+	plan, report, err := tracker.Evaluate(awsapi.WithConfiguration(ctx), in)
 	report.Paused = planned.Cluster.Policy.Paused != ""
-	planned.Plan, planned.Drift = plan, &report
-	planned.Cluster.Topology = asFound(planned.Cluster.Topology, report)
+	planned.Plan = plan
+	planned.Drift = &report
+	planned.Cluster.Topology = asFound(planned.Cluster.Topology, plan, report)
 	return err
 }
 
-// asFound is what is wanted, with what drifted and waits for a decision as it is: no step waits for it.
-func asFound(want topology.Topology, report drift.Report) topology.Topology {
+// requestedResources are those that a restore, a confirmed loss or quorate.dev/replace-volume needs as the manifests say.
+func (p Planned) requestedResources() (refs []topology.Ref) {
+	needed := map[topology.Ref]bool{}
+	if p.restore.active() {
+		refs = listRestoredResources(p.Cluster.Topology)
+		addNeeds(p.Cluster.Topology, refs, needed)
+	}
+	mayRebuild := p.restore.active() || len(p.Identity.GivenUp) > 0
+	rebuildsAll := mayRebuild && len(topology.Of[topology.SecurityGroup](p.State.Topology)) == 0 // they go with the VPC
+	for _, c := range p.Plan.Changes {
+		replacesLostVolume := mayRebuild && c.Ref.Kind == topology.KindVolume
+		switch {
+		case c.Restores(), c.Member != nil && c.Has("id"):
+			refs = append(refs, c.Ref)
+		case c.Effect == diff.Create && (rebuildsAll || replacesLostVolume || needed[c.Ref]):
+			refs = append(refs, c.Ref)
+		}
+	}
+	return refs
+}
+
+// listRestoredResources are the groups that a restore stops and starts, and the volumes that it replaces.
+func listRestoredResources(want topology.Topology) (refs []topology.Ref) {
+	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
+		if group.Role.ServesAPI() {
+			refs = append(refs, group.Ref())
+		}
+	}
+	for _, v := range topology.EtcdVolumes(want) {
+		refs = append(refs, v.Ref())
+	}
+	return refs
+}
+
+// addNeeds adds what must exist before the resources, directly or not.
+func addNeeds(want topology.Topology, refs []topology.Ref, needed map[topology.Ref]bool) {
+	for _, ref := range refs {
+		if resource, isWanted := want.Get(ref); isWanted && !needed[ref] {
+			needed[ref] = true
+			addNeeds(want, topology.Needs(resource), needed)
+		}
+	}
+}
+
+// asFound is what is wanted, with the drift that is only reported as it is: no step waits for it.
+func asFound(want topology.Topology, plan diff.Plan, report drift.Report) topology.Topology {
 	blocked := diff.Plan{Changes: report.Blocked}
 	if blocked.Empty() {
 		return want
@@ -56,6 +119,9 @@ func asFound(want topology.Topology, report drift.Report) topology.Topology {
 	for ref, r := range want.All() {
 		if c := blocked.Change(ref); c.Want != nil && c.Have != nil {
 			r = c.Have
+			if rest := plan.Change(ref); rest.Want != nil {
+				r = rest.Want
+			}
 		}
 		resources = append(resources, r)
 	}
@@ -66,92 +132,90 @@ func asFound(want topology.Topology, report drift.Report) topology.Topology {
 	return left
 }
 
-// markApplying records, before the first change of new manifests, that the earlier ones no longer count as applied.
-func (w work) markApplying(ctx context.Context, planned Planned) error {
-	if planned.Drift == nil || planned.Drift.Known || len(planned.Steps) == 0 {
-		return nil
+// recordDriftStart records, before the first change, what the manifests and the confirmations ask for.
+func (w work) recordDriftStart(ctx context.Context, r Result) error {
+	ctx = awsapi.WithConfiguration(ctx)
+	switch p := r.Planned; {
+	case r.Mode == Teardown && len(p.Steps) > 0:
+		return w.tracker.RecordDeletion(ctx)
+	case r.Mode == Apply && p.Drift != nil:
+		return w.tracker.RecordStart(ctx, *p.Drift, p.At)
 	}
-	return w.setAppliedTag(ctx, planned, drift.Before(planned.applied, planned.Drift.Key))
+	return nil
 }
 
-// markDeleting records that no manifests count as applied any more. If the deletion is reverted, what it has removed is then
-// created again, whatever the drift policy says.
-func (w work) markDeleting(ctx context.Context, planned Planned) (err error) {
-	if len(planned.Steps) == 0 {
-		return nil
+// recordDriftEnd records which drift was corrected, or that the manifests are fully applied.
+func (w work) recordDriftEnd(ctx context.Context, r *Result) {
+	p := r.Planned
+	if p.Drift == nil {
+		return
 	}
-	if planned.applied, err = w.planner.loadAppliedMarks(ctx, planned.Cluster, planned.State); err != nil {
-		return err
-	}
-	return w.setAppliedTag(ctx, planned, drift.Before(planned.applied, "deletion"))
-}
-
-// appliedDocument takes the place of [topology.TagApplied] in a cluster whose security groups all belong to others.
-const appliedDocument = "applied.json"
-
-// loadAppliedMarks returns the tags of the security groups that Quorate manages, or else the document under the zero Ref.
-func (p Planner) loadAppliedMarks(ctx context.Context, c desired.Cluster, seen actual.State) (map[topology.Ref]topology.Tags, error) {
-	marks := map[topology.Ref]topology.Tags{}
-	for _, group := range drift.Groups(seen.Topology) {
-		if _, wanted := c.Topology.Get(group); wanted && c.Policy.Lifecycles.Manages(group) {
-			marks[group] = seen.Facts.Marks[group]
-		}
-	}
-	if len(marks) > 0 || p.drift != nil && p.drift.ReadOnly || len(topology.EtcdVolumes(seen.Topology)) == 0 {
-		return marks, nil
-	}
-	store, err := p.Store(ctx, c)
-	if err == nil {
-		marks[topology.Ref{}], _, err = state.Get[topology.Tags](ctx, store, appliedDocument)
-	}
-	return marks, err
-}
-
-func (w work) setAppliedTag(ctx context.Context, planned Planned, value string) error {
-	if value == "" || len(planned.applied) == 0 {
-		return nil
-	}
-	if _, inStore := planned.applied[topology.Ref{}]; inStore {
-		store, err := w.planner.Store(ctx, w.Cluster)
-		if err != nil {
-			return err
-		}
-		return state.Update(ctx, store, appliedDocument, func(tags *topology.Tags) error {
-			*tags = topology.Tags{topology.TagApplied: value}
-			return nil
-		})
-	}
-	var ids []string
-	for group := range planned.applied {
-		ids = append(ids, planned.State.Bindings[group])
-	}
-	return w.applier.MarkApplied(ctx, slices.Sorted(slices.Values(ids)), value)
-}
-
-// recordDrift records that the manifests are fully applied, or which drift was corrected.
-func (w work) recordDrift(ctx context.Context, r *Result) {
 	var err error
-	switch p, report := r.Planned, r.Planned.Drift; {
-	case report == nil:
-	case report.Known && len(report.Findings) > 0:
-		err = w.tracker.RecordCorrections(ctx, *report, r.Report.Done(), p.At)
-	case r.Converged():
-		err = w.setAppliedTag(ctx, p, drift.After(p.applied, report.Key))
+	switch configuration := awsapi.WithConfiguration(ctx); {
+	case w.cfg.PlanOnly && r.carriedOut():
+		err = w.tracker.RecordDone(configuration, p.At)
+	case w.applier == nil:
+	case r.Settled():
+		if err = w.tracker.RecordDone(configuration, p.At); err == nil && w.Source.TracksDrift() {
+			err = w.setAppliedTag(ctx, p)
+		}
+	case p.Drift.Fixing() > 0:
+		err = w.tracker.RecordCorrections(configuration, *p.Drift, r.Report.Done(), p.At)
 	}
 	if err != nil {
-		r.Planned.Drift.SaveError = err.Error()
+		p.Drift.SaveError = err.Error()
 	}
 }
 
-// blocked counts the fields that drifted and wait for a decision.
-func (p Planned) blocked() int {
+// setAppliedTag writes [topology.TagApplied] on the security groups that Quorate manages, if none has it.
+func (w work) setAppliedTag(ctx context.Context, p Planned) error {
+	var ids []string
+	for _, group := range topology.Of[topology.SecurityGroup](p.State.Topology) {
+		_, wanted := p.Cluster.Topology.Get(group.Ref())
+		if wanted && group.Ownership == topology.Owned && p.Cluster.Policy.Lifecycles.Manages(group.Ref()) {
+			ids = append(ids, p.State.Bindings[group.Ref()])
+		}
+	}
+	if len(ids) == 0 || hasAppliedTag(p.State) {
+		return nil
+	}
+	return w.applier.MarkApplied(ctx, slices.Sorted(slices.Values(ids)))
+}
+
+func hasAppliedTag(state actual.State) bool {
+	for _, tags := range state.Facts.Marks {
+		if tags[topology.TagApplied] != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// ReportedDrift is zero unless drift waits for a commit or a confirmation.
+func (p Planned) ReportedDrift() condition.Condition {
+	if p.countReportedDrift() == 0 {
+		return condition.Condition{}
+	}
+	return p.Drift.Why(p.Cluster.Name).Begun(p.Drift.Oldest())
+}
+
+// countReportedDrift counts the fields that drifted and wait for a decision.
+func (p Planned) countReportedDrift() int {
 	n := 0
 	if p.Drift != nil {
 		for _, f := range p.Drift.Findings {
-			if f.AwaitsAnswer() {
+			if f.AwaitsConfirmation() {
 				n++
 			}
 		}
 	}
 	return n
+}
+
+// listReportedDrift has the corrections that the plan leaves out.
+func (p Planned) listReportedDrift() []diff.Change {
+	if p.Drift == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.Drift.Blocked), func(c diff.Change) bool { return c.Want == nil && c.Have == nil }) // unmanaged items have their own list
 }

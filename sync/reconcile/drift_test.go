@@ -1,6 +1,7 @@
 package reconcile_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
@@ -41,28 +44,6 @@ func (n *scenario) word() commitstatus.State {
 // changes counts the mutating calls so far, apart from writes of Quorate's own state.
 func (n *scenario) changes() int {
 	return n.sim.region.MutatingCalls() - int(n.life.stateWrites.Load())
-}
-
-func TestALostEtcdVolumeIsOnlyReplacedWhenTheManifestNamesIt(t *testing.T) {
-	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		n := newWatch(t, small)
-		lost := n.id("volume/a.etcd-main.ha.example.com")
-		n.suspend(aMaster, "Launch")
-		n.terminate(n.instanceOf(aMaster))
-		for range 10 {
-			n.minute()
-		}
-		n.did(n.EC2.DeleteVolume(n.Context(), &ec2.DeleteVolumeInput{VolumeId: &lost}))
-		n.did(n.AutoScaling.ResumeProcesses(n.Context(), &autoscaling.ResumeProcessesInput{AutoScalingGroupName: new(aMaster)}))
-		n.reconciles(3)
-		if n.last.Mode.Proceeds() || n.word() != commitstatus.Failure || !strings.Contains(n.last.Hold.String(), lost) {
-			t.Fatalf("mode %s, drift status %s: %s", n.last.Mode, n.word(), n.last.Hold)
-		}
-		n.commits(strings.Replace(small, "metadata:\n", "metadata:\n  annotations:\n    quorate.dev/lost: "+lost+"\n", 1), "give it up")
-		n.until("the member has a new volume", 3*time.Hour, n.well)
-		n.wantQuorum()
-	})
 }
 
 // guarded is the HA example with a policy.
@@ -106,21 +87,17 @@ func TestEveryKindOfDriftIsFoundAndCorrected(t *testing.T) {
 	}
 }
 
-// TestWhatIsAskedOrReportedIsLeftAsItIsUntilACommit tries the first two kinds of each class.
-func TestWhatIsAskedOrReportedIsLeftAsItIsUntilACommit(t *testing.T) {
+// TestReportedDriftStaysUntilItsCorrectionIsConfirmed tries the first two kinds of each class.
+func TestReportedDriftStaysUntilItsCorrectionIsConfirmed(t *testing.T) {
 	tried := map[string]int{}
 	for _, m := range meddlings {
-		mode, word := "ask", commitstatus.Pending
-		if tried[m.class]++; tried[m.class] == 2 {
-			mode, word = "report", commitstatus.Failure
-		}
-		if tried[m.class] > 2 {
+		if tried[m.class]++; tried[m.class] > 2 {
 			continue
 		}
-		t.Run(mode+" when "+m.name, func(t *testing.T) {
+		t.Run(m.name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				policy := "fix, " + m.class + "=" + mode
+				policy := "fix, " + m.class + "=report"
 				n := newWatch(t, guarded(policy))
 				before := m.read(n)
 				m.do(n)
@@ -133,12 +110,12 @@ func TestWhatIsAskedOrReportedIsLeftAsItIsUntilACommit(t *testing.T) {
 				if made := n.changes() - calls; made > 0 || m.read(n) != drifted {
 					t.Errorf("%d calls were made, and it is\n%s", made, m.read(n))
 				}
-				if n.word() != word || !slices.Contains(n.found(), m.field) || n.well() {
-					t.Errorf("%s: found %q, want %s of %q", n.word(), n.found(), word, m.field)
+				if n.word() != commitstatus.Failure || !slices.Contains(n.found(), m.field) || n.well() {
+					t.Errorf("%s: found %q, want %q", n.word(), n.found(), m.field)
 				}
 
-				n.commits(strings.Replace(guarded(policy), "  annotations:\n", "  annotations:\n    quorate.dev/correct-drift: \"yes, please\"\n", 1), "answer")
-				n.until("the answer is carried out", 3*time.Hour, n.well)
+				n.commits(confirming(guarded(policy), n.awaitRequest(confirm.CorrectDrift)), "confirm")
+				n.until("it is corrected", 3*time.Hour, n.well)
 				if got := m.read(n); got != before {
 					t.Errorf("afterwards:\n%s\nwant:\n%s", got, before)
 				}
@@ -147,49 +124,66 @@ func TestWhatIsAskedOrReportedIsLeftAsItIsUntilACommit(t *testing.T) {
 	}
 }
 
-// The answer to drift is a commit, of which a person may be asked to approve like of any other: it names what
-// is put back, by the number of the status.
-func TestAnAnswerPutsBackWhatItNamesAndNothingElse(t *testing.T) {
-	for _, name := range []string{"the maximum of a group is raised", "workers are made from something else", "a managed policy is attached to a role"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			simulate(t, func(t *testing.T) {
-				m := meddlings[slices.IndexFunc(meddlings, func(m meddling) bool { return m.name == name })]
-				n := newWatch(t, guarded("ask"))
-				before := m.read(n)
-				m.do(n)
-				n.reconcile()
-				answer := n.last.Planned.Drift.Answer()
-				answered := strings.Replace(guarded("ask"), "  annotations:\n", "  annotations:\n    quorate.dev/correct-drift: \""+answer+"\"\n", 1)
-
-				n.commits(answered, "answer")
-				n.until("the answer is carried out", 3*time.Hour, n.well)
-				if got := m.read(n); got != before {
-					t.Errorf("afterwards:\n%s\nwant:\n%s", got, before)
-				}
-				n.wantQuorum()
-
-				m.do(n)
-				calls := n.changes()
-				for range 3 {
-					n.reconcile()
-					n.minute()
-				}
-				if made := n.changes() - calls; made > 0 {
-					t.Errorf("%d calls were made for what drifted later", made)
-				}
-				if again := n.last.Planned.Drift.Answer(); n.word() != commitstatus.Pending || again == "" || again == answer {
-					t.Errorf("%s, answer %q after %q", n.word(), again, answer)
-				}
-			})
-		})
-	}
-}
-
-func TestAnAnswerCreatesAMissingResourceWithAllItsSettings(t *testing.T) {
+func TestACommitLeavesReportedDriftInOtherFields(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newWatch(t, guarded("ask"))
+		n := newWatch(t, guarded("report"))
+		n.updateGroup(func(in *autoscaling.UpdateAutoScalingGroupInput) {
+			in.MaxSize = new(int32(12))
+			in.DesiredCapacity = new(int32(8))
+		})
+		n.reconciles(5)
+		wantSizes := func(when, want string) {
+			t.Helper()
+			group := n.group(workers)
+			if got := fmt.Sprintf("%d-%d, %d instances", *group.MinSize, *group.MaxSize, len(group.Instances)); got != want {
+				t.Errorf("after %s the group has %s, want %s: %s", when, got, want, n.last.Reason())
+			}
+		}
+		manifest := strings.NewReplacer("minSize: 3", "minSize: 4", "sshAccess:\n", "sshAccess:\n  - 10.9.0.0/16\n").Replace(guarded("report"))
+		n.commits(manifest, "other fields")
+		n.until("the commit is applied", time.Hour, n.settled)
+		wantSizes("a change of other fields", "4-12, 8 instances")
+		if rules := rulesOf(mastersG)(n); !strings.Contains(rules, "10.9.0.0/16") || n.word() != commitstatus.Failure {
+			t.Errorf("the drift status is %s, and the rules are:\n%s", n.word(), rules)
+		}
+
+		n.deleteOwnState()
+		n.reconciles(5)
+		wantSizes("the loss of the record", "4-12, 8 instances")
+
+		n.commits(strings.Replace(manifest, "maxSize: 6", "maxSize: 10", 1), "that field")
+		n.until("the commit is applied", time.Hour, n.well)
+		wantSizes("a change of that field", "4-10, 8 instances")
+	})
+}
+
+func TestACommitOverwritesTheDriftOfATemplateOnlyWithAConfirmation(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newWatch(t, guarded("report"))
+		m := meddlings[slices.IndexFunc(meddlings, func(m meddling) bool { return m.name == "workers are made from something else" })]
+		m.do(n)
+		n.reconciles(2)
+		drifted := m.read(n)
+		manifest := strings.Replace(guarded("report"), "machineType: t3.medium\n  minSize: 3", "machineType: t3.xlarge\n  minSize: 3", 1)
+		n.commits(manifest, "larger workers")
+		n.reconciles(5)
+		if n.last.Hold.Code != condition.DriftConflict || m.read(n) != drifted {
+			t.Fatalf("the workers have %s: %s", m.read(n), n.last.Reason())
+		}
+		n.commits(confirming(manifest, n.last.Planned.Drift.Overwrite.ID), "confirm")
+		n.until("the commit is applied", 2*time.Hour, n.well)
+		if got := m.read(n); !strings.Contains(got, "t3.xlarge") {
+			t.Errorf("the workers have %s", got)
+		}
+	})
+}
+
+func TestAConfirmedCorrectionCreatesAMissingResourceWithAllItsSettings(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newWatch(t, guarded("report"))
 		before := queueField(n)
 		n.did(n.SQS.DeleteQueue(n.Context(), &sqs.DeleteQueueInput{QueueUrl: n.queueURL()}))
 		table, err := n.EC2.DescribeRouteTables(n.Context(), &ec2.DescribeRouteTablesInput{RouteTableIds: []string{n.id("route-table/ha.example.com")}})
@@ -199,9 +193,9 @@ func TestAnAnswerCreatesAMissingResourceWithAllItsSettings(t *testing.T) {
 		}
 		n.did(n.EC2.DeleteRouteTable(n.Context(), &ec2.DeleteRouteTableInput{RouteTableId: table.RouteTables[0].RouteTableId}))
 		n.reconciles(2)
-		n.commits(strings.Replace(guarded("ask"), "  annotations:\n", "  annotations:\n    quorate.dev/correct-drift: \""+n.last.Planned.Drift.Answer()+"\"\n", 1), "answer")
+		n.commits(confirming(guarded("report"), n.awaitRequest(confirm.CorrectDrift)), "confirm")
 		n.sim.region.SetStaleReads(20 * time.Second) // so that creating takes several reconciles
-		n.until("the answer is carried out", time.Hour, n.well)
+		n.until("it is corrected", time.Hour, n.well)
 		if after := queueField(n); after != before {
 			t.Errorf("the queue is %s, want %s", after, before)
 		}

@@ -2,23 +2,21 @@ package reconcile
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/render"
-	"github.com/quorate/quorate/sync/approval/promotion"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/topology"
 )
 
 // reviewFirstPlan explains the plan of a cluster that exists in AWS, and that Quorate has never applied. It is nil for any
 // other cluster, and for a deletion, whose annotation is a confirmation already. See docs/adr/0034.
-func reviewFirstPlan(p Planned, confirmed string) *render.FirstPlan {
+func reviewFirstPlan(p Planned) *render.FirstPlan {
 	if !p.compared || p.wasApplied() || len(topology.Of[topology.AutoScalingGroup](p.State.Topology))+len(topology.EtcdVolumes(p.State.Topology)) == 0 {
 		return nil
 	}
@@ -37,58 +35,44 @@ func reviewFirstPlan(p Planned, confirmed string) *render.FirstPlan {
 		}
 	}
 	if len(disruptive) > 0 {
-		first.ID = planID(p, disruptive)
-		first.Confirmed = first.ID == confirmed
+		p.confirmations.Add(p.confirmations.Request(confirm.FirstPlan, "let the service apply this first plan", describeFirstPlan(p, disruptive)))
 	}
 	return first
 }
 
 // wasApplied has two witnesses, and neither is in the local state directory: the settings that every apply saves before its first
 // change, and the tag that a service writes after its last.
-func (p Planned) wasApplied() bool {
-	for _, tags := range p.State.Facts.Marks {
-		if tags[topology.TagApplied] != "" {
-			return true
-		}
-	}
-	return p.accepted.Digest != ""
-}
+func (p Planned) wasApplied() bool { return hasAppliedTag(p.State) || p.accepted.Digest != "" }
 
-// planID is 12 hexadecimal digits that stand for the disruptive changes with their values. It leaves out which instances a
-// group has now, because an autoscaler changes that faster than a pull request is merged.
-func planID(p Planned, disruptive []diff.Change) string {
-	sum := sha256.New()
-	fmt.Fprintln(sum, p.Plan.Cluster, p.Plan.Region)
+// describeFirstPlan lists what the confirmation covers: the disruptive changes with their values, the VPC and the versions of the
+// templates. It leaves out which instances a group has now, because an autoscaler changes that faster than a pull request is merged.
+func describeFirstPlan(p Planned, disruptive []diff.Change) string {
+	var text strings.Builder
+	fmt.Fprintln(&text, p.Identity.Identity.VPC)
+	for _, template := range topology.Of[topology.LaunchTemplate](p.State.Topology) {
+		fmt.Fprintln(&text, p.State.Bindings[topology.Ref{Kind: topology.KindTemplateVersion, Name: template.Name}])
+	}
 	if p.Plan.UpgradeStep != nil {
-		fmt.Fprintln(sum, p.Plan.UpgradeStep) // the plan is only the first part of the upgrade
+		fmt.Fprintln(&text, p.Plan.UpgradeStep) // the plan is only the first part of the upgrade
 	}
 	for _, c := range disruptive {
-		fmt.Fprintln(sum, c.Ref, c.Effect)
+		fmt.Fprintln(&text, c.Ref, c.Effect)
 		for _, f := range c.Fields {
 			if f.Path == diff.InstancesField {
 				f.Have = ""
 			}
-			fmt.Fprintf(sum, "%q %q %q\n", f.Path, f.Have, f.Want)
+			fmt.Fprintf(&text, "%q %q %q\n", f.Path, f.Have, f.Want)
 		}
 	}
-	return fmt.Sprintf("%.6x", sum.Sum(nil))
+	return text.String()
 }
 
-// AwaitsConfirmation is why a service does not carry the plan out before a commit confirms it; zero if it need not wait.
-func (p Planned) AwaitsConfirmation() condition.Condition {
-	if first := p.FirstPlan; first != nil && first.ID != "" && !first.Confirmed {
-		return condition.Of(condition.PlanUnconfirmed, "count", printable.Count(len(first.Disruptive), "disruptive change"), "id", first.ID)
+func (p Planned) unconfirmedFirstPlan() condition.Condition {
+	request, found := p.confirmations.Find(confirm.FirstPlan)
+	if !found || request.Confirmed {
+		return condition.Condition{}
 	}
-	return condition.Condition{}
-}
-
-// requireConfirmation is nil if the plan needs none, or has it.
-func requireConfirmation(source Source, p Planned) *promotion.Decision {
-	why := p.AwaitsConfirmation()
-	if why.Code == "" || source.ConfirmsPlans() {
-		return nil
-	}
-	return &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: why}}
+	return condition.Of(condition.PlanUnconfirmed, "count", printable.Count(len(p.FirstPlan.Disruptive), "disruptive change"), "confirm", request.Value)
 }
 
 // madeByTerraform recognizes kops update cluster --target terraform. Without Terraform, kops makes groups follow $Latest, and tags

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -15,7 +16,7 @@ func firstPlan(t *testing.T, follows, instance string) Planned {
 	want := topology.AutoScalingGroup{Name: "nodes", Role: topology.Worker, LaunchTemplate: template.Ref(), Template: template.Digest(), Ownership: topology.Owned}
 	have := want
 	have.Follows = follows
-	p := Planned{compared: true}
+	p := Planned{compared: true, confirmations: new(confirm.Ledger)}
 	p.Cluster.Topology, _ = topology.New(template, want)
 	p.State.Topology, _ = topology.New(template, have)
 	p.Plan = diff.Policy{}.Between(p.Cluster.Topology, p.State.Topology, []topology.Instance{{ID: instance, Group: want.Ref(), Template: "older"}})
@@ -26,27 +27,30 @@ func firstPlan(t *testing.T, follows, instance string) Planned {
 }
 
 func TestAConfirmationOutlivesAutoscaling(t *testing.T) {
-	id := reviewFirstPlan(firstPlan(t, topology.LatestVersion, "i-1"), "").ID
-	if first := reviewFirstPlan(firstPlan(t, topology.LatestVersion, "i-2"), id); id == "" || !first.Confirmed {
-		t.Errorf("%q does not confirm %+v", id, first)
+	before, after := firstPlan(t, topology.LatestVersion, "i-1"), firstPlan(t, topology.LatestVersion, "i-2")
+	reviewFirstPlan(before)
+	after.confirmations.Given = []string{before.Confirmations()[0].ID}
+	reviewFirstPlan(after)
+	if request := after.Confirmations()[0]; !request.Confirmed {
+		t.Errorf("%q does not confirm %+v", after.confirmations.Given, request)
 	}
 }
 
 func TestOnlyAClusterThatWasNeverAppliedHasAFirstPlan(t *testing.T) {
 	saved, tagged := firstPlan(t, "", "i-1"), firstPlan(t, "", "i-1")
 	saved.accepted.Digest = "c0ffee"
-	tagged.State.Facts.Marks = map[topology.Ref]topology.Tags{{Kind: topology.KindSecurityGroup, Name: "nodes"}: {topology.TagApplied: "done c0ffee"}}
-	if reviewFirstPlan(saved, "") != nil || reviewFirstPlan(tagged, "") != nil {
+	tagged.State.Facts.Marks = map[topology.Ref]topology.Tags{{Kind: topology.KindSecurityGroup, Name: "nodes"}: {topology.TagApplied: "true"}}
+	if reviewFirstPlan(saved) != nil || reviewFirstPlan(tagged) != nil {
 		t.Error("a cluster that was applied needs a confirmation")
 	}
 }
 
 func TestTerraformIsRecognizedByPinnedGroups(t *testing.T) {
-	if reviewFirstPlan(firstPlan(t, topology.LatestVersion, "i-1"), "").Terraform {
+	if reviewFirstPlan(firstPlan(t, topology.LatestVersion, "i-1")).Terraform {
 		t.Error("a group that follows $Latest is taken for Terraform's")
 	}
 	p := firstPlan(t, "", "i-1")
-	p.FirstPlan = reviewFirstPlan(p, "")
+	p.FirstPlan = reviewFirstPlan(p)
 	if cause := p.FirstPlan.Causes[p.Plan.Changes[0].Ref]; !p.FirstPlan.Terraform || !strings.Contains(cause, "rolling-update") || p.AwaitsConfirmation().Code == "" {
 		t.Errorf("got %+v", p.FirstPlan)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
 )
@@ -21,11 +22,6 @@ var (
 	newer  = strings.ReplaceAll(small, "server-20251001", "server-20260601")
 	newest = strings.ReplaceAll(small, "server-20251001", "server-20260801")
 )
-
-// resumed is the manifest with the annotation that lets a roll that halted go on.
-func resumed(manifest string) string {
-	return strings.Replace(manifest, "metadata:\n  name: ha.example.com\n", "metadata:\n  name: ha.example.com\n  annotations: {quorate.dev/resume: \"the mirror works again\"}\n", 1)
-}
 
 // notVersion lets no instance of a template version boot.
 func notVersion(version int, of ...string) func(awssim.Launch) bool {
@@ -55,7 +51,7 @@ func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 		n.commits(newer, "newer")
 		n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-		n.wantHeard("halted: us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; nothing else is changed: commit a fix, or set quorate.dev/resume")
+		n.wantHeard("halted: us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced: fix it, or set quorate.dev/confirm: retry-")
 		lost := len(n.sim.lost)
 		for range 60 {
 			n.minute()
@@ -84,20 +80,26 @@ func (n *scenario) groupMarks() map[topology.Ref]topology.Tags {
 	return marks
 }
 
-func TestResumeLetsTheSameTemplateRollAgain(t *testing.T) {
+func TestAHaltOutlivesOtherChangesUntilItsRetryIsConfirmed(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		n.sim.region.SetBoots(notVersion(2))
 		n.commits(newer, "newer")
 		n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
+		retry := n.awaitRequest(confirm.Retry)
 		n.sim.region.SetBoots(nil)
-		for range 20 {
-			n.minute()
-			n.reconcile()
-		}
+		lost := n.sim.out()
+
+		moreWorkers := strings.Replace(newer, "maxSize: 6", "maxSize: 9", 1)
+		n.commits(moreWorkers, "more workers")
+		n.reconciles(20)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-		n.commits(resumed(newer), "resume")
+		if size := *n.group(workers).MaxSize; size != 9 || n.sim.out() != lost || !n.stopped() {
+			t.Errorf("the maximum is %d, with %s: %s", size, n.sim.out(), n.last.Reason())
+		}
+
+		n.commits(confirming(moreWorkers, retry), "retry")
 		n.until("it rolls", 3*time.Hour, n.well)
 		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2]")
 		n.wantQuorum()

@@ -85,7 +85,8 @@ func (r *Reconciler) runWithoutPlan(ctx context.Context, req Request, mode Mode)
 	if planned, err = planner.ObserveHealth(ctx, c); err != nil {
 		return planned, report, err
 	}
-	planned.accepted, planned.restore.log = s.accepted, s.restores
+	planned.accepted = s.accepted
+	planned.restore = restoreState{log: s.restores, loaded: storeErr == nil}
 	if mode == PlanOnly || storeErr != nil {
 		return planned, planner.observeControlPlane(ctx, planned), storeErr
 	}
@@ -97,6 +98,7 @@ func (r *Reconciler) runWithoutPlan(ctx context.Context, req Request, mode Mode)
 		return planned, report, err
 	}
 	in := planned.Input(c)
+	in.Confirmations.Given = nil // these manifests do not proceed
 	in.SaveRestore = planner.restoreSaver(c)
 	if req.Cluster.Rolling != nil {
 		in.Rolling = req.Cluster.Rolling // manifests that may not proceed can still withdraw a permission

@@ -38,7 +38,7 @@ func (p Planner) pinImages(ctx context.Context, c desired.Cluster, state *actual
 		}
 	}
 	pins := pinning{state: *state, earlier: map[topology.Ref]desired.ImagePin{}}
-	pins.mayFollow = p.imageWait.Code == "" && !c.Policy.Stopped && (accepted.Digest != c.Digest || !isRolling(*state, c.Digest))
+	pins.mayFollow = p.imageWait.Code == "" && !c.Policy.Stopped && (accepted.Digest != c.Digest || !isRolling(*state))
 	maps.Copy(pins.earlier, accepted.Images)
 	for _, r := range requests {
 		if err := p.adoptPin(ctx, c, pins, r); err != nil {
@@ -50,9 +50,9 @@ func (p Planner) pinImages(ctx context.Context, c desired.Cluster, state *actual
 }
 
 // isRolling reports whether a rollout has begun or halted. It keeps the image that it began with.
-func isRolling(state actual.State, digest string) bool {
+func isRolling(state actual.State) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(state.Facts.Marks)), func(tags topology.Tags) bool {
-		marks := repair.Read(tags, digest)
+		marks := repair.Read(tags)
 		return marks.From.Set() || marks.Halt.Set()
 	})
 }
@@ -146,13 +146,16 @@ func onlyIf(is bool, text string) string {
 	return ""
 }
 
-// Notices are good to know about a cluster, and keep nothing from happening: unmanaged drift, that it is stopped, and newer images.
+// Notices are good to know about a cluster, and keep nothing from happening: unmanaged drift, that it is stopped, unused confirmations, and newer images.
 func (p Planned) Notices() (notices []condition.Condition) {
-	if report := drift.ReportUnmanaged("", p.Plan, p.At); len(report.Findings) > 0 && !p.restore.active() {
+	if report := drift.ReportUnmanaged(p.Plan, p.At); len(report.Findings) > 0 && !p.restore.active() {
 		notices = append(notices, report.Why(p.Cluster.Name))
 	}
 	if p.Stopped() {
 		notices = append(notices, condition.Of(condition.ClusterStopped))
+	}
+	if unused := p.unusedConfirmations(); unused.Code != "" {
+		notices = append(notices, unused)
 	}
 	return append(notices, p.newerImages()...)
 }

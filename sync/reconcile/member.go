@@ -2,11 +2,13 @@ package reconcile
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -55,4 +57,20 @@ func (p Planned) nextVolumeSizes() map[string]int {
 		sizes[id] = max(cmp.Or(p.accepted.VolumeSizes[id], v.SizeGiB), want.SizeGiB)
 	}
 	return sizes
+}
+
+// resolveKeyAliases returns [diff.Policy.KeyARNs] for the etcd volumes that exist.
+func (p Planner) resolveKeyAliases(ctx context.Context, want, have topology.Topology) (arns map[string]string, warnings []string) {
+	arns = map[string]string{}
+	for _, v := range topology.EtcdVolumes(want) {
+		_, exists := have.Get(v.Ref())
+		if _, asked := arns[v.KMSKey]; asked || !exists || !v.HasKeyAlias() {
+			continue
+		}
+		var err error
+		if arns[v.KMSKey], err = p.KeyARN(ctx, v.KMSKey); err != nil {
+			warnings = append(warnings, "whether the etcd volumes are encrypted with "+v.KMSKey+" is unknown: "+awsapi.Explain(err))
+		}
+	}
+	return arns, warnings
 }

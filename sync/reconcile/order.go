@@ -37,7 +37,7 @@ func (p Planner) order(ctx context.Context, planned *Planned, known nodes) {
 	// A group that is half-way stays first, whatever else a later commit adds.
 	for _, c := range planned.Plan.Changes {
 		place := now[c.Ref]
-		place.Unfinished = repair.Read(planned.State.Facts.Marks[c.Ref], "").From.Set()
+		place.Unfinished = repair.Read(planned.State.Facts.Marks[c.Ref]).From.Set()
 		place.Begun = place.Begun || slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool {
 			return m.Role != topology.ControlPlane && (!m.Detached.IsZero() || !known.known[m.ID].Draining.IsZero())
 		})

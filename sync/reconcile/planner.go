@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
@@ -19,10 +20,12 @@ import (
 	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/prices"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/reconcile/backups"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
@@ -70,13 +73,18 @@ type Planner struct {
 	// CanProbeEtcd reports whether there is a client certificate for that.
 	Status       Status
 	CanProbeEtcd bool
+	// KeyARN is [actual.KeyARN].
+	KeyARN func(ctx context.Context, alias string) (string, error)
 	// Watcher compares a cluster's health with a [Baseline].
 	Watcher apply.Watcher
 	// Now is the clock by which the plan is carried out.
 	Now func() time.Time
 
-	// drift is set by the reconciler. For a command that plans, all differences are changes.
+	// drift is set by the reconciler. Without it the drift history is only read.
 	drift *drift.Tracker
+	// planOnly is [Config.PlanOnly], and quorumSeen when the reconciler last saw etcd with quorum.
+	planOnly   bool
+	quorumSeen time.Time
 	// checked is set by the reconciler, too. Without it every plan gets a preflight and a rehearsal.
 	checked *planChecks
 	// imageWait, if the reconciler sets it, is why no group follows a newer image now.
@@ -94,7 +102,7 @@ type Planned struct {
 	Steps   []order.Step
 	// Status is how the control plane was seen when its instances were put in order; nil if it was not observed.
 	Status *controlplane.Status
-	// Drift tells what appeared since the manifests were applied; nil where drift is not tracked.
+	// Drift has the differences that no commit asked for; nil if the manifests were not compared with AWS.
 	Drift *drift.Report
 	// KopsDrift is set if a newer kops than Git asks for has written the state store.
 	KopsDrift condition.Condition
@@ -117,23 +125,23 @@ type Planned struct {
 	Warnings []string
 	// Blockers are the Warnings that a rollout would wait for.
 	Blockers []string
-	// PreflightOverride is the annotation that would override the preflight, if that has refused the plan.
-	PreflightOverride string
-	// Overridden are the refusals of the preflight that the manifests override.
+	// Overridden are the refusals of the preflight that a confirmation overrides.
 	Overridden []string
 	// UpgradeSteps are the versions between the API servers' and the manifest's, by minor version.
 	UpgradeSteps map[int]string
 
-	minorUpgrade bool                           // some API server runs an older minor version than the manifest's
-	accepted     desired.Settings               // the last accepted ones; zero if there are none
-	inventory    diff.Inventory                 // what the cluster is proven to own
-	applied      map[topology.Ref]topology.Tags // see loadAppliedMarks
-	orderedBy    order.Status                   // what the order of the steps goes by
-	compared     bool                           // kops took the manifests, so that State has the state store, too
-	incomplete   bool                           // AWS did not show something at first, or Kubernetes did not answer, so no response is reused
-	imageWait    condition.Condition            // see [Planner]
-	nodesUnknown bool                           // Kubernetes did not answer
-	restore      restoreState
+	minorUpgrade  bool                // some API server runs an older minor version than the manifest's
+	accepted      desired.Settings    // the last accepted ones; zero if there are none
+	inventory     diff.Inventory      // what the cluster is proven to own
+	orderedBy     order.Status        // what the order of the steps goes by
+	compared      bool                // kops took the manifests, so that State has the state store, too
+	incomplete    bool                // AWS did not show something at first, or Kubernetes did not answer, so no response is reused
+	imageWait     condition.Condition // see [Planner]
+	nodesUnknown  bool                // Kubernetes did not answer
+	restore       restoreState
+	confirmations *confirm.Ledger
+	endedHalts    map[topology.Ref]repair.Mark                      // see [apply.Input]
+	replan        func(asFound map[topology.Ref][]string) diff.Plan // see [drift.Input]
 }
 
 // Plan observes AWS and plans. It makes describing calls and dry runs only. Manifests that kops refuses give a plan with
@@ -164,18 +172,19 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 		return Planned{}, fmt.Errorf("observe %s: %w", c.Name, err)
 	}
 	read := awaitPrefetch()
-	seen, err := read.identity.Check(awsapi.WithConfiguration(ctx), c, state)
+	stored := read.stored
+	ledger := newLedger(c, state, stored.accepted)
+	var restores restoreState
+	if read.err == nil {
+		restores, read.err = p.reviewRestore(ctx, c, state, stored.restores, ledger)
+	}
+	seen, err := read.identity.Check(awsapi.WithConfiguration(ctx), c, state, restores.confirmLoss(ledger))
 	if err = cmp.Or(err, read.err); err != nil {
 		return Planned{}, err
 	}
-	stored := read.stored
-	restores := newRestoreState(c, stored)
-	if seen, err = p.acceptLosses(awsapi.WithConfiguration(ctx), c, state, seen, &restores); err != nil {
-		return Planned{}, err
-	}
 	seen.PruneCreated(state.Topology, at)
-	if c.Policy.Restoring = restores.active(); c.Policy.Restoring { // the API is down or about to be, and what a restore does to AWS is no drift
-		p.Kubernetes, p.Status, p.drift = nil, nil, nil
+	if c.Policy.Restoring = restores.active(); c.Policy.Restoring { // the API is down or about to be
+		p.Kubernetes, p.Status = nil, nil
 	}
 	c, images, err := p.pinImages(awsapi.WithConfiguration(ctx), c, &state, stored.accepted)
 	if err != nil {
@@ -183,7 +192,7 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	}
 	known := p.nodes(ctx, c, state.Instances)
 	state.Instances = known.versions(state.Instances)
-	planned, err := p.compare(awsapi.WithConfiguration(ctx), Planned{Cluster: c, State: state, At: at, Images: images, imageWait: p.imageWait, accepted: stored.accepted, restore: restores}, known.marked(), stored.accepted.Inventory)
+	planned, err := p.compare(awsapi.WithConfiguration(ctx), Planned{Cluster: c, State: state, At: at, Images: images, imageWait: p.imageWait, accepted: stored.accepted, restore: restores, confirmations: ledger}, known.marked(), stored.accepted.Inventory)
 	planned.incomplete = incomplete || known.err != nil || c.Policy.Restoring
 	planned.Identity, planned.Cluster.Policy.Paused = seen, stored.paused(c.Policy.Paused)
 	if err != nil {
@@ -210,14 +219,16 @@ func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned
 	for ref, why := range planned.Identity.Refused {
 		planned.Plan.Refuse(ref, why)
 	}
+	planned.reviewHalts()
 	if err := p.applyDriftPolicy(ctx, c, planned); err != nil {
 		return err
 	}
-	planned.FirstPlan = reviewFirstPlan(*planned, c.Policy.ConfirmedPlan)
+	planned.FirstPlan = reviewFirstPlan(*planned)
 	if err := p.check(ctx, c, planned, known); err != nil {
 		return err
 	}
 	p.order(ctx, planned, known)
+	planned.listLeadershipRetries()
 	planned.Rollout = rollout(*planned)
 	planned.warnOfZoneLoss()
 	if len(p.Prices.Regions) > 0 {
@@ -237,18 +248,23 @@ func (p Planner) check(ctx context.Context, c desired.Cluster, planned *Planned,
 	changes := changesOf(*planned)
 	if p.checked != nil && p.checked.changes.covers(changes) {
 		if !planned.Plan.Empty() {
-			planned.Warnings, planned.Blockers, planned.Overridden = slices.Clone(p.checked.warnings), p.checked.blockers, p.checked.overridden
+			planned.enforcePreflight(c, p.checked.overridden)
+			planned.Warnings = slices.Clone(p.checked.warnings)
+			planned.Blockers = p.checked.blockers
 		}
 		return nil
 	}
-	if err := p.preflight(ctx, c, planned); err != nil {
+	found, err := p.preflight(ctx, c, *planned)
+	if err != nil {
 		return err
 	}
+	planned.Warnings = found.Warnings
+	planned.enforcePreflight(c, found.Problems)
 	if rehearsed := p.checkUpgrade(ctx, c, planned, known); !rehearsed {
 		p.rehearse(ctx, planned, known)
 	}
 	if p.checked != nil && len(planned.Plan.Forbidden()) == 0 {
-		*p.checked = planChecks{changes, slices.Clone(planned.Warnings), planned.Blockers, planned.Overridden}
+		*p.checked = planChecks{changes, slices.Clone(planned.Warnings), planned.Blockers, found.Problems}
 	}
 	return nil
 }
@@ -314,7 +330,16 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 		if err != nil {
 			return planned.refuseMissingKops(err)
 		}
-		policy := diff.Policy{KeepUnwanted: !c.Policy.Prune, Now: at, Rolling: next.cluster.Rolling, Marked: marked, Deferred: next.deferred, Network: c.Policy.Network}
+		policy := diff.Policy{KeepUnwanted: !c.Policy.Prune, Now: at, Rolling: next.cluster.Rolling, Marked: marked, Deferred: next.deferred}
+		policy.ConfirmNetwork = func(from, to string) (string, bool) {
+			request := planned.confirmations.RequestOnce(confirm.SwitchNetwork, "switch the network from "+printable.Line(from)+" to "+printable.Line(to), from+" "+to)
+			return request.Value, request.Confirmed
+		}
+		if policy.UnlaunchedUpgrade, err = p.isUnlaunchedUpgrade(ctx, next.cluster.Topology, next.state); err != nil {
+			return planned, err
+		}
+		var unresolved []string
+		policy.KeyARNs, unresolved = p.resolveKeyAliases(ctx, next.cluster.Topology, next.state.Topology)
 		if planned.inventory, err = p.loadInventory(ctx, next.cluster, next.state.Topology, recorded); err != nil {
 			return planned, err
 		}
@@ -322,9 +347,14 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 		policy.RestoredAt, policy.Restoring, policy.Enlarged = planned.LastRestore().Started, c.Policy.Restoring, findEnlarged(state, planned.accepted)
 		policy.Blocked, policy.Stopped = blockedGroups(planned.Images), c.Policy.Stopped
 		policy.Holders, policy.ReplaceVolumes = state.Facts.Holders, volumesToReplace(c, state)
-		warnings = append(warnings, unknownVolumes(c, state)...)
+		warnings = slices.Concat(warnings, unknownVolumes(c, state), unresolved)
 		planned.Cluster, planned.State, planned.compared = next.cluster, next.state, true
-		planned.Plan = policy.Between(next.cluster.Topology, next.state.Topology, next.state.Instances)
+		planned.replan = func(asFound map[topology.Ref][]string) diff.Plan {
+			policy := policy
+			policy.AsFound = asFound
+			return policy.Between(next.cluster.Topology, next.state.Topology, next.state.Instances)
+		}
+		planned.Plan = planned.replan(nil)
 		planned.Plan.UpgradeStep, planned.UpgradeSteps, planned.minorUpgrade = next.upgradeStep, next.steps, next.minorUpgrade
 		planned.refuseUnaskedKops()
 		planned.refuseUpgrade(policy.Blocked)
@@ -420,7 +450,18 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 	}
 	out := render.Plan{Cluster: p.Plan.Cluster, Region: p.Plan.Region, Kept: p.Plan.Kept, Notes: p.Plan.Notes, Warnings: slices.Concat(warnings, p.Cluster.Warnings, p.Plan.Warnings, p.Warnings), Cost: p.Cost, Rollout: p.Rollout, Instances: p.Plan.Instances, At: p.At}
 	out.FirstPlan, out.Unmanaged, out.Security = p.FirstPlan, p.Plan.Unmanaged, p.Plan.Security
+	out.Confirmations = p.Confirmations()
+	out.Drift = p.listReportedDrift()
+	if unused := p.unusedConfirmations(); unused.Code != "" {
+		out.Warnings = append(out.Warnings, unused.String())
+	}
 	out.Risk, out.DeletesCluster, out.Blockers = p.Plan.Risk(), p.Plan.EndsCluster(), p.listBlockers()
+	if why := p.AwaitsConfirmation(); why.Code != "" {
+		out.Blockers = slices.Concat([]string{why.Cause()}, out.Blockers)
+	}
+	if p.Halted() {
+		out.Blockers = append(slices.Clip(out.Blockers), "a rollout has halted, so no instance is replaced")
+	}
 	for _, addon := range p.Cluster.Addons() {
 		out.Notes = append(slices.Clip(out.Notes), diff.Note{Ref: topology.StoreFile{Path: "clusteraddons/default"}.Ref(), Text: "installs as an addon: " + addon})
 	}

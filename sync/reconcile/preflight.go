@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/topology"
 )
@@ -14,48 +15,59 @@ import (
 // Preflight asks AWS whether a plan can happen; it can change nothing.
 type Preflight func(ctx context.Context, in preflight.Input) (preflight.Findings, error)
 
-// preflight refuses what AWS is certain to reject, and what cannot be undone without a backup, so that nothing of the plan is begun,
-// unless the manifests override that. It does not ask about an empty plan, nor about resources that Quorate has already created.
-func (p Planner) preflight(ctx context.Context, c desired.Cluster, planned *Planned) error {
+// preflight finds what AWS is certain to reject, what cannot be undone without a backup, and what would keep a restore from
+// finishing. It does not ask about an empty plan, nor about resources that Quorate has already created.
+func (p Planner) preflight(ctx context.Context, c desired.Cluster, planned Planned) (preflight.Findings, error) {
+	found, err := p.checkWayBack(ctx, planned)
 	changes := slices.DeleteFunc(coming(planned.Plan), func(change preflight.Change) bool {
 		return change.Have == nil && planned.Identity.Identity.Created[change.Ref].ID != ""
 	})
-	if changes = append(changes, planned.restoredVolumes()...); len(changes) == 0 {
-		return nil
+	if err != nil || len(changes) == 0 {
+		return found, err
 	}
-	found, err := p.Preflight(ctx, preflight.Input{Cluster: c.Name, Region: c.Region, Changes: changes, Want: planned.Cluster.Topology, Have: planned.State})
+	own, err := p.Preflight(ctx, preflight.Input{Cluster: c.Name, Region: c.Region, Changes: changes, Want: planned.Cluster.Topology, Have: planned.State})
 	if err != nil {
-		return err
+		return found, err
 	}
-	found.Problems = append(found.Problems, p.checkBackups(ctx, c, *planned)...)
-	planned.Warnings = found.Warnings
-	if c.OverridesPreflight() {
-		for _, f := range found.Problems {
-			refusal := f.Ref.String() + ": " + f.Reason.Cause()
-			planned.Overridden, planned.Warnings = append(planned.Overridden, refusal), append(planned.Warnings, "preflight overridden: "+refusal)
-		}
-		return nil
+	found.Problems = slices.Concat(own.Problems, found.Problems, p.checkBackups(ctx, c, planned))
+	found.Warnings = append(own.Warnings, found.Warnings...)
+	return found, nil
+}
+
+// enforcePreflight refuses the changes that have a problem, so that nothing of the plan is begun, unless that is overridden.
+// An override covers these manifests and these kinds of problem. Which resource a problem is reported for changes during a rollout.
+func (p *Planned) enforcePreflight(c desired.Cluster, problems []preflight.Finding) {
+	if len(problems) == 0 {
+		return
 	}
+	var items []string
 	reasons := map[topology.Ref][]condition.Condition{}
-	for _, f := range found.Problems {
+	for _, f := range problems {
+		items = append(items, c.SpecDigest+" "+string(f.Reason.Code))
 		reasons[f.Ref] = append(reasons[f.Ref], f.Reason)
 	}
-	for ref, all := range reasons {
-		planned.Plan.Refuse(ref, condition.Join(all))
+	slices.Sort(items)
+	override := p.confirmations.RequestOnce(confirm.Preflight, "apply this plan anyway, if the preflight is wrong", slices.Compact(items)...)
+	if !override.Confirmed {
+		for ref, all := range reasons {
+			p.Plan.Refuse(ref, condition.Join(all))
+		}
+		return
 	}
-	if len(reasons) > 0 {
-		planned.PreflightOverride = c.PreflightOverride()
-		planned.Warnings = append(planned.Warnings, planned.OverrideHint())
+	for _, f := range problems {
+		refusal := f.Ref.String() + ": " + f.Reason.Cause()
+		p.Overridden = append(p.Overridden, refusal)
+		p.Warnings = append(p.Warnings, "preflight overridden: "+refusal)
 	}
-	return nil
 }
 
 // OverrideHint says how to override the preflight; empty unless that has refused the plan.
 func (p Planned) OverrideHint() string {
-	if p.PreflightOverride == "" {
+	override, found := p.confirmations.Find(confirm.Preflight)
+	if !found || override.Confirmed {
 		return ""
 	}
-	return "if the preflight is wrong, override it for this change by annotating the Cluster with " + p.PreflightOverride
+	return "if the preflight is wrong, override it once with " + override.Line()
 }
 
 // coming is what would happen: a replacement is a removal and a creation, and what is forbidden never

@@ -41,7 +41,7 @@ type Backend interface {
 type Applier interface {
 	Run(ctx context.Context, in apply.Input) apply.Report
 	Recover(ctx context.Context, in apply.Input) apply.Report
-	MarkApplied(ctx context.Context, ids []string, value string) error
+	MarkApplied(ctx context.Context, ids []string) error
 }
 
 // Config is what a [Reconciler] needs. All references are required.
@@ -58,11 +58,13 @@ type Config struct {
 	Now func() time.Time
 }
 
-// A Reconciler takes clusters one step closer to their manifests. It keeps no state, and is safe for concurrent use.
+// A Reconciler takes clusters one step closer to their manifests. It keeps only caches, and is safe for concurrent use.
 type Reconciler struct {
 	cfg Config
 	// exported has the revision of kops's output that was last saved, by configBase.
 	exported *sync.Map
+	// quorumSeen has the time at which etcd was last seen with quorum, by configBase.
+	quorumSeen *sync.Map
 }
 
 // New is called by sync.New, and by nothing else.
@@ -70,7 +72,7 @@ func New(cfg Config) (*Reconciler, error) {
 	if cfg.Backend == nil || cfg.OnPlan == nil || cfg.OnStep == nil || cfg.Log == nil || cfg.Now == nil {
 		return nil, errors.New("reconcile.Config needs Backend, OnPlan, OnStep, Log and Now")
 	}
-	return &Reconciler{cfg, new(sync.Map)}, nil
+	return &Reconciler{cfg: cfg, exported: new(sync.Map), quorumSeen: new(sync.Map)}, nil
 }
 
 // A Request asks for one reconcile.
@@ -105,7 +107,7 @@ func (r *Reconciler) reconcile(ctx context.Context, req Request) Result {
 	}
 	writable := req.Lease != nil && !r.cfg.PlanOnly
 	result.Mode, result.Hold = decideMode(result, writable)
-	if writable && result.Err == nil && result.Planned.restore.requested {
+	if writable && result.Err == nil {
 		result.Err = w.decideRestore(ctx, &result)
 		result.Mode, result.Hold = decideMode(result, writable)
 	}
@@ -123,6 +125,7 @@ func (r *Reconciler) reconcile(ctx context.Context, req Request) Result {
 		}
 	case usable:
 		result.Report = w.planner.observeControlPlane(ctx, result.Planned)
+		w.recordDriftEnd(ctx, &result)
 	default:
 		planned, report, err := r.runWithoutPlan(ctx, req, result.Mode)
 		result.addHealth(planned, report)
@@ -136,6 +139,9 @@ func (r *Reconciler) reconcile(ctx context.Context, req Request) Result {
 // addHealth adds what was observed without a plan. A plan that was made and not carried out stays.
 func (r *Result) addHealth(observed Planned, report apply.Report) {
 	r.Report = report
+	if !r.Planned.restore.loaded {
+		r.Planned.restore = observed.restore
+	}
 	if r.Planned.State.Topology.Len() == 0 && observed.Cluster.Name != "" && !r.Planned.Plan.EndsCluster() {
 		r.Planned.Cluster, r.Planned.State, r.Planned.At = observed.Cluster, observed.State, observed.At
 	}
@@ -146,7 +152,7 @@ type work struct {
 	Request
 	cfg     Config
 	planner Planner
-	// applier is nil without a lease, and tracker for a source that has no drift.
+	// applier is nil without a lease.
 	applier Applier
 	tracker *drift.Tracker
 }
@@ -182,12 +188,12 @@ func (r *Reconciler) connect(ctx context.Context, req Request) (w work, err erro
 	}
 	w.planner.Identity.Audited, w.planner.checked = req.Source.AuditedIdentity, req.Memo.checked
 	w.planner.findBalancers = req.findBalancers
-	if req.Source.TracksDrift() {
-		if w.tracker, err = r.driftTracker(ctx, req.Cluster); err != nil {
-			return w, err
-		}
-		w.planner.drift = w.tracker
+	if w.tracker, err = r.driftTracker(ctx, req); err != nil {
+		return w, err
 	}
+	w.planner.drift = w.tracker
+	w.planner.planOnly = r.cfg.PlanOnly
+	w.planner.quorumSeen = r.lastQuorum(req.Cluster)
 	if req.Lease != nil && !r.cfg.PlanOnly {
 		w.applier, err = r.cfg.Backend.Applier(ctx, req.Cluster, req.Commit, req.Lease)
 	}
@@ -199,9 +205,10 @@ func (w work) prepare(ctx context.Context, r Result) error {
 	if !r.Planned.compared && !r.Planned.Plan.EndsCluster() {
 		return nil // kops refused the manifests
 	}
-	c := w.Cluster
-	c.Policy.Lost = slices.Concat(c.Policy.Lost, r.Planned.restore.lost)
-	if err := w.planner.Identity.Save(ctx, c, r.Planned.Identity, r.Mode.Proceeds()); err != nil {
+	if err := w.recordDriftStart(ctx, r); err != nil {
+		return fmt.Errorf("nothing was changed: cannot record which manifests are being applied: %w", err)
+	}
+	if err := w.planner.Identity.Save(ctx, w.Cluster, r.Planned.Identity, r.Mode.Proceeds()); err != nil {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's identity: %w", err)
 	}
 	if err := w.planner.saveSettings(ctx, w.Cluster, r.Planned, r.Mode); err != nil {
@@ -212,17 +219,10 @@ func (w work) prepare(ctx context.Context, r Result) error {
 			return fmt.Errorf("nothing was changed: cannot write the audit record: %w", err)
 		}
 	}
-	if r.Mode == Apply {
-		if err := w.markApplying(ctx, r.Planned); err != nil {
-			return fmt.Errorf("nothing was changed: cannot record that new manifests are being applied: %w", err)
-		}
+	if r.Mode != Apply {
+		return nil
 	}
-	if r.Mode == Teardown {
-		if err := w.markDeleting(ctx, r.Planned); err != nil {
-			return fmt.Errorf("nothing was changed: cannot record that the cluster is being deleted: %w", err)
-		}
-	}
-	return nil
+	return w.resetEtcdRecord(ctx, r.Planned)
 }
 
 // apply runs the plan. In FinishInFlight mode, only what an earlier reconcile started goes on.
@@ -245,7 +245,7 @@ func (w work) apply(ctx context.Context, r *Result) {
 	if in.Restore.InProgress() && r.Planned.restore.requested && r.Hold.Code == condition.Paused {
 		r.Report.Paused = r.Hold // the new request may be what the restore in progress waits for
 	}
-	w.recordDrift(ctx, r)
+	w.recordDriftEnd(ctx, r)
 }
 
 // healthChecks has one unknown check while the rules are invalid, so that a typo does not end a bake.
@@ -292,7 +292,7 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 		Marks: p.State.Facts.Marks, Status: p.Status, Created: p.Identity.Identity.Created, Digest: c.Digest, Paused: p.pause(),
 		Stopped: c.Policy.Stopped || p.accepted.Stopped, Maintenance: controlplane.MaintenancePolicy{Quotas: c.Policy.Etcd.Quotas},
 		RetiredVolumes: p.State.Facts.RetiredVolumes,
-		Restore:        p.LastRestore(),
+		Restore:        p.LastRestore(), EndedHalts: p.endedHalts, Confirmations: c.Confirmations(),
 	}
 }
 

@@ -2,29 +2,22 @@ package reconcile
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"sort"
-	"strings"
 	"time"
 
-	"golang.org/x/mod/semver"
-
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/etcdbackup"
-	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/preflight"
+	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
@@ -35,20 +28,22 @@ const restoreDocument = "restore.json"
 
 // restoreState is what a plan knows about restores.
 type restoreState struct {
-	log restore.Log
-	// requested is set if the manifests ask for a restore that has not started. next is that restore, unless it is refused.
+	// loaded is set if log was read.
+	loaded bool
+	log    restore.Log
+	// requested is set if the manifests ask for a restore that has not started. main is its backup of etcd main.
 	requested bool
-	next      restore.Restore
-	// refusal is set if the request is refused because of its backups, and that is not on record yet.
-	refusal condition.Condition
-	// lost are the IDs that a restore gives up without quorate.dev/lost.
-	lost []string
-}
-
-func newRestoreState(c desired.Cluster, s stored) restoreState {
-	request := c.Policy.Restore
-	// The accepted settings are a second record, so that deleting restore.json does not repeat a restore.
-	return restoreState{log: s.restores, requested: request.Text != "" && !s.restores.Has(request.Text) && !request.Accepted(s.accepted)}
+	main      restore.Backup
+	// confirmation is the ID that confirms it. Otherwise unconfirmed says how to, or refusal why that would not help.
+	confirmation         string
+	unconfirmed, refusal condition.Condition
+	// next is the requested restore, unless it is refused.
+	next restore.Restore
+	// newRefusals are by ID, and not on record yet.
+	newRefusals map[string]condition.Condition
+	// alert is zero unless etcd's data has changed unexpectedly. alertAccepted is set if this plan ends that.
+	alert         condition.Condition
+	alertAccepted bool
 }
 
 // active reports that a restore is requested or in progress. The cluster's API is then of no use to the plan.
@@ -56,6 +51,9 @@ func (s restoreState) active() bool { return s.requested || s.log.Last().InProgr
 
 // LastRestore is the cluster's newest restore; zero if it has had none.
 func (p Planned) LastRestore() restore.Restore { return p.restore.log.Last() }
+
+// WasRestored reports whether the manifests ask for a restore that has been made before.
+func (p Planned) WasRestored() bool { return p.restore.log.Has(p.Cluster.Policy.Restore.Text) }
 
 // Restoring is zero unless a restore is in progress.
 func (p Planned) Restoring() condition.Condition {
@@ -65,220 +63,216 @@ func (p Planned) Restoring() condition.Condition {
 	return condition.Condition{}
 }
 
-// NextRestoreAttempt is the number that a request needs to go back before the last restore.
-func (p Planned) NextRestoreAttempt() int { return len(p.restore.log.Restores) + 1 }
-
-// acceptLosses checks the identity again, as if quorate.dev/lost named what a restore replaces anyway. AWS has confirmed that
-// these resources are gone.
-func (p Planner) acceptLosses(ctx context.Context, c desired.Cluster, observed actual.State, seen identity.Result, s *restoreState) (identity.Result, error) {
-	for _, why := range seen.Refused {
-		id := fmt.Sprint(why.Args["volume"])
-		switch {
-		case why.Code == condition.VPCLost && s.active():
-			s.lost = append(s.lost, fmt.Sprint(why.Args["vpc"]))
-		case why.Code == condition.EtcdVolumeLost && (s.active() || slices.Contains(s.log.Last().OldVolumes, id)):
-			s.lost = append(s.lost, id)
-		}
+// WaitingRestore is zero unless a restore is confirmed, and has not begun.
+func (p Planned) WaitingRestore() condition.Condition {
+	if !p.restore.requested || p.restore.confirmation == "" {
+		return condition.Condition{}
 	}
-	if len(s.lost) == 0 {
-		return seen, nil
-	}
-	c.Policy.Lost = slices.Concat(c.Policy.Lost, s.lost)
-	return p.Identity.Check(ctx, c, observed)
+	return condition.Of(condition.RestoreWaits, "backup", p.restore.main.Name)
 }
 
-// planRestore leaves the etcd volumes and all rollouts out of the plan while a restore is active, and adds the restore that is requested.
-func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *Planned) error {
-	if !planned.compared || !planned.restore.active() {
-		planned.warnOfLostQuorum(c)
-		return nil
-	}
-	plan, ref := &planned.Plan, restore.Ref(c.Name)
-	refusal := planned.findRestoreConflict(c)
-	plan.Changes = slices.DeleteFunc(plan.Changes, func(change diff.Change) bool {
-		return change.Ref.Kind == topology.KindVolume || change.Effect == diff.Roll && len(change.Old) > 0
-	})
-	if refusal.Code == "" && planned.restore.requested {
-		var err error
-		if refusal, err = p.chooseBackups(ctx, c, planned); err != nil {
-			return err
+// reviewRestore finds out whether the manifests ask for a restore, and whether that is confirmed. A request that was restored before
+// counts only with a new confirmation.
+func (p Planner) reviewRestore(ctx context.Context, c desired.Cluster, observed actual.State, log restore.Log, ledger *confirm.Ledger) (restoreState, error) {
+	s := restoreState{loaded: true, log: log}
+	request := c.Policy.Restore
+	isNew := request.Text != "" && (request.Again || !log.Has(request.Text))
+	if isNew || request.Text != "" && log.MayRepeat(ledger.Given, p.Now()) {
+		verdict, err := p.reviewRequest(ctx, c, observed, &s)
+		if err != nil {
+			return s, err
+		}
+		s.confirmation = verdict.Confirmed()
+		s.newRefusals = verdict.Refusals
+		if s.requested = isNew || s.confirmation != ""; s.requested && s.refusal.Code == "" {
+			s.unconfirmed = requestRestore(verdict, ledger)
 		}
 	}
-	switch next := planned.restore.next; {
-	case refusal.Code != "":
-		plan.Refuse(ref, refusal)
-	case planned.restore.requested:
-		change := diff.Change{Ref: ref, Effect: diff.Replace, Reason: condition.Of(condition.RestoreLosesWrites, "taken", next.Backups[0].Taken.Format(time.RFC3339))}
-		for _, b := range next.Backups {
-			change.Fields = append(change.Fields, diff.FieldChange{Path: b.Etcd, Effect: diff.Replace, Have: "current data", Want: fmt.Sprintf("backup %s (%s)", b.Name, printable.Bytes(b.Size))})
-		}
-		plan.Changes = slices.Insert(plan.Changes, 0, change)
+	if s.confirmation == "" && !log.Last().InProgress() {
+		s.alert, s.alertAccepted = describeAlert(log.Etcd, ledger)
 	}
-	return nil
+	return s, nil
 }
 
-// warnOfLostQuorum is for quorate.dev/lost with most volumes of an etcd cluster.
-func (p *Planned) warnOfLostQuorum(c desired.Cluster) {
-	lost := map[string]int{}
-	for _, change := range p.Plan.Changes {
-		v, _ := change.Want.(topology.Volume)
-		if change.Effect != diff.Create || !slices.Contains(c.Policy.Lost, p.Identity.Identity.Volumes[v.Name]) {
+// idInterval is how often a service that waits prints a new ID, so that its status does not change with every reconcile.
+const idInterval = 15 * time.Minute
+
+// reviewRequest sets s.main, or s.refusal.
+func (p Planner) reviewRequest(ctx context.Context, c desired.Cluster, observed actual.State, s *restoreState) (verdict restore.Verdict, err error) {
+	var newest time.Time
+	if s.main, newest, s.refusal, err = p.chooseBackup(ctx, c, "main"); err != nil || s.refusal.Code != "" {
+		return verdict, err
+	}
+	situation := p.observeSituation(ctx, c, observed, s.log)
+	situation.Backup = s.main.Name
+	situation.LastBackup = newest
+	printAt := situation.Now
+	if p.drift != nil && p.drift.Role == drift.Service {
+		printAt = printAt.Truncate(idInterval)
+	}
+	if verdict = situation.Review(printAt); verdict.Confirmed() == "" {
+		for _, id := range c.Policy.Confirm {
+			if why := s.log.Refusals[id]; why.Code != "" {
+				s.refusal = why
+			}
+		}
+	}
+	return verdict, nil
+}
+
+func (p Planner) observeSituation(ctx context.Context, c desired.Cluster, observed actual.State, log restore.Log) restore.Situation {
+	s := restore.Situation{Scope: c.Confirmations(), Log: log}
+	s.QuorumSeen = slices.MaxFunc([]time.Time{log.Etcd.QuorumSeen, p.quorumSeen}, time.Time.Compare)
+	for _, v := range topology.EtcdVolumes(observed.Topology) {
+		s.Volumes = append(s.Volumes, observed.Bindings[v.Ref()])
+	}
+	slices.Sort(s.Volumes)
+	s.Quorum = p.observeQuorum(ctx, c, observed)
+	s.Now = p.Now()
+	return s
+}
+
+// observeQuorum calls quorum lost only on proof: most members have no volume or no instance, or one answers and has no leader.
+func (p Planner) observeQuorum(ctx context.Context, c desired.Cluster, observed actual.State) restore.Quorum {
+	members, running := 0, 0
+	for _, v := range topology.EtcdVolumes(observed.Topology) {
+		runs := func(m topology.Instance) bool { return m.ID == observed.Facts.Holders[v.Ref()] && m.State == "running" }
+		if v.EtcdCluster != "main" {
 			continue
 		}
-		if lost[v.EtcdCluster]++; lost[v.EtcdCluster] == (len(v.Members)+1)/2 {
-			p.Plan.Warnings = append(p.Plan.Warnings, condition.Of(condition.RestoreNeeded, "etcd", v.EtcdCluster).String())
+		if members = len(v.Members); slices.ContainsFunc(observed.Instances, runs) {
+			running++
 		}
 	}
+	var isLeaderless bool
+	if p.Status != nil && running > 0 {
+		c.Topology = observed.Topology
+		status, err := p.Status(ctx, c, observed.Bindings)
+		if err == nil && status.ClusterID("main") != "" {
+			return restore.QuorumKept
+		}
+		isLeaderless = err == nil && status.IsLeaderless("main")
+	}
+	if isLeaderless || 2*running <= members {
+		return restore.QuorumLost
+	}
+	return restore.QuorumUnknown
 }
 
-func (p Planned) findRestoreConflict(c desired.Cluster) condition.Condition {
-	isMoved := func(v topology.Volume) bool {
-		want, _ := topology.Find[topology.Volume](p.Cluster.Topology, v.Ref())
-		return want.Zone != v.Zone
+// requestRestore lists the requests of the verdict, and returns the zero condition if one is confirmed.
+func requestRestore(verdict restore.Verdict, ledger *confirm.Ledger) condition.Condition {
+	var first confirm.Request
+	for i, request := range verdict.Requests {
+		if request = ledger.Add(request); i == 0 {
+			first = request
+		}
 	}
-	switch earlier, refused := p.restore.log.Refusals[c.Policy.Restore.Text]; {
-	case refused && p.restore.requested:
-		return earlier
-	case !p.restore.requested && slices.ContainsFunc(p.LastRestore().Volumes, isMoved):
-		return condition.Of(condition.RestoreKeepsZones, "attempt", p.NextRestoreAttempt())
-	case c.Policy.Stopped:
-		return condition.Of(condition.RestoreConflict, "what", "a control plane that is scaled to zero")
-	case slices.ContainsFunc(p.Plan.Changes, disruption.AddsEtcdMembers):
-		return condition.Of(condition.RestoreConflict, "what", "new etcd members")
+	if first.Confirmed {
+		return condition.Condition{}
 	}
-	return condition.Condition{}
+	why, otherwise := condition.Long{Short: "the restore is not confirmed"}, ""
+	switch {
+	case first.Action == confirm.Overwrite:
+		why.Short = "etcd has quorum"
+		why.Whole = "etcd has quorum, and the restore that would overwrite its data is not confirmed"
+		otherwise = "remove quorate.dev/restore, or "
+	case len(verdict.Requests) > 1:
+		why.Whole = "the restore is not confirmed, and whether etcd has quorum is unknown"
+		why.Short = "restore unconfirmed"
+		otherwise = "if quorum is lost, "
+	default:
+		why.Whole = "etcd has lost quorum, and the restore is not confirmed"
+	}
+	if verdict.Void != "" {
+		why.Whole += " (" + verdict.Void + ")"
+	}
+	return condition.Of(condition.RestoreUnconfirmed, "why", why, "otherwise", otherwise, "confirm", first.Value)
 }
 
-// chooseBackups sets planned.restore.next, or returns why the request is refused. It only lists the backup stores.
-func (p Planner) chooseBackups(ctx context.Context, c desired.Cluster, planned *Planned) (refusal condition.Condition, err error) {
-	request, want := c.Policy.Restore, planned.Cluster.Topology
-	next := restore.Restore{
-		Request: request.Text, Volumes: topology.EtcdVolumes(want), Groups: map[string]int{},
-		OldVolumes: slices.Sorted(maps.Values(planned.Identity.Identity.Volumes)),
+// RestoreRequests are the IDs that would confirm a restore of a backup of etcd main now. It needs neither kops nor valid manifests.
+func (p Planner) RestoreRequests(ctx context.Context, c desired.Cluster, backup string) ([]confirm.Request, error) {
+	observed, err := p.ObserveHealth(ctx, c)
+	if err != nil {
+		return nil, err
 	}
-	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		if group.Role.ServesAPI() {
-			next.Groups[group.Name] = group.Min
-		}
+	log, err := p.loadRestoreLog(ctx, c)
+	if err != nil {
+		return nil, err
 	}
-	for _, etcd := range etcdNames(next.Volumes) {
-		b := restore.Backup{Etcd: etcd, Store: c.BackupStore(etcd), EtcdVersion: wantedEtcdVersion(want, c, etcd)}
-		store, err := p.OpenBackups(ctx, b.Store)
-		if err != nil {
-			return refusal, err
-		}
-		if refusal, err = chooseBackup(ctx, store, request, planned.At, &b); err != nil || refusal.Code != "" {
-			planned.restore.refusal = refusal
-			return refusal, err
-		}
-		if refusal = checkEtcdutl(want, b); refusal.Code != "" && !c.OverridesPreflight() {
-			planned.PreflightOverride = c.PreflightOverride()
-			return refusal, nil
-		}
-		next.Backups = append(next.Backups, b)
-	}
-	if last, attempt := planned.LastRestore(), planned.NextRestoreAttempt(); next.Backups[0].Taken.Before(last.Started) && request.Attempt < attempt {
-		return condition.Of(condition.RestoreRepeated, "at", last.Started.UTC().Format(time.RFC3339), "attempt", attempt), nil
-	}
-	planned.restore.next = next
-	return condition.Condition{}, nil
+	c.Policy.Confirm = nil
+	situation := p.observeSituation(ctx, c, observed.State, log)
+	situation.Backup = backup
+	return situation.Review(situation.Now).Requests, nil
 }
 
-// etcdNames lists main first.
-func etcdNames(volumes []topology.Volume) []string {
-	names := []string{"main"}
-	for _, v := range volumes {
-		if !slices.Contains(names, v.EtcdCluster) {
-			names = append(names, v.EtcdCluster)
-		}
+// confirmLoss gives up what a restore replaces anyway, and asks for a confirmation of the rest.
+func (s restoreState) confirmLoss(ledger *confirm.Ledger) identity.ConfirmLoss {
+	return func(loss identity.Loss) confirm.Request {
+		ids := slices.DeleteFunc(slices.Clone(loss.IDs), func(id string) bool {
+			return loss.Deleted && (s.active() || slices.Contains(s.log.Last().OldVolumes, id))
+		})
+		return ledger.RequestOnce(confirm.GiveUpLost, loss.Effect, ids...)
 	}
-	return names
 }
 
 // chooseBackup takes the named backup, or the newest one that is not after the request's time. Other etcd clusters than main
-// hold nothing that must match it, so they take their oldest backup if all are newer.
-func chooseBackup(ctx context.Context, store etcdbackup.Store, request desired.RestoreRequest, now time.Time, b *restore.Backup) (condition.Condition, error) {
-	all, err := store.List(ctx)
+// hold nothing that must match it, so they take their oldest backup if all are newer. newest is the time of the store's newest backup.
+func (p Planner) chooseBackup(ctx context.Context, c desired.Cluster, etcd string) (b restore.Backup, newest time.Time, refusal condition.Condition, err error) {
+	b = restore.Backup{Etcd: etcd, Store: c.BackupStore(etcd)}
+	store, err := p.OpenBackups(ctx, b.Store)
 	if err != nil {
-		return condition.Condition{}, err
+		return b, newest, refusal, err
 	}
+	all, listErr := store.List(ctx)
 	commands, err := store.ListCommands(ctx)
-	if err != nil {
-		return condition.Condition{}, err
+	if err = errors.Join(listErr, err); err != nil {
+		return b, newest, refusal, err
 	}
 	if i := slices.IndexFunc(commands, func(path string) bool { return path != restore.CommandPath }); i >= 0 {
-		return condition.Of(condition.RestoreCommandQueued, "url", b.Store+"/"+commands[i]), nil
+		return b, newest, condition.Of(condition.RestoreCommandQueued, "url", b.Store+"/"+commands[i]), nil
 	}
-	which, name := "from before "+request.Time.UTC().Format(time.RFC3339), request.Backups[b.Etcd]
-	chosen := sort.Search(len(all), func(i int) bool { return all[i].Time.After(request.Time) }) - 1
-	switch {
-	case name != "":
-		which, chosen = name, slices.IndexFunc(all, func(other etcdbackup.Backup) bool { return other.Name == name })
-	case len(request.Backups) == 0 && request.Time.After(now): // the backup would depend on when the commit is applied
-		which, chosen = "for "+request.Time.UTC().Format(time.RFC3339)+", a time that was still in the future", -1
-	case b.Etcd != "main" && len(all) > 0:
-		chosen = max(chosen, 0)
-	}
+	chosen, which := findBackup(all, c.Policy.Restore, etcd, p.Now())
 	if chosen < 0 {
-		return condition.Of(condition.RestoreNoBackup, "etcd", b.Etcd, "which", which), nil
+		return b, newest, condition.Of(condition.RestoreNoBackup, "etcd", etcd, "which", which), nil
 	}
-	b.Name, b.Taken, b.Size = all[chosen].Name, all[chosen].Time, all[chosen].Size
-	return condition.Condition{}, nil
+	b.Name = all[chosen].Name
+	b.Taken = all[chosen].Time
+	b.Size = all[chosen].Size
+	return b, all[len(all)-1].Time, refusal, nil
 }
 
-// wantedEtcdVersion is the version in the cluster spec that kops writes for etcd-manager.
-func wantedEtcdVersion(want topology.Topology, c desired.Cluster, etcd string) string {
-	var spec struct{ EtcdVersion string }
-	for _, f := range topology.Of[topology.StoreFile](want) {
-		if url := c.BackupStore(etcd) + "/control/etcd-cluster-spec"; f.Path == url || strings.TrimRight(c.ConfigBase, "/")+"/"+f.Path == url {
-			_ = json.Unmarshal([]byte(f.Content), &spec) // kops wrote it
-		}
+// findBackup returns -1 if there is none. which describes the one that was asked for.
+func findBackup(all []etcdbackup.Backup, request desired.RestoreRequest, etcd string, now time.Time) (index int, which string) {
+	if name := request.Backups[etcd]; name != "" {
+		return slices.IndexFunc(all, func(b etcdbackup.Backup) bool { return b.Name == name }), name
 	}
-	return spec.EtcdVersion
+	if len(request.Backups) == 0 && request.Time.After(now) {
+		return -1, "for " + formatTime(request.Time) + ", which is in the future"
+	}
+	index = sort.Search(len(all), func(i int) bool { return all[i].Time.After(request.Time) }) - 1
+	if etcd != "main" && len(all) > 0 {
+		index = max(index, 0)
+	}
+	return index, "from before " + formatTime(request.Time)
 }
 
-// firstManagerWithEtcdutl is the first release of etcd-manager that restores etcd 3.6 with etcdutl.
-const firstManagerWithEtcdutl = "v3.0.20260512"
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-var managerRelease = regexp.MustCompile(`etcd-manager[a-z-]*:(v3\.0\.\d{8})`)
-
-// checkEtcdutl refuses a restore that etcd-manager would retry forever: etcdctl 3.6 cannot restore a snapshot.
-func checkEtcdutl(want topology.Topology, b restore.Backup) condition.Condition {
-	if semver.Compare("v"+b.EtcdVersion, "v3.6.0") < 0 {
-		return condition.Condition{}
-	}
-	for _, group := range topology.ControlPlaneGroups(want) {
-		for _, f := range group.BootFiles {
-			if !strings.HasPrefix(f.Path, "manifests/etcd/"+b.Etcd+"-") {
-				continue
-			}
-			if release := managerRelease.FindStringSubmatch(f.Content); release != nil && release[1] < firstManagerWithEtcdutl {
-				return condition.Of(condition.RestoreImpossible, "version", b.EtcdVersion, "why", "etcd-manager "+release[1]+" is too old", "fix", "etcdClusters[].manager.image to "+firstManagerWithEtcdutl+" or later")
-			}
-			if strings.Contains(f.Content, "--src=/usr/local/bin/etcdctl") && !strings.Contains(f.Content, "etcdutl") {
-				return condition.Of(condition.RestoreImpossible, "version", b.EtcdVersion, "why", "they have no etcdutl", "fix", "spec.containerd.version to 2.1 or later")
-			}
-		}
-	}
-	return condition.Condition{}
-}
-
-// StartRestore verifies the backups of the restore that a plan has, and records it. From then on, the process with the cluster's
-// lease carries it out. It changes nothing else, so it needs no lease. If a backup is not usable, it refuses the plan and returns nil.
-// The phase is [restore.Stopping] for the holder of the lease, and [restore.Queued] for others. confirm is called last, and can prevent
-// the restore by an error.
-func (p Planner) StartRestore(ctx context.Context, planned *Planned, phase restore.Phase, confirm func(context.Context) error) error {
+// QueueRestore verifies the backups of the confirmed restore that a plan has, and records it. From then on, the process with the
+// cluster's lease carries it out. It changes nothing else, so it needs no lease. If a backup is not usable, it refuses the plan and
+// returns nil. confirmCommit is called last, and can prevent the restore by an error.
+func (p Planner) QueueRestore(ctx context.Context, planned *Planned, confirmCommit func(context.Context) error) error {
 	c, next := planned.Cluster, planned.restore.next
-	if next.Request == "" {
-		return errors.New("the plan has no restore")
+	if next.Confirmation == "" {
+		return errors.New("the plan has no confirmed restore")
 	}
-	refusal, err := p.verifyBackups(ctx, next.Backups)
+	refusal, err := p.verifyBackups(ctx, &next)
 	if err != nil {
 		return fmt.Errorf("nothing was changed: cannot verify the backups: %w", err)
 	}
 	if refusal.Code != "" {
-		if planned.Plan.Refuse(restore.Ref(c.Name), refusal); refusal.Code != condition.RestoreNeedsEtcd {
-			planned.restore.refusal = refusal
+		if planned.Plan.Refuse(restore.Ref(c.Name), refusal); refusal.Code == condition.RestoreBackupCorrupt {
+			planned.restore.newRefusals = map[string]condition.Condition{next.Confirmation: refusal} // or each reconcile would download it again
 		}
 		planned.Steps = slices.DeleteFunc(planned.Steps, func(s order.Step) bool { return s.Change.Restores() })
 		return nil
@@ -292,10 +286,11 @@ func (p Planner) StartRestore(ctx context.Context, planned *Planned, phase resto
 	case len(now.restores.Restores) != len(planned.restore.log.Restores):
 		return errors.New("nothing was changed: another restore has just started")
 	}
-	if err := confirm(ctx); err != nil {
+	if err := confirmCommit(ctx); err != nil {
 		return err
 	}
-	next.Phase, next.Started = phase, p.Now().Truncate(time.Second) // as launch times are
+	next.Phase = restore.Queued
+	next.Started = p.Now().Truncate(time.Second) // as launch times are
 	if err := p.updateRestoreLog(ctx, c, func(log *restore.Log) error { log.Add(next); return nil }); err != nil {
 		return err
 	}
@@ -304,16 +299,16 @@ func (p Planner) StartRestore(ctx context.Context, planned *Planned, phase resto
 	return nil
 }
 
-func (p Planner) verifyBackups(ctx context.Context, backups []restore.Backup) (refusal condition.Condition, err error) {
+func (p Planner) verifyBackups(ctx context.Context, r *restore.Restore) (refusal condition.Condition, err error) {
 	if !p.CanProbeEtcd {
 		return condition.Of(condition.RestoreNeedsEtcd), nil
 	}
-	for i, b := range backups {
+	for i, b := range r.Backups {
 		store, err := p.OpenBackups(ctx, b.Store)
 		if err != nil {
 			return refusal, err
 		}
-		result, err := store.Verify(ctx, b.Name)
+		result, sample, err := store.VerifyAndSample(ctx, b.Name)
 		switch corruption, corrupt := errors.AsType[*etcdbackup.CorruptError](err); {
 		case corrupt:
 			return condition.Of(condition.RestoreBackupCorrupt, "etcd", b.Etcd, "why", corruption.Reason), nil
@@ -321,10 +316,21 @@ func (p Planner) verifyBackups(ctx context.Context, backups []restore.Backup) (r
 			return condition.Of(condition.RestoreNoBackup, "etcd", b.Etcd, "which", b.Name), nil
 		case err != nil:
 			return refusal, err
+		case b.Etcd == "main":
+			r.Sample = sample
 		}
-		backups[i].Revision, backups[i].Keys = result.Revision, result.Keys
+		r.Backups[i].Revision = result.Revision
+		r.Backups[i].Keys = result.Keys
 	}
 	return refusal, nil
+}
+
+func (p Planner) loadRestoreLog(ctx context.Context, c desired.Cluster) (log restore.Log, err error) {
+	store, err := p.Store(ctx, c)
+	if err == nil {
+		log, _, err = state.Get[restore.Log](ctx, store, restoreDocument)
+	}
+	return log, err
 }
 
 func (p Planner) updateRestoreLog(ctx context.Context, c desired.Cluster, change func(*restore.Log) error) error {
@@ -333,7 +339,7 @@ func (p Planner) updateRestoreLog(ctx context.Context, c desired.Cluster, change
 		err = state.Update(ctx, store, restoreDocument, change)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot record the restore: %w", err)
+		return fmt.Errorf("cannot update %s: %w", restoreDocument, err)
 	}
 	return nil
 }
@@ -345,40 +351,32 @@ func (p Planner) restoreSaver(c desired.Cluster) func(context.Context, restore.R
 	}
 }
 
-// CancelRestore withdraws the cluster's request if it is queued, or was never recorded. Otherwise the error wraps [restore.ErrBegun].
-func (p Planner) CancelRestore(ctx context.Context, c desired.Cluster) error {
-	return p.restoreSaver(c)(ctx, restore.Restore{Request: c.Policy.Restore.Text, Phase: restore.Canceled})
+// CancelRestore withdraws the restore of a confirmation if it is queued, or was never recorded. Otherwise the error wraps [restore.ErrBegun].
+func (p Planner) CancelRestore(ctx context.Context, c desired.Cluster, confirmation string) error {
+	return p.restoreSaver(c)(ctx, restore.Restore{Confirmation: confirmation, Phase: restore.Canceled})
 }
 
-// decideRestore starts the requested restore if the plan may proceed, and records if it is refused because of its backups.
+// decideRestore queues the requested restore if the plan may proceed, and records the IDs that are refused.
 func (w work) decideRestore(ctx context.Context, r *Result) error {
-	if r.Mode == Apply {
-		if err := w.planner.StartRestore(ctx, &r.Planned, restore.Stopping, func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }); err != nil {
+	if r.Mode == Apply && r.Planned.restore.requested {
+		if err := w.planner.QueueRestore(ctx, &r.Planned, func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }); err != nil {
 			return err
 		}
 	}
-	if r.Planned.restore.refusal.Code == "" {
+	if len(r.Planned.restore.newRefusals) == 0 {
 		return nil
 	}
 	return w.planner.updateRestoreLog(ctx, w.Cluster, func(log *restore.Log) error {
 		if log.Refusals == nil {
 			log.Refusals = map[string]condition.Condition{}
 		}
-		log.Refusals[w.Cluster.Policy.Restore.Text] = r.Planned.restore.refusal
+		maps.Copy(log.Refusals, r.Planned.restore.newRefusals)
 		return nil
 	})
 }
 
-// restoredVolumes are the volumes that a requested restore creates, for the preflight.
-func (p Planned) restoredVolumes() (changes []preflight.Change) {
-	for _, v := range p.restore.next.Volumes {
-		changes = append(changes, preflight.Change{Ref: v.Ref(), Want: v})
-	}
-	return changes
-}
-
 // LoadLastRestore reads the cluster's newest restore from the state store; zero if it has had none.
 func (p Planner) LoadLastRestore(ctx context.Context, c desired.Cluster) (restore.Restore, error) {
-	s, err := p.loadStored(ctx, c)
-	return s.restores.Last(), err
+	log, err := p.loadRestoreLog(ctx, c)
+	return log.Last(), err
 }

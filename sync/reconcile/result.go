@@ -40,21 +40,21 @@ type Result struct {
 func (r Result) HealthKnown() bool { return r.Report.Status != nil }
 
 // Converged reports that AWS is what the manifest says, and works.
-func (r Result) Converged() bool { return r.settled() && r.Planned.blocked() == 0 }
+func (r Result) Converged() bool { return r.Settled() && r.Planned.countReportedDrift() == 0 }
 
-// settled reports that it is, but for what drifted and waits for an answer.
-func (r Result) settled() bool {
+// Settled reports that it is, apart from drift that is only reported.
+func (r Result) Settled() bool {
 	return r.carriedOut() && r.Report.State() == apply.Done
 }
 
 // Idle reports that nothing more happens before the next commit, or the next check for drift.
 func (r Result) Idle() bool {
-	return r.Err == nil && (len(r.Planned.Plan.Forbidden()) > 0 && !r.Report.Recovering || r.settled() || r.BlockedByImage() || r.Report.Stopped() && !r.Report.Acted())
+	return r.Err == nil && (len(r.Planned.Plan.Forbidden()) > 0 && !r.Report.Recovering || r.Settled() || r.BlockedByImage() || r.Report.Stopped() && !r.Report.Acted())
 }
 
 // Failed reports that the cluster should be tried again, after longer and longer pauses.
 func (r Result) Failed() bool {
-	return r.Err != nil || r.Report.State() == apply.Failed || r.Planned.blocked() > 0 && !r.Report.Acted()
+	return r.Err != nil || r.Report.State() == apply.Failed
 }
 
 // InProgress reports that something was begun that the next reconciles bring to its end, and these come soon.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
@@ -40,6 +41,10 @@ type scenario struct {
 	outside bool
 	// unapproved makes the rules block every plan.
 	unapproved bool
+	// adopts is [repository.adopts].
+	adopts bool
+	// restores counts the commands for etcd main that were executed, once [scenario.takeBackup] was called.
+	restores int
 	// auditError is what writing the audit log fails with.
 	auditError error
 	// ids are those of what the cluster was made of.
@@ -84,11 +89,14 @@ func (n *scenario) minute() { advance(time.Minute) }
 
 func (n *scenario) reconcile() {
 	n.Helper()
+	if n.sim.listsMembers {
+		n.executeRestoreCommands()
+	}
 	w := world{Etcd: n.sim, nodes: n.sim}
 	if n.outside {
 		w.nodes = nil
 	}
-	n.last = n.life.run(n.TB, w, n.want, n.commit, repository{unapproved: n.unapproved, full: n.auditError})
+	n.last = n.life.run(n.TB, w, n.want, n.commit, repository{unapproved: n.unapproved, adopts: n.adopts, full: n.auditError})
 	if n.last.Err != nil && !n.life.killed.Load() && !n.failing {
 		n.Fatalf("pass: %v", n.last.Err)
 	}
@@ -296,4 +304,36 @@ func (g *sim) Release(_ context.Context, node kube.Node) error {
 	defer g.mu.Unlock()
 	delete(g.draining, node.Instance)
 	return nil
+}
+
+// annotateCluster is the manifest with one more annotation of Quorate's on its Cluster.
+func annotateCluster(manifest, key, value string) string {
+	const head = "kind: Cluster\nmetadata:\n"
+	manifest = strings.Replace(manifest, head+"  annotations:\n", head, 1)
+	return strings.Replace(manifest, head, fmt.Sprintf("%s  annotations:\n    quorate.dev/%s: %q\n", head, key, value), 1)
+}
+
+func confirming(manifest, id string) string { return annotateCluster(manifest, "confirm", id) }
+
+func (n *scenario) settled() bool { return n.last.Settled() }
+
+// awaitRequest returns the ID that the service prints for an action.
+func (n *scenario) awaitRequest(action confirm.Action) (id string) {
+	n.Helper()
+	n.until("it asks to confirm "+string(action), 2*time.Hour, func() bool {
+		for _, r := range n.last.Planned.Confirmations() {
+			if r.Action == action && !r.Confirmed {
+				id = r.ID
+			}
+		}
+		return id != ""
+	})
+	return id
+}
+
+func (n *scenario) deleteOwnState() {
+	n.Helper()
+	if n.deleteObjects(".quorate/") == 0 {
+		n.Fatal("the state store has nothing below .quorate/")
+	}
 }

@@ -74,7 +74,7 @@ func (s stored) paused(annotation string) string {
 }
 
 // saveSettings records the settings of manifests that proceed. Of others it records only a pause, which is always safe,
-// the upgrade steps, and, for a cluster that has no record yet, how to reach it.
+// a waiting restore, the upgrade steps, and, for a cluster that has no record yet, how to reach it.
 func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Planned, mode Mode) error {
 	next := planned.accepted
 	switch {
@@ -83,12 +83,17 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 		next.Inventory = planned.nextInventory()
 		next.Annotations = c.Annotations()
 		next.Images, next.VolumeSizes = planned.imagePins(), planned.nextVolumeSizes()
+		next.Confirmations = planned.confirmations.Record(planned.At, c.Digest != planned.accepted.Digest)
 		next.KopsVersion = kopsVersionIn(planned.Cluster.Topology)
 	case next.Name == "":
 		next = c.Settings()
 		next.Digest, next.Rolling, next.VerifyBackups = "", nil, 0
 	case c.Policy.Paused != "":
 		next.Paused = c.Policy.Paused
+	}
+	next.WaitingRestore = ""
+	if planned.restore.requested {
+		next.WaitingRestore = c.Policy.Restore.Text
 	}
 	if planned.compared && (mode == Apply || len(planned.UpgradeSteps) > 0) { // also while the plan waits for a window or an approval
 		next.UpgradeSteps = planned.UpgradeSteps

@@ -55,7 +55,12 @@ type sim struct {
 	unready  string                // an instance whose Node is not ready
 	// lostInDrain is an instance whose node disappears while another is drained.
 	lostInDrain string
-	between     func() // called once, when leadership is handed over: before the last check of an instance that goes
+	// clusterID is added to etcd's first one. A restore increases it.
+	clusterID uint64
+	// listsMembers makes etcd report its member list, and mismatches is what a restore is found to lack.
+	listsMembers bool
+	mismatches   int
+	between      func() // called once, when leadership is handed over: before the last check of an instance that goes
 }
 
 // simulate runs a test in simulated time. The region, its instances and the service all use that one clock, which moves only
@@ -391,9 +396,24 @@ func (g *sim) Observe(_ context.Context, clusters []health.Cluster) []health.Rep
 			looked.Members = append(looked.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: state})
 		}
 		report.Cluster = looked
+		g.addMembership(&report)
 		seen = append(seen, report)
 	}
 	return seen
+}
+
+// addMembership adds what only a majority can tell.
+func (g *sim) addMembership(report *health.Report) {
+	healthy := slices.DeleteFunc(slices.Clone(report.Members), func(m quorum.Member) bool { return m.Health != quorum.Healthy })
+	if 2*len(healthy) <= len(report.Members) {
+		return
+	}
+	report.ClusterID = 1 + g.clusterID
+	for _, m := range report.Members {
+		if g.listsMembers {
+			report.Listed = append(report.Listed, m.Name)
+		}
+	}
 }
 
 // TransferLeadership moves leadership to the first other member that is up.

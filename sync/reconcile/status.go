@@ -72,8 +72,8 @@ func (r Result) describeCaveats() string {
 	if last := r.Planned.LastRestore(); last.Phase == restore.Finished && last.Request == r.Planned.Cluster.Policy.Restore.Text {
 		text += fmt.Sprintf("; restored %s, revision %d", last.Backups[0].Name, last.Revision)
 	}
-	if c := r.Planned.Cluster; c.OverridesPreflight() {
-		text += "; preflight overridden"
+	if unused := r.Planned.unusedConfirmations(); unused.Code != "" {
+		text += "; quorate.dev/confirm can be removed"
 	}
 	if n := r.Planned.Plan.LeftToOwner; n > 0 {
 		text += "; " + printable.Count(n, "outdated instance") + " left to you (drainAndTerminate: false)"
@@ -109,7 +109,7 @@ func (p Planned) done() (commitstatus.State, string) {
 	if p.Stopped() {
 		text = condition.Of(condition.ClusterStopped).String()
 	}
-	if n := p.blocked(); n > 0 {
+	if n := p.countReportedDrift(); n > 0 {
 		text = fmt.Sprintf("%d drifted and left as found, see %s", n, DriftContext(p.Cluster.Name))
 	}
 	if why := p.Cluster.Policy.Paused; why != "" {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/approval/rules"
@@ -270,7 +271,7 @@ func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 			n.must(err)
 			n.proposes(small)
 			if n.want.Policy.Deletion = deletion; !deletion {
-				n.want.Policy.Lost = []string{volume}
+				n.want.Policy.Confirm = []string{n.awaitRequest(confirm.GiveUpLost)}
 			}
 			if n.reconciles(1); !n.last.BlockedByRules() {
 				t.Errorf("deletion %t: %s", deletion, n.last.Reason())

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -121,4 +122,31 @@ func holdSkew(t *testing.T, instances []topology.Instance, last map[string]int) 
 	if most > least+1 || kubelet[1] > least || most > kubelet[0]+3 {
 		t.Errorf("API servers run 1.%d to 1.%d, kubelets 1.%d to 1.%d", least, most, kubelet[0], kubelet[1])
 	}
+}
+
+func TestAnUpgradeCanBeRevertedUntilItHasLaunchedAControlPlaneNode(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.life.askPlainKops(t, "us-east-1")
+		n.until("the instances boot from the store", 3*time.Hour, n.well)
+		n.sim.budget = true // no drain ends
+		n.commits(at("v1.35.5"), "upgrade")
+		n.until("the first node is drained", time.Hour, func() bool { return len(n.sim.draining) > 0 })
+		before := n.sim.out()
+
+		n.commits(small, "revert")
+		n.until("the upgrade is taken back", time.Hour, n.well)
+		if got := runs(n.last.Planned.State.Instances); got != "1.34.2 1.34.2 1.34.2 workers 1.34.2" || n.sim.out() != before {
+			t.Errorf("the nodes run %s, with %s", got, n.sim.out())
+		}
+
+		n.sim.budget = false
+		n.commits(at("v1.35.5"), "upgrade again")
+		n.until("a node has the new version", time.Hour, func() bool { return strings.Contains(runs(n.last.Planned.State.Instances), "1.35.5") })
+		n.commits(small, "revert too late")
+		if n.reconcile(); len(n.last.Planned.Plan.Forbidden()) == 0 {
+			t.Errorf("the downgrade is not refused: %s", n.last.Reason())
+		}
+	})
 }

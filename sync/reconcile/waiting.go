@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
 
@@ -98,6 +99,7 @@ func (r *Reconciler) run(ctx context.Context, req Request) Result {
 		}
 		result, attempt, usable := r.reconcileAt(ctx, req, freshness)
 		if attempt.End(); usable {
+			r.watchEtcd(ctx, req, &result)
 			result.Cached = freshness != awsapi.FreshAll
 			result.Memo = req.Memo.update(result, freshness, attempt.Needs(), attempt.Changed(), began)
 			return result
@@ -191,7 +193,7 @@ var configurationWaits = []condition.Code{condition.ContentUnknown, condition.No
 // It is false for success and for drift, which are therefore never reported from cached responses.
 func (r Result) waitsForInstances() bool {
 	drift := r.Planned.Drift
-	noRollout := drift != nil && drift.Known && (drift.Fixing()+r.Planned.blocked() > 0 || r.Planned.Plan.Empty())
+	noRollout := drift != nil && drift.Known && (drift.Fixing()+r.Planned.countReportedDrift() > 0 || r.Planned.Plan.Empty())
 	if r.Report.State() != apply.Waiting || !r.InProgress() || r.Planned.incomplete || noRollout {
 		return false
 	}
@@ -234,6 +236,7 @@ func (s changeSet) covers(other changeSet) bool {
 
 // planChecks are the warnings of the preflight and the rehearsal, and the changes that they were run for.
 type planChecks struct {
-	changes                        changeSet
-	warnings, blockers, overridden []string
+	changes            changeSet
+	warnings, blockers []string
+	overridden         []preflight.Finding
 }

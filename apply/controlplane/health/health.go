@@ -69,8 +69,12 @@ type Member struct {
 // Report is what was seen of one cluster. Members that etcd lists and that are not wanted come last, as unknown.
 type Report struct {
 	quorum.Cluster
-	Leader  string            // name, if a majority agrees on one
-	Reasons map[string]string // by member: what keeps it from being healthy
+	// ClusterID is etcd's; 0 unless a majority agreed on a leader in one of the two rounds.
+	ClusterID uint64
+	// Leaderless is set if a member has answered in both rounds, and had no leader in either.
+	Leaderless bool
+	Leader     string            // name, if a majority agrees on one
+	Reasons    map[string]string // by member: what keeps it from being healthy
 	// Silent are the members that nothing was heard of, by name. If one is unhealthy, a majority stands without
 	// it, or our own way to it is cut: who acts on it needs another witness.
 	Silent map[string]bool

@@ -21,6 +21,8 @@ func judge(c Cluster, first, second round, raised alarms) Report {
 	t.unsettled = unsettled(before, after, raised)
 	r := Report{Cluster: quorum.Cluster{Name: c.Name}, Reasons: map[string]string{}, Silent: map[string]bool{}, Sizes: map[string]Size{}, Behind: map[string]uint64{}}
 	r.NoSpace = raised.noSpace
+	r.ClusterID = cmp.Or(after.cluster, before.cluster)
+	r.Leaderless = first.isLeaderless() && second.isLeaderless()
 	if t.unsettled == "" {
 		r.Leader = after.name(after.leader)
 		r.Listed, r.Corrupt = after.listed(), after.corrupt(raised)
@@ -46,6 +48,18 @@ func judge(c Cluster, first, second round, raised alarms) Report {
 		r.Members = append(r.Members, quorum.Member{Name: l.name, Learner: l.learner})
 	}
 	return r
+}
+
+// isLeaderless reports that some member has answered, and that none of those has a leader.
+func (r round) isLeaderless() bool {
+	answered := false
+	for _, a := range r {
+		if a.err == nil && a.leader != 0 {
+			return false
+		}
+		answered = answered || a.err == nil
+	}
+	return answered
 }
 
 // view is what a majority of the voters says together; the zero view is none.

@@ -24,7 +24,7 @@ func (g Group) image(id string) string {
 
 // HaltMark is what is written down before anything else is done about a halt.
 func (g Group) HaltMark(a Advice, image string) Mark {
-	return g.withoutRollback(Mark{Digest: g.Digest, At: g.Now, Instance: a.Instance, Version: g.Pinned, Good: g.Marks.From.Version, Image: image})
+	return g.withoutRollback(Mark{At: g.Now, Instance: a.Instance, Version: g.Pinned, Good: g.Marks.From.Version, Image: image})
 }
 
 // EndMark is written before an instance is ended, so that its successor is not ended too.
@@ -93,7 +93,7 @@ func (n Node) andOthers(state string) string {
 
 // haltAdvice is the advice for a roll that only an author can resume.
 func (g Group) haltAdvice(where, state string) Advice {
-	reason := condition.Of(condition.RollHalted, "story", g.describeHalt(where), "state", state)
+	reason := condition.Of(condition.RollHalted, "story", g.describeHalt(where), "state", state, "confirm", g.RetryID)
 	return Advice{Verb: Wait, Reason: g.withFixForward(reason).Begun(g.Marks.Halt.At)}
 }
 

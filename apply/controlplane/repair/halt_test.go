@@ -26,7 +26,7 @@ func nodeRules(n Node, a Advice, age time.Duration) []rule {
 		{"only an instance of an unproven template halts a roll, once", a.Verb == Halt && (!trial || !current || halted)},
 		{"the pin goes back after a halt, and only then", (a.Verb == StepBack) != (halted && n.Pinned == "7")},
 		{"a step back terminates no instance of the good version", a.Verb == End && halted && current},
-		{"a halt is reported until the next commit", halted && (a.Verb == Forget || a.Nothing())},
+		{"a halt is reported until it ends", halted && (a.Verb == Forget || a.Nothing())},
 		{"the way back stays until the new instance has recovered", a.Verb == Forget && (!recovered || !current)},
 		{"a running instance keeps its volume", a.Verb == Detach || a.Verb == ForceDetach},
 	}
@@ -49,21 +49,20 @@ func TestNoAdviceAboutAControlPlaneNodeViolatesARule(t *testing.T) {
 	wantAllAdvised(t, advised, End, Halt, StepBack, Forget)
 }
 
-func TestTerminationsAreCountedByInstanceAndStartAgainWithACommit(t *testing.T) {
+func TestTerminationsAreCountedByInstance(t *testing.T) {
 	tags := topology.Tags{}
 	for _, step := range []struct {
-		digest, instance string
-		count            int
+		instance string
+		count    int
 	}{
-		{"first", "i-1", 1},
-		{"first", "i-1", 1}, // the call is repeated
-		{"first", "i-2", 2},
-		{"first", "i-3", 3},
-		{"second", "i-4", 1},
+		{"i-1", 1},
+		{"i-1", 1}, // the call is repeated
+		{"i-2", 2},
+		{"i-3", 3},
 	} {
-		g := Group{Now: now, Digest: step.digest, Marks: Read(tags, step.digest)}
+		g := Group{Now: now, Marks: Read(tags)}
 		tags[topology.TagEnded] = g.EndMark(step.instance).String()
-		if got := Read(tags, step.digest).Ended; got.Count != step.count || got.Instance != step.instance {
+		if got := Read(tags).Ended; got.Count != step.count || got.Instance != step.instance {
 			t.Errorf("after %+v the tag is %q", step, got)
 		}
 	}

@@ -8,8 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Marks are what was done about a group, as its tags tell. Those that were made for other manifests than
-// the present ones count for nothing: a new commit is a new chance.
+// Marks are what was done about a group, as its tags tell.
 type Marks struct {
 	// Halt is zero unless the roll of this group halted the cluster.
 	Halt Mark
@@ -20,14 +19,16 @@ type Marks struct {
 	Ended Mark
 	// Unhealthy is the instance that was seen to be away although it had been ready.
 	Unhealthy Mark
-	// Old reports that there are marks, of whatever manifests.
+	// Old reports that there are marks.
 	Old []string
 }
 
 // A Mark is one tag on a group. Which fields count depends on what it is a mark of.
 type Mark struct {
-	// Digest stands for the manifests that it was made for; see desired.Cluster.
+	// Digest is that of the manifests for [Marks.Ended], and that of the template that failed for [Marks.Halt].
 	Digest string
+	// Addons has a hash of each addon that the halted rollout has changed, separated by commas.
+	Addons string
 	At     time.Time
 	// Instance is an EC2 instance id.
 	Instance string
@@ -53,7 +54,7 @@ func (m Mark) Set() bool { return !m.At.IsZero() }
 func (m Mark) String() string {
 	words := []string{"at=" + m.At.UTC().Format(time.RFC3339)}
 	for _, w := range []struct{ key, value string }{
-		{"for", m.Digest}, {"instance", m.Instance}, {"version", m.Version}, {"good", m.Good}, {"image", m.Image}, {"count", strconv.Itoa(m.Count)},
+		{"for", m.Digest}, {"addons", m.Addons}, {"instance", m.Instance}, {"version", m.Version}, {"good", m.Good}, {"image", m.Image}, {"count", strconv.Itoa(m.Count)},
 		{"limit", m.Limit.String()},
 	} {
 		if w.value != "" && w.value != "0" && w.value != "0s" {
@@ -72,7 +73,7 @@ func (m Mark) String() string {
 // parse reads what String wrote. Any other value is not a mark.
 func parse(value string) Mark {
 	var m Mark
-	fields := map[string]*string{"for": &m.Digest, "instance": &m.Instance, "version": &m.Version, "good": &m.Good, "image": &m.Image}
+	fields := map[string]*string{"for": &m.Digest, "addons": &m.Addons, "instance": &m.Instance, "version": &m.Version, "good": &m.Good, "image": &m.Image}
 	for word := range strings.FieldsSeq(value) {
 		key, text, _ := strings.Cut(word, "=")
 		switch field := fields[key]; {
@@ -93,12 +94,12 @@ func parse(value string) Mark {
 	return m
 }
 
-// Read reads the marks among the tags of a group; the digest is that of the manifests now.
-func Read(tags topology.Tags, digest string) Marks {
+// Read reads the marks among the tags of a group.
+func Read(tags topology.Tags) Marks {
 	m := Marks{
-		Halt:      parse(tags[topology.TagHalted]).of(digest),
+		Halt:      parse(tags[topology.TagHalted]),
 		From:      parse(tags[topology.TagRolledFrom]),
-		Ended:     parse(tags[topology.TagEnded]).of(digest),
+		Ended:     parse(tags[topology.TagEnded]),
 		Unhealthy: parse(tags[topology.TagUnhealthy]),
 	}
 	for _, key := range topology.MarkTags {
@@ -108,14 +109,3 @@ func Read(tags topology.Tags, digest string) Marks {
 	}
 	return m
 }
-
-// of is the mark if it was made for the manifests of the digest.
-func (m Mark) of(digest string) Mark {
-	if m.Digest != digest {
-		return Mark{}
-	}
-	return m
-}
-
-// HaltedFor is the digest of the manifests whose roll the tags of a group say has halted; empty if none did.
-func HaltedFor(tags topology.Tags) string { return parse(tags[topology.TagHalted]).Digest }

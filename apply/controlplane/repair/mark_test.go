@@ -27,27 +27,23 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 	}
 }
 
-func TestACommitVoidsTheHaltAndTheCountButNotTheWayBackOrTheOutage(t *testing.T) {
+func TestEachMarkHasItsOwnTag(t *testing.T) {
 	mark := func(instance string) Mark { return Mark{At: now, Digest: "first", Instance: instance} }
 	keys := []string{"quorate.dev/ended", "quorate.dev/halted", "quorate.dev/rolled-from", "quorate.dev/unhealthy"}
 	tags := topology.Tags{"team": mark("i-0").String()}
 	for i, instance := range []string{"i-1", "i-2", "i-3", "i-4"} {
 		tags[keys[i]] = mark(instance).String()
 	}
-	for digest, want := range map[string]Marks{
-		"first":  {Ended: mark("i-1"), Halt: mark("i-2"), From: mark("i-3"), Unhealthy: mark("i-4"), Old: keys},
-		"second": {From: mark("i-3"), Unhealthy: mark("i-4"), Old: keys},
-	} {
-		if d := cmp.Diff(want, Read(tags, digest)); d != "" {
-			t.Errorf("at the %s commit (-want +got):\n%s", digest, d)
-		}
+	want := Marks{Ended: mark("i-1"), Halt: mark("i-2"), From: mark("i-3"), Unhealthy: mark("i-4"), Old: keys}
+	if d := cmp.Diff(want, Read(tags)); d != "" {
+		t.Errorf("(-want +got):\n%s", d)
 	}
 }
 
 func TestADamagedTagMovesNoPinAndIsRemoved(t *testing.T) {
 	for _, value := range []string{"", "true", "= ==", "for=new good=6", "at=yesterday for=new good=6"} {
 		n := master(time.Hour, back)
-		n.Marks = Read(topology.Tags{topology.TagHalted: value}, n.Digest)
+		n.Marks = Read(topology.Tags{topology.TagHalted: value})
 		if a := n.Judge(); a.Verb != Forget {
 			t.Errorf("%q leads to %q: %s", value, a.Verb, a.Reason)
 		}
@@ -57,6 +53,7 @@ func TestADamagedTagMovesNoPinAndIsRemoved(t *testing.T) {
 func TestEveryMarkIsReadAsItWasWrittenAndFitsATag(t *testing.T) {
 	for _, fields := range subsets(
 		func(m *Mark) { m.Digest = strings.Repeat("f", 20) },
+		func(m *Mark) { m.Addons = strings.Repeat("ffff,", 15) + "ffff" },
 		func(m *Mark) { m.Instance = "i-0123456789abcdef0" },
 		func(m *Mark) { m.Version = "10000" },
 		func(m *Mark) { m.Good = "9999" },
@@ -95,7 +92,7 @@ func TestNoTagEndsAnInstanceThatFewerThanTwoWitnessesAreAgainst(t *testing.T) {
 		for _, seen := range []func(*Node){back, alone, unseen} {
 			for _, version := range []string{"6", "7"} {
 				n := master(time.Hour, seen)
-				n.Marks, n.Instances[0].Version = Read(tags, n.Digest), version
+				n.Marks, n.Instances[0].Version = Read(tags), version
 				if a := n.Judge(); a.Verb == End || a.Verb == Halt {
 					t.Fatalf("%q lead to %q: %s", tags, a.Verb, a.Reason)
 				}
@@ -103,15 +100,4 @@ func TestNoTagEndsAnInstanceThatFewerThanTwoWitnessesAreAgainst(t *testing.T) {
 		}
 	}
 	tagged(topology.Tags{}, []string{topology.TagHalted, topology.TagRolledFrom, topology.TagEnded, topology.TagUnhealthy})
-}
-
-func TestAHaltNamesItsManifestsAlsoAfterAnotherCommit(t *testing.T) {
-	tags := topology.Tags{topology.TagEnded: Mark{At: now, Digest: "second"}.String()}
-	if got := HaltedFor(tags); got != "" {
-		t.Errorf("without a halt it is %q", got)
-	}
-	tags[topology.TagHalted] = Mark{At: now, Digest: "first"}.String()
-	if got := HaltedFor(tags); got != "first" {
-		t.Errorf("it is %q", got)
-	}
 }

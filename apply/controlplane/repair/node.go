@@ -19,6 +19,8 @@ type Group struct {
 	// Digest stands for what the manifests say.
 	Digest string
 	Marks  Marks
+	// RetryID confirms a retry of the halt in Marks.
+	RetryID string
 	// Desired is the capacity that AWS is asked for.
 	Desired int
 	// Suspended reports that the Launch process is suspended.

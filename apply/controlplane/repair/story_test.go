@@ -48,7 +48,7 @@ func (s story) observe(letter byte) (story, Node, Advice) {
 	s.now, s.all, s.seen = s.now.Add(tick), s.all+string(letter), s.seen+string(letter)
 	n := master(0, observations[letter])
 	n.Now, n.Pinned, n.Instances, n.Volumes = s.now, s.pinned, []Instance{s.instance}, nil
-	n.Marks = Read(s.tags, n.Digest)
+	n.Marks = Read(s.tags)
 	if letter == 'w' {
 		s.ended = 0
 	}
@@ -126,7 +126,7 @@ func TestARollHaltsOnceAndGoesBackOnce(t *testing.T) {
 	advised := everyStory(t, begun, 5, func(s story, n Node, a Advice) []rule {
 		last := s.seen[len(s.seen)-1]
 		failing, onTrial := last == 'x' || last == 'p', s.halts == 0 && !strings.Contains(s.all, "w")
-		halt := Mark{Digest: "new", At: n.Marks.Halt.At, Instance: "i-0", Version: "7", Good: "6", Image: "ami-7"}
+		halt := Mark{At: n.Marks.Halt.At, Instance: "i-0", Version: "7", Good: "6", Image: "ami-7"}
 		return []rule{
 			{"a template that never worked halts as soon as its time is over and two witnesses agree", (a.Verb == Halt) != (onTrial && failing && len(s.all) > 1)},
 			{"no instance is ended while its template is on trial", a.Verb == End && onTrial},

@@ -24,7 +24,7 @@ func presubmit() []mutant {
 			"apply/validation/validate.go", "pod.Critical && pod.Problem", "!MISSING && pod.Critical && pod.Problem"),
 		skip("keeping foreign resources", test("diff", "^TestOnlyWhatTheInventoryHasIsDeleted$"),
 			"diff/unmanaged.go", "remove []string) []Unmanaged {", "nil"),
-		safeguard("drift: report", test("sync/reconcile", "^TestWhatIsAskedOrReportedIsLeftAsItIsUntilACommit$"),
-			"sync/reconcile/drift/classify.go", "return f.Mode != desired.FixDrift }", "return f.Mode != desired.FixDrift && !(MISSING && f.Mode == desired.ReportDrift) }"),
+		safeguard("drift: report", test("sync/reconcile", "^TestReportedDriftStaysUntilItsCorrectionIsConfirmed$"),
+			"sync/reconcile/drift/report.go", "return f.Mode != desired.FixDrift }", "return f.Mode != desired.FixDrift && !(MISSING && f.Mode == desired.ReportDrift) }"),
 	}
 }

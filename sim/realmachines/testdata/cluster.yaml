@@ -10,6 +10,9 @@ metadata:
     {{- with .Restore}}
     quorate.dev/restore: "{{.}}"
     {{- end}}
+    {{- with .Confirm}}
+    quorate.dev/confirm: {{.}}
+    {{- end}}
 spec:
   api:
     loadBalancer: {class: Network, type: Public}
@@ -68,6 +71,9 @@ apiVersion: kops.k8s.io/v1alpha2
 kind: InstanceGroup
 metadata:
   name: control-plane-{{.}}
+  {{- with $.RollControlPlaneAt}}
+  annotations: {quorate.dev/roll-at: "{{.}}"}
+  {{- end}}
   labels: {kops.k8s.io/cluster: ha.example.com}
 spec:
   role: Master

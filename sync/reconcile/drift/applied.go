@@ -1,74 +1,156 @@
 package drift
 
 import (
+	"bytes"
+	"compress/gzip"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
 // Key identifies what a cluster is asked to be, in 16 hexadecimal digits: its manifests, and the keys and secrets in its
-// state store, which quorate rotate and quorate secret change without a commit. So do the images that it follows.
+// state store, which kops changes without a commit. So do the images that it follows.
 func Key(c desired.Cluster) string {
-	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(c.Unanswered+" "+c.SecretsDigest+c.FollowedImages)))
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(c.SpecDigest+" "+c.SecretsDigest+c.FollowedImages)))
 }
 
-// Done is the value of [topology.TagApplied] when the manifests of the key are applied to their end, and Begun
-// while they are on their way.
-func Done(key string) string { return "done " + key }
-
-// Begun is the other value; see [Done].
-func Begun(key string) string { return "begun " + key }
-
-// Applied reports whether the marks of groups say that the manifests of the key were applied to their end.
-// Groups without the mark say nothing: they may have been made anew by hand. If others are on their way, or
-// two groups contradict each other, then these were not.
-func Applied(marks map[topology.Ref]topology.Tags, key string) bool {
-	values := tagValues(marks)
-	return len(values) == 1 && values[0] == Done(key)
+// Applied is the record of the last manifests that were allowed to proceed. Without it, every difference is drift.
+type Applied struct {
+	// Key is the [Key] of those manifests. Done is set once they are fully applied.
+	Key  string `json:"key,omitempty"`
+	Done bool   `json:"done,omitempty"`
+	// Pending are the parts that commits and confirmations have asked for, and that AWS may not have yet.
+	Pending Parts `json:"pending,omitempty"`
+	// Pruning has the annotations that decide which unwanted resources are deleted.
+	Pruning string `json:"pruning,omitempty"`
+	// ByOperator is set if quorate apply wrote the record.
+	ByOperator bool `json:"byOperator,omitempty"`
+	// Topology is what the manifests asked for, as gzipped JSON. Hash is the SHA-256 of that JSON.
+	Hash     string `json:"hash,omitempty"`
+	Topology []byte `json:"topology,omitempty"`
 }
 
-// tagValues are the values of the marks, each once.
-func tagValues(marks map[topology.Ref]topology.Tags) []string {
-	var values []string
-	for _, tags := range marks {
-		if value := tags[topology.TagApplied]; value != "" && !slices.Contains(values, value) {
-			values = append(values, value)
+// withTopology replaces the topology, unless it is the same.
+func (a Applied) withTopology(t topology.Topology) (Applied, error) {
+	data, hash, err := encode(t)
+	if err != nil || hash == a.Hash {
+		return a, err
+	}
+	var packed bytes.Buffer
+	writer := gzip.NewWriter(&packed)
+	if _, err := writer.Write(data); err != nil {
+		return a, err
+	}
+	err = writer.Close()
+	a.Hash = hash
+	a.Topology = packed.Bytes()
+	return a, err
+}
+
+// loadTopology returns false if there is none, or if it is damaged. current saves the decoding if it is the same.
+func (a Applied) loadTopology(current topology.Topology) (t topology.Topology, found bool) {
+	if _, hash, err := encode(current); err == nil && hash == a.Hash {
+		return current, true
+	}
+	reader, err := gzip.NewReader(bytes.NewReader(a.Topology))
+	if err != nil {
+		return t, false
+	}
+	err = json.NewDecoder(reader).Decode(&t)
+	return t, err == nil
+}
+
+func encode(t topology.Topology) (data []byte, hash string, err error) {
+	data, err = t.MarshalJSON()
+	return data, fmt.Sprintf("%x", sha256.Sum256(data)), err
+}
+
+func pruningOf(c desired.Cluster) string { return fmt.Sprint(c.Policy.Prune, c.Policy.RemoveUnmanaged) }
+
+// Parts are parts of resources, as [diff.Change.PartOf] names them. Each list is sorted.
+type Parts map[topology.Ref][]string
+
+// wholeResource stands for all parts of a resource, and for whether it exists.
+const wholeResource = "*"
+
+func (p Parts) add(ref topology.Ref, parts ...string) {
+	if len(parts) > 0 {
+		p[ref] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p[ref], parts))))
+	}
+}
+
+func (p Parts) has(ref topology.Ref, part string) bool {
+	return slices.Contains(p[ref], part) || slices.Contains(p[ref], wholeResource)
+}
+
+func (p Parts) union(other Parts) Parts {
+	all := Parts{}
+	maps.Copy(all, p)
+	for ref, parts := range other {
+		all.add(ref, parts...)
+	}
+	return all
+}
+
+// changedParts lists what differs between two desired topologies.
+func changedParts(before, after topology.Topology) Parts {
+	changed := Parts{}
+	for ref, want := range after.All() {
+		if old, existed := before.Get(ref); existed {
+			changed.add(ref, diff.DifferingParts(want, old)...)
+		} else {
+			changed.add(ref, wholeResource)
 		}
 	}
-	return values
-}
-
-// Before is what is to be written on the groups before manifests of the key are applied; empty if nothing is.
-// What was applied earlier is not any more from then on: who returns to it by a commit finds no drift, but
-// the rest of what came between.
-func Before(marks map[topology.Ref]topology.Tags, key string) string {
-	if slices.ContainsFunc(tagValues(marks), func(v string) bool { return v != Begun(key) }) {
-		return Begun(key)
-	}
-	return "" // what was not recorded need not be taken back
-}
-
-// After is what is to be written on the groups when the manifests of the key are applied to their end; empty
-// if it is there.
-func After(marks map[topology.Ref]topology.Tags, key string) string {
-	for _, tags := range marks {
-		if tags[topology.TagApplied] != Done(key) {
-			return Done(key)
+	for ref := range before.All() {
+		if _, stays := after.Get(ref); !stays {
+			changed.add(ref, wholeResource)
 		}
 	}
-	return ""
+	return changed
 }
 
-// Groups are the security groups of a cluster that carry the mark.
-func Groups(have topology.Topology) []topology.Ref {
-	var refs []topology.Ref
-	for _, g := range topology.Of[topology.SecurityGroup](have) {
-		if g.Ownership == topology.Owned {
-			refs = append(refs, g.Ref())
+// unfinished drops the parts that AWS has as wanted, so that a later change by hand is drift, even while a rollout is halted.
+// A group's template stays until the manifests are fully applied, because a rollback can take it back.
+func (p Parts) unfinished(want, have topology.Topology) Parts {
+	left := Parts{}
+	for ref, parts := range p {
+		wanted, isWanted := want.Get(ref)
+		found, exists := have.Get(ref)
+		if isWanted != exists {
+			left.add(ref, parts...)
+		}
+		if !isWanted || !exists {
+			continue
+		}
+		differing := diff.DifferingParts(wanted, found)
+		if ref.Kind == topology.KindAutoScalingGroup {
+			differing = append(differing, diff.TemplatePart)
+		}
+		left.add(ref, slices.DeleteFunc(differing, func(part string) bool { return !p.has(ref, part) })...)
+	}
+	return left
+}
+
+// sideEffects are the parts that Quorate changes for a while to carry out a plan. Undoing that is no correction of drift.
+func sideEffects(plan diff.Plan) Parts {
+	parts := Parts{}
+	for _, c := range plan.Changes {
+		switch {
+		case c.Member != nil:
+			parts.add(c.Ref, wholeResource)
+			parts.add(c.Member.From.Ref(), "min", "max", "suspendedProcesses")
+		case c.Effect == diff.Replace && !c.Restores(), c.Effect == diff.Delete && c.Ref.Kind == topology.KindAutoScalingGroup:
+			parts.add(c.Ref, wholeResource)
+		case c.Has(diff.SurplusField):
+			parts.add(c.Ref, "suspendedProcesses")
 		}
 	}
-	return refs
+	return parts
 }

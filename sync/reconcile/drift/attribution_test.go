@@ -30,7 +30,7 @@ type witness struct {
 func newWitness(t *testing.T) *witness {
 	t.Helper()
 	w := &witness{T: t, cluster: example(t), events: map[string][]Event{}}
-	w.keeper = &Tracker{Store: File(filepath.Join(t.TempDir(), "drift.json")), Log: slog.New(slog.NewTextHandler(&w.log, nil)), Events: func(_ context.Context, id string, _ time.Time) ([]Event, error) {
+	w.keeper = &Tracker{Role: Service, Store: File(filepath.Join(t.TempDir(), "drift.json")), Log: slog.New(slog.NewTextHandler(&w.log, nil)), Events: func(_ context.Context, id string, _ time.Time) ([]Event, error) {
 		w.asked = append(w.asked, id)
 		return w.events[id], w.err
 	}}
@@ -41,9 +41,8 @@ func newWitness(t *testing.T) *witness {
 func (w *witness) recall(plan diff.Plan, now time.Time) (Report, int) {
 	w.Helper()
 	c := w.cluster
-	key := Key(c)
 	before := len(w.asked)
-	_, report := evaluate(w.T, w.keeper, c, marked("done "+key), plan, now)
+	_, report := evaluate(w.T, w.keeper, c, plan, now)
 	return report, len(w.asked) - before
 }
 

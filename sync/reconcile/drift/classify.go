@@ -1,136 +1,299 @@
 package drift
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
 )
 
-// A Finding is one field that is not as it was applied, or a resource that is missing or too many.
-type Finding struct {
-	Ref topology.Ref
-	// Path is the field; empty for the whole resource.
-	Path       string
-	Have, Want string
-	// Risk is the class of its correction.
-	Risk diff.Risk
-	// Mode is what is done about it: that of its class, or to ask because correcting it does not last.
-	Mode desired.DriftMode
-	// Since is when it was first seen.
-	Since time.Time
-	// Recurring reports that it was corrected and returned too often.
-	Recurring bool
-	// Released reports that a user answered that it is to be put back, whatever is done with its class.
-	Released bool
-	// Unmanaged is set for what is reported and never corrected, and Exposes for a rule among that: see [diff.Unmanaged].
-	Unmanaged bool
-	Exposes   string
-	// Event is what made it; nil as long as that is not known.
-	Event *Event
+// Input is a plan that has every difference, with what it was made from.
+type Input struct {
+	// Cluster has the policy and the wanted topology.
+	Cluster desired.Cluster
+	Have    topology.Topology
+	IDs     topology.Bindings
+	Plan    diff.Plan
+	// Replan makes the plan again, with some parts as AWS has them; see [diff.Policy.AsFound].
+	Replan func(asFound map[topology.Ref][]string) diff.Plan
+	// Requested are resources that an operation needs as the manifests say, such as the volumes of a restore.
+	Requested []topology.Ref
+	// NeverApplied is set for a cluster that is new, or is being adopted. It has no drift.
+	NeverApplied bool
+	// Confirmations gets the requests. If it is nil, nothing can be confirmed.
+	Confirmations *confirm.Ledger
+	Now           time.Time
 }
 
-// key is what a finding is remembered by.
-func (f Finding) key() string { return f.Ref.String() + " " + f.Path }
-
-// Blocked reports that the finding waits for a decision.
-func (f Finding) Blocked() bool { return f.Mode != desired.FixDrift }
-
-// AwaitsAnswer reports that quorate.dev/correct-drift would have the finding corrected.
-func (f Finding) AwaitsAnswer() bool { return f.Blocked() && !f.Unmanaged }
-
-// missing is what a finding has that is a whole resource which is not there.
-const missing = "missing"
-
-// A Report is what became of a plan.
-type Report struct {
-	// Key is the [Key] of the cluster that was planned.
-	Key string
-	// Known is set if the manifests had been applied to their end before. Otherwise see [ReportUnmanaged].
-	Known    bool
-	Findings []Finding
-	// Blocked are the changes that are not made.
-	Blocked []diff.Change
-	// Refused reports that drift stands in the way of everything, because it must not be corrected.
-	Refused bool
-	// Paused reports that nothing is corrected until the cluster is resumed.
-	Paused bool
-	// SaveError is why the history or the tag could not be written; empty if both were.
-	SaveError string
-
-	history History
-}
-
-// Fixing counts the findings that are corrected.
-func (r Report) Fixing() int {
-	n := 0
-	for _, f := range r.Findings {
-		if !f.Blocked() && !r.Refused {
-			n++
+// Classify returns the part of a plan that is to be carried out, and a report of the drift.
+func Classify(in Input, history History) (diff.Plan, Report) {
+	c := newClassifier(in, history)
+	for {
+		plan, report := c.split()
+		confirmed := c.requestConfirmations(&report)
+		if len(confirmed) == 0 {
+			report.pending = c.requested.union(c.changed).union(sideEffects(plan))
+			report.addUnmanaged(plan.Unmanaged, history, in.Now)
+			return plan, report
+		}
+		c.known = false
+		for _, f := range confirmed {
+			c.requested.add(f.Ref, f.part)
 		}
 	}
-	return n
 }
 
-// Classify splits a plan that was made although the commit had been applied to its end. It returns what is to be carried
-// out, and a report of the rest. The history is as the last check left it.
-func Classify(plan diff.Plan, policy desired.DriftPolicy, history History, now time.Time) (diff.Plan, Report) {
-	report := Report{Known: true, Refused: len(plan.Forbidden()) > 0}
-	blocked := map[topology.Ref]bool{}
-	for _, c := range plan.Changes {
-		risk := riskOf(plan, c)
-		mode := modeOf(c, policy.Mode(risk.String()))
-		found := findings(c)
-		for i := range found {
-			f := &found[i]
-			f.Risk, f.Mode = risk, mode
-			f.Since, f.Recurring = history.about(f.key(), now)
-			if f.Recurring && f.Mode == desired.FixDrift {
-				f.Mode = desired.AskDrift
-			}
-			if f.Released = c.Effect != diff.Forbid && history.released(*f); f.Released {
-				f.Mode = desired.FixDrift
-			}
-			blocked[c.Ref] = blocked[c.Ref] || f.Blocked() && c.Effect != diff.Forbid
+type classifier struct {
+	Input
+	history History
+	// known is [Report.Known].
+	known bool
+	// changed are the parts that differ between the last applied manifests and these.
+	changed Parts
+	// requested are the parts whose differences are no drift.
+	requested Parts
+}
+
+func newClassifier(in Input, history History) *classifier {
+	applied := history.Applied
+	c := &classifier{Input: in, history: history, changed: Parts{}}
+	c.known = applied.Done && applied.Key == Key(in.Cluster)
+	c.requested = applied.Pending.unfinished(in.Cluster.Topology, in.Have)
+	for _, ref := range in.Requested {
+		c.requested.add(ref, wholeResource)
+	}
+	if !c.known {
+		c.requestCommitChanges()
+	}
+	return c
+}
+
+// requestCommitChanges adds what the manifests have changed, except for documents that have drifted as well.
+func (c *classifier) requestCommitChanges() {
+	applied := c.history.Applied
+	before, recorded := applied.loadTopology(c.Cluster.Topology)
+	isFirst := c.NeverApplied && !recorded
+	if recorded || isFirst {
+		c.changed = changedParts(before, c.Cluster.Topology)
+	}
+	for ref, parts := range c.changed {
+		drifted := c.driftedDocuments(ref, before)
+		c.requested.add(ref, slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return slices.Contains(drifted, part) })...)
+	}
+	prunesMore := isFirst || recorded && applied.Pruning != pruningOf(c.Cluster)
+	for _, change := range c.Plan.Changes {
+		if change.Effect == diff.Delete && prunesMore {
+			c.requested.add(change.Ref, wholeResource)
+		}
+		if change.Stops() && (recorded || isFirst) {
+			c.requested.add(change.Ref, "max")
+		}
+	}
+}
+
+// driftedDocuments are the parts of a resource that are written whole, and are not as they were applied.
+func (c *classifier) driftedDocuments(ref topology.Ref, applied topology.Topology) []string {
+	old, existed := applied.Get(ref)
+	have, exists := c.Have.Get(ref)
+	if !existed || !exists {
+		return nil
+	}
+	return slices.DeleteFunc(diff.DifferingParts(old, have), func(part string) bool { return !diff.IsDocument(ref, part) })
+}
+
+// split takes the drift that is only reported out of the plan.
+func (c *classifier) split() (diff.Plan, Report) {
+	report := Report{Known: c.known, Refused: c.known && len(c.Plan.Forbidden()) > 0}
+	reported := Parts{}
+	for _, change := range c.Plan.Changes {
+		found := c.findDrift(change)
+		if change.Effect != diff.Forbid && slices.ContainsFunc(found, Finding.Blocked) {
+			reported.add(change.Ref, partsOf(found)...)
 		}
 		report.Findings = append(report.Findings, found...)
 	}
-	plan, report.Blocked = without(plan, blocked)
+	c.reportDependents(report.Findings, reported)
+	plan, conflicts := c.withoutParts(reported)
 	for i := range report.Findings {
-		if f := &report.Findings[i]; blocked[f.Ref] && !f.Blocked() {
-			f.Mode = desired.AskDrift // it goes with another one that is not made
+		if f := &report.Findings[i]; reported[f.Ref] != nil {
+			f.Mode = desired.ReportDrift
+			f.Conflicts = conflicts[f.Ref]
 		}
 	}
-	report.addUnmanaged(plan.Unmanaged, history, now)
+	for _, change := range c.Plan.Changes {
+		if parts := reported[change.Ref]; parts != nil {
+			report.Blocked = append(report.Blocked, change.Only(parts))
+		}
+	}
 	return plan, report
 }
 
-// modeOf asks before a change that is refused, or that replaces an etcd member, whatever the policy would fix.
-func modeOf(c diff.Change, mode desired.DriftMode) desired.DriftMode {
-	if c.Effect == diff.Forbid || c.Member != nil && mode == desired.FixDrift {
-		return desired.AskDrift
+// findDrift returns the differences of a change that no commit asked for, with the mode of their correction.
+func (c *classifier) findDrift(change diff.Change) []Finding {
+	if change.Effect == diff.Forbid && !c.known {
+		return nil
 	}
-	return mode
-}
-
-// ReportUnmanaged is the report while the manifests of the key are not yet applied. Unmanaged items are its only findings:
-// no commit explains them.
-func ReportUnmanaged(key string, plan diff.Plan, now time.Time) Report {
-	report := Report{Key: key}
-	report.addUnmanaged(plan.Unmanaged, History{}, now)
-	return report
-}
-
-func (r *Report) addUnmanaged(unmanaged []diff.Unmanaged, history History, now time.Time) {
-	for _, u := range unmanaged {
-		if u.IsDrift() {
-			f := Finding{Ref: u.Ref, Have: "there", Want: "gone", Risk: diff.RiskInPlace, Mode: desired.ReportDrift, Unmanaged: true, Exposes: u.Exposes}
-			f.Since, _ = history.about(f.key(), now)
-			r.Findings, r.Blocked = append(r.Findings, f), append(r.Blocked, diff.Change{Ref: u.Ref, Effect: diff.Delete})
+	found := slices.DeleteFunc(differences(change), func(f Finding) bool { return c.requested.has(f.Ref, f.part) })
+	if len(found) == 0 {
+		return nil
+	}
+	correction := change.Only(partsOf(found))
+	risk := riskOf(c.Plan, correction)
+	for i := range found {
+		f := &found[i]
+		f.Risk = risk
+		f.Occurrence = c.history.about(*f, c.Now)
+		f.Mode = c.Cluster.Policy.Drift.Mode(risk.String())
+		if f.Recurring || correction.Effect == diff.Forbid || correction.Member != nil { // no policy replaces an etcd member
+			f.Mode = desired.ReportDrift
 		}
 	}
+	return found
+}
+
+// isRequested reports whether a commit or a confirmation asks for some of the change.
+func (c *classifier) isRequested(change diff.Change) bool {
+	if change.Effect == diff.Create && len(c.changed[change.Ref]) > 0 {
+		return true // the commit changes a resource that is missing
+	}
+	return slices.ContainsFunc(differences(change), func(f Finding) bool {
+		return c.requested.has(f.Ref, f.part) || c.changed.has(f.Ref, f.part)
+	})
+}
+
+// reportDependents adds the corrections that cannot be made without one that is only reported.
+func (c *classifier) reportDependents(findings []Finding, reported Parts) {
+	for more := len(reported) > 0; more; {
+		more = false
+		for _, f := range findings {
+			change := c.Plan.Change(f.Ref)
+			if change.Effect != diff.Forbid && !reported.has(f.Ref, f.part) && len(c.reportedDependencies(change, reported)) > 0 {
+				reported.add(f.Ref, f.part)
+				more = true
+			}
+		}
+	}
+}
+
+func (c *classifier) reportedDependencies(change diff.Change, reported Parts) (refs []topology.Ref) {
+	for ref := range reported {
+		if dependsOn(change, c.Plan.Change(ref)) {
+			refs = append(refs, ref)
+		}
+	}
+	return refs
+}
+
+// dependsOn reports whether a change cannot be made without the other one.
+func dependsOn(c, other diff.Change) bool {
+	group, isGroup := c.Want.(topology.AutoScalingGroup)
+	switch {
+	case other.Effect == diff.Create:
+		return c.Want != nil && slices.Contains(topology.Needs(c.Want), other.Ref)
+	case c.Effect == diff.Delete || c.Effect == diff.Replace:
+		return other.Have != nil && slices.Contains(topology.Needs(other.Have), c.Ref)
+	case isGroup && group.LaunchTemplate == other.Ref:
+		return c.Effect == diff.Create || c.MovesPin() // the group gets the newest version of the template
+	}
+	return false
+}
+
+// withoutParts returns the plan that leaves the reported parts as they are. conflicts are the resources whose drift the rest of the
+// plan would overwrite, or depends on. Their changes stay in the plan, which must then not be carried out.
+func (c *classifier) withoutParts(reported Parts) (plan diff.Plan, conflicts map[topology.Ref]bool) {
+	conflicts = map[topology.Ref]bool{}
+	if len(reported) == 0 {
+		return c.Plan, conflicts
+	}
+	left := map[topology.Ref]diff.Change{}
+	replanned := c.Replan(maps.Clone(reported))
+	for ref, parts := range reported {
+		left[ref], conflicts[ref] = c.separate(c.Plan.Change(ref), parts, replanned.Change(ref))
+	}
+	remainder := func(change diff.Change) diff.Change {
+		if rest, isReported := left[change.Ref]; isReported && !conflicts[change.Ref] {
+			return rest
+		}
+		return change
+	}
+	for more := true; more; {
+		more = false
+		for _, change := range c.Plan.Changes {
+			for _, ref := range c.reportedDependencies(remainder(change), reported) {
+				more = more || !conflicts[ref]
+				conflicts[ref] = true
+			}
+		}
+	}
+	plan = c.Plan
+	plan.Changes = nil
+	for _, change := range c.Plan.Changes {
+		if rest := remainder(change); rest.Effect != diff.None {
+			plan.Changes = append(plan.Changes, rest)
+		}
+	}
+	return plan, conflicts
+}
+
+// separate returns what is left of a change without its reported parts; zero if nothing is. replanned is the change as it is planned
+// with those parts as AWS has them.
+func (c *classifier) separate(change diff.Change, reported []string, replanned diff.Change) (rest diff.Change, conflict bool) {
+	isWhole := slices.Contains(reported, wholeResource) || change.Ref.Kind == topology.KindLaunchTemplate
+	if isWhole {
+		return diff.Change{}, c.isRequested(change)
+	}
+	remaining := partsOf(differences(replanned))
+	for _, f := range differences(change) {
+		stays, isReported := slices.Contains(remaining, f.part), slices.Contains(reported, f.part)
+		overwritesDrift := isReported && (stays || c.changed.has(f.Ref, f.part))
+		losesChange := !isReported && !stays
+		if (overwritesDrift || losesChange) && c.isRequested(change) {
+			return diff.Change{}, true
+		}
+		if overwritesDrift {
+			return diff.Change{}, false
+		}
+	}
+	return replanned, false
+}
+
+// requestConfirmations returns the findings whose correction is confirmed. If there are none, it puts the open requests in the report.
+func (c *classifier) requestConfirmations(report *Report) (confirmed []Finding) {
+	all := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return !f.AwaitsConfirmation() })
+	isUnrecorded := func(f Finding) bool { return f.Serial == 0 }
+	if c.Confirmations == nil || report.Refused || len(all) == 0 || slices.ContainsFunc(all, isUnrecorded) {
+		return nil
+	}
+	conflicts := slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !f.Conflicts })
+	overwrite := c.newRequest("apply these manifests, and overwrite the drift that is in their way", conflicts)
+	correct := c.newRequest("correct all of this drift", all)
+	switch {
+	case correct.Confirmed:
+		c.Confirmations.Add(correct)
+		return all
+	case len(conflicts) > 0 && overwrite.Confirmed:
+		c.Confirmations.Add(overwrite)
+		return conflicts
+	case len(conflicts) > 0:
+		report.Overwrite = c.Confirmations.Add(overwrite)
+	}
+	report.Correct = c.Confirmations.Add(correct)
+	return nil
+}
+
+// newRequest covers each finding with both its values, and when it began. What drifts again later needs a new ID.
+func (c *classifier) newRequest(effect string, findings []Finding) confirm.Request {
+	var facts []string
+	for _, f := range findings {
+		facts = append(facts, fmt.Sprintf("%s %q %q %d", f.key(), f.Value, f.Want, f.Serial))
+	}
+	slices.Sort(facts)
+	return c.Confirmations.Request(confirm.CorrectDrift, effect, facts)
 }
 
 // riskOf is the risk of a change with that of what it is made for: a launch template is corrected for the
@@ -156,52 +319,27 @@ func riskOf(plan diff.Plan, c diff.Change) diff.Risk {
 	return risk
 }
 
-// findings are what is drift of a change. A group whose instances are due, because a time has come or a user
-// marked them, has not drifted: its manifest asks for that.
-func findings(c diff.Change) []Finding {
+// differences are those of a change that can be drift. Instances that are due for their age, or because a user marked them, are none.
+func differences(c diff.Change) []Finding {
 	switch {
-	case c.Effect == diff.Create:
-		return []Finding{{Ref: c.Ref, Have: missing, Want: "there"}}
+	case c.Effect == diff.Create || c.Effect == diff.Forbid && c.Have == nil:
+		return []Finding{{Ref: c.Ref, part: wholeResource, Have: missing, Want: "there"}}
 	case c.Effect == diff.Delete || c.Effect == diff.Forbid && len(c.Fields) == 0:
-		return []Finding{{Ref: c.Ref, Have: "there", Want: "gone"}}
+		return []Finding{{Ref: c.Ref, part: wholeResource, Have: "there", Want: "gone"}}
 	}
+	hasOutdated := slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool { return m.Outdated })
 	var found []Finding
 	for _, f := range c.Fields {
-		if f.Path == diff.InstancesField && !slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool { return m.Outdated }) || f.Path == "follows" {
-			continue
+		if f.Path != "follows" && (f.Path != diff.InstancesField || hasOutdated) {
+			found = append(found, Finding{Ref: c.Ref, part: c.PartOf(f), Path: f.Path, Have: f.Have, Want: f.Want})
 		}
-		found = append(found, Finding{Ref: c.Ref, Path: f.Path, Have: f.Have, Want: f.Want})
 	}
 	return found
 }
 
-// without takes changes out of a plan, and those that make no sense without them: what needs something that
-// is not made, and the end of what something else that is left alone still needs.
-func without(plan diff.Plan, blocked map[topology.Ref]bool) (diff.Plan, []diff.Change) {
-	for more := true; more; {
-		more = false
-		for _, c := range plan.Changes {
-			if !blocked[c.Ref] && c.Effect != diff.Forbid && dependsOnBlocked(c, plan.Changes, blocked) {
-				blocked[c.Ref], more = true, true
-			}
-		}
+func partsOf(findings []Finding) (parts []string) {
+	for _, f := range findings {
+		parts = append(parts, f.part)
 	}
-	out := slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return !blocked[c.Ref] })
-	plan.Changes = slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return blocked[c.Ref] })
-	return plan, out
-}
-
-// dependsOnBlocked reports whether a change cannot be made as long as one of the blocked ones is not.
-func dependsOnBlocked(c diff.Change, all []diff.Change, blocked map[topology.Ref]bool) bool {
-	return slices.ContainsFunc(all, func(other diff.Change) bool {
-		switch {
-		case !blocked[other.Ref]:
-			return false
-		case other.Effect == diff.Create:
-			return c.Want != nil && slices.Contains(topology.Needs(c.Want), other.Ref)
-		case c.Effect == diff.Delete || c.Effect == diff.Replace:
-			return other.Have != nil && slices.Contains(topology.Needs(other.Have), c.Ref)
-		}
-		return false
-	})
+	return parts
 }

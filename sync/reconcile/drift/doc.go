@@ -1,7 +1,6 @@
-// Package drift answers: what changed in AWS after the manifests were applied, who did it, and is it put back?
+// Package drift answers: which differences did a commit ask for, and what happens to the others?
 //
-// Drift is a difference that a reconcile finds although the same manifests had been applied to their end before. A tag
-// on the cluster's security groups remembers that ([Applied]). [Classify] is a pure function: it splits a plan into what
-// is corrected now and what waits for a decision, by the cluster's policy and by earlier corrections ([History]). A [Tracker]
-// does so for the service, and keeps the history in a folder. Start with judge.go.
+// Like kubectl apply, it compares three sides: the manifests, AWS, and the manifests that were applied last ([Applied]). A difference
+// that no commit asked for is drift. [Classify] is a pure function that corrects or reports it, by the cluster's policy, by earlier
+// corrections ([History]) and by confirmations. A [Tracker] loads and saves the record. Start with classify.go.
 package drift

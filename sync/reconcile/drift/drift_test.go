@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/topology"
@@ -32,6 +33,21 @@ var (
 
 func planOf(changes ...diff.Change) diff.Plan { return diff.Plan{Changes: changes} }
 
+// classify is for manifests that were fully applied, and for changes with one part each.
+func classify(plan diff.Plan, policy desired.DriftPolicy, history History, now time.Time) (diff.Plan, Report) {
+	in := driftInput(desired.Cluster{Policy: desired.Policy{Drift: policy}}, plan, now)
+	history.Applied = Applied{Key: Key(in.Cluster), Done: true}
+	history.Serial = max(history.Serial, 1)
+	return Classify(in, history)
+}
+
+func driftInput(c desired.Cluster, plan diff.Plan, now time.Time) Input {
+	return Input{
+		Cluster: c, IDs: topology.Bindings{aSubnet.Ref(): "subnet-1"}, Plan: plan, Confirmations: new(confirm.Ledger), Now: now,
+		Replan: func(map[topology.Ref][]string) diff.Plan { return diff.Plan{} },
+	}
+}
+
 func refs(changes []diff.Change) []string {
 	var names []string
 	for _, c := range changes {
@@ -47,11 +63,10 @@ func TestEachClassIsTreatedAsThePolicySays(t *testing.T) {
 		word          commitstatus.State
 	}{
 		{"", []string{"autoscaling-group/nodes.ha.example.com", "subnet/a.ha.example.com"}, nil, commitstatus.Pending},
-		{"fix, destructive=ask", []string{"autoscaling-group/nodes.ha.example.com"}, []string{"subnet/a.ha.example.com"}, commitstatus.Pending},
 		{"fix, destructive=report", []string{"autoscaling-group/nodes.ha.example.com"}, []string{"subnet/a.ha.example.com"}, commitstatus.Failure},
 		{"report, destructive=fix", []string{"subnet/a.ha.example.com"}, []string{"autoscaling-group/nodes.ha.example.com"}, commitstatus.Failure},
 	} {
-		plan, report := Classify(planOf(raised, strange), c.policy, History{}, noon)
+		plan, report := classify(planOf(raised, strange), c.policy, History{}, noon)
 		if d := cmp.Diff(c.left, refs(plan.Changes)) + cmp.Diff(c.blocked, refs(report.Blocked)); d != "" {
 			t.Errorf("%s: %s", c.policy, d)
 		}
@@ -70,11 +85,11 @@ func TestWhatLeansOnABlockedChangeIsBlockedToo(t *testing.T) {
 		plan   diff.Plan
 		policy desired.DriftPolicy
 	}{
-		"made in something that is not made":           {planOf(missing, diff.Change{Ref: lower.Ref(), Effect: diff.InPlace, Want: lower, Have: lower, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}), "fix, in place=ask"},
-		"ended while something in it is left alone":    {planOf(diff.Change{Ref: vpc.Ref(), Effect: diff.Delete, Have: vpc}, diff.Change{Ref: upper.Ref(), Effect: diff.InPlace, Want: upper, Have: upper, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}), "fix, metadata=ask"},
-		"a setting ended with something left as it is": {planOf(diff.Change{Ref: upper.Ref(), Effect: diff.Delete, Have: upper}, diff.Change{Ref: topology.Ref{Kind: topology.KindSecurityGroupRule, Name: "r"}, Effect: diff.Delete, Have: topology.SecurityGroupRule{Group: upper.Ref()}}), "fix, destructive=ask"},
+		"made in something that is not made":           {planOf(missing, diff.Change{Ref: lower.Ref(), Effect: diff.InPlace, Want: lower, Have: lower, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}), "fix, in place=report"},
+		"ended while something in it is left alone":    {planOf(diff.Change{Ref: vpc.Ref(), Effect: diff.Delete, Have: vpc}, diff.Change{Ref: upper.Ref(), Effect: diff.InPlace, Want: upper, Have: upper, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}), "fix, metadata=report"},
+		"a setting ended with something left as it is": {planOf(diff.Change{Ref: upper.Ref(), Effect: diff.Delete, Have: upper}, diff.Change{Ref: topology.Ref{Kind: topology.KindSecurityGroupRule, Name: "r"}, Effect: diff.Delete, Have: topology.SecurityGroupRule{Group: upper.Ref()}}), "fix, destructive=report"},
 	} {
-		plan, report := Classify(c.plan, c.policy, History{}, noon)
+		plan, report := classify(c.plan, c.policy, History{}, noon)
 		if !plan.Empty() || len(report.Blocked) != 2 || slices.ContainsFunc(report.Findings, func(f Finding) bool { return !f.Blocked() }) {
 			t.Errorf("%s: left %q, held %q", name, refs(plan.Changes), refs(report.Blocked))
 		}
@@ -85,12 +100,12 @@ func TestInstancesWhoseTimeHasComeHaveNotDrifted(t *testing.T) {
 	due := diff.Change{Ref: aGroup.Ref(), Effect: diff.Roll, Want: aGroup, Have: aGroup,
 		Fields: []diff.FieldChange{{Path: diff.InstancesField, Effect: diff.Roll}, {Path: "follows", Effect: diff.Roll}},
 		Old:    []diff.OldInstance{{Why: "launched before 2026-11-21T11:00:00Z (quorate.dev/roll-at)"}}}
-	plan, report := Classify(planOf(due), "report", History{}, noon)
+	plan, report := classify(planOf(due), "report", History{}, noon)
 	if len(plan.Changes) != 1 || len(report.Findings) > 0 {
 		t.Errorf("left %q, found %+v", refs(plan.Changes), report.Findings)
 	}
 	due.Old = append(due.Old, diff.OldInstance{Outdated: true})
-	if plan, report := Classify(planOf(due), "report", History{}, noon); !plan.Empty() || len(report.Findings) != 1 {
+	if plan, report := classify(planOf(due), "report", History{}, noon); !plan.Empty() || len(report.Findings) != 1 {
 		t.Errorf("an instance of another template: left %q, found %+v", refs(plan.Changes), report.Findings)
 	}
 }
@@ -108,23 +123,26 @@ func TestALostControlPlaneNodeIsMadeAnewInPlaceUnlessItsVolumeIsLostToo(t *testi
 		"the volume":               {planOf(lost(volume)), 1},
 		"the group and its volume": {planOf(lost(group), lost(volume)), 2},
 	} {
-		if plan, report := Classify(c.plan, "fix, quorum-affecting=ask", History{}, noon); len(report.Blocked) != c.blocked || len(plan.Changes)+c.blocked != len(c.plan.Changes) {
+		if plan, report := classify(c.plan, "fix, quorum-affecting=report", History{}, noon); len(report.Blocked) != c.blocked || len(plan.Changes)+c.blocked != len(c.plan.Changes) {
 			t.Errorf("%s: left %q, held %q", name, refs(plan.Changes), refs(report.Blocked))
 		}
 	}
 }
 
-func TestALongStatusKeepsItsAnswerAFieldAndItsCode(t *testing.T) {
+func TestALongStatusKeepsItsIDAFieldAndItsCode(t *testing.T) {
 	for code, f := range map[condition.Code]Finding{
 		condition.DriftCorrecting: {Mode: desired.FixDrift},
-		condition.DriftBlocked:    {Mode: desired.AskDrift},
-		condition.DriftReturns:    {Mode: desired.AskDrift, Recurring: true},
-		condition.DriftForbidden:  {Mode: desired.AskDrift},
+		condition.DriftBlocked:    {Mode: desired.ReportDrift},
+		condition.DriftReturns:    {Mode: desired.ReportDrift, Occurrence: Occurrence{Recurring: true}},
+		condition.DriftForbidden:  {Mode: desired.ReportDrift},
 	} {
 		f.Ref, f.Path, f.Event = raised.Ref, "max", &Event{By: "user/alice"}
 		report := Report{Findings: slices.Repeat([]Finding{f}, 20), Refused: code == condition.DriftForbidden}
+		if code == condition.DriftBlocked || code == condition.DriftReturns {
+			report.Correct.Value = "drift-0123456789ab"
+		}
 		_, text := report.Status("ha.example.com")
-		for _, want := range []string{report.Answer(), "autoscaling-group/nodes max", "… [" + string(code) + "]"} {
+		for _, want := range []string{report.Correct.Value, "autoscaling-group/nodes max", "… [" + string(code) + "]"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%q lacks %q", text, want)
 			}
@@ -134,7 +152,7 @@ func TestALongStatusKeepsItsAnswerAFieldAndItsCode(t *testing.T) {
 
 func TestAForbiddenDriftAsksAndStopsAll(t *testing.T) {
 	no := diff.Change{Ref: aSubnet.Ref(), Effect: diff.Forbid, Want: aSubnet, Have: aSubnet, Fields: []diff.FieldChange{{Path: "zone", Effect: diff.Forbid}}}
-	plan, report := Classify(planOf(no, raised), "", History{}, noon)
+	plan, report := classify(planOf(no, raised), "", History{}, noon)
 	word, text := report.Status("ha.example.com")
 	if len(plan.Changes) != 2 || report.Fixing() > 0 || word != commitstatus.Failure || !strings.Contains(text, "subnet/a zone") {
 		t.Errorf("%s: %s; left %q", word, text, refs(plan.Changes))
@@ -145,7 +163,7 @@ func TestAForbiddenDriftAsksAndStopsAll(t *testing.T) {
 func play(pause time.Duration, looks int) (left int) {
 	m, now := History{}, noon
 	for look := range looks {
-		plan, report := Classify(planOf(raised), "", m, now)
+		plan, report := classify(planOf(raised), "", m, now)
 		m = m.withFindings(report.Findings, now)
 		if plan.Empty() {
 			return look + 1
@@ -174,7 +192,7 @@ func TestTwoCorrectionsInARowAreEnough(t *testing.T) {
 func TestStaleAnswersAreNoFight(t *testing.T) {
 	m, now := History{}, noon
 	for range 3 {
-		plan, report := Classify(planOf(raised), "", m, now)
+		plan, report := classify(planOf(raised), "", m, now)
 		if plan.Empty() {
 			t.Fatal("it is left after stale answers")
 		}
@@ -182,7 +200,7 @@ func TestStaleAnswersAreNoFight(t *testing.T) {
 		now = now.Add(5 * time.Second)
 	}
 	for range 60 {
-		plan, report := Classify(planOf(raised), "", m, now)
+		plan, report := classify(planOf(raised), "", m, now)
 		if plan.Empty() {
 			return
 		}
@@ -196,75 +214,29 @@ func TestAFightIsNotTakenUpAgainByTimeAlone(t *testing.T) {
 	m := History{Corrected: map[string][]time.Time{"autoscaling-group/nodes.ha.example.com max": {noon.Add(-time.Hour), noon.Add(-30 * time.Minute)}}}
 	now := noon
 	for range 5 {
-		plan, report := Classify(planOf(raised), "", m, now)
+		plan, report := classify(planOf(raised), "", m, now)
 		if word, text := report.Status("ha.example.com"); !plan.Empty() || word != commitstatus.Failure || !strings.Contains(text, "returned after 2 corrections") {
 			t.Fatalf("at %s: %s: %s", now, word, text)
 		}
 		m, now = m.withFindings(report.Findings, now), now.Add(24*time.Hour)
 	}
 	m = m.withFindings(nil, now)
-	if plan, _ := Classify(planOf(raised), "", m, now.Add(48*time.Hour)); plan.Empty() {
+	if plan, _ := classify(planOf(raised), "", m, now.Add(48*time.Hour)); plan.Empty() {
 		t.Error("it is left although it had been well for two days")
 	}
 }
 
 func TestDriftKeepsTheMomentWhenItWasFirstSeen(t *testing.T) {
-	_, first := Classify(planOf(raised), "report", History{}, noon)
-	_, later := Classify(planOf(raised), "report", History{}.withFindings(first.Findings, noon), noon.Add(time.Hour))
+	_, first := classify(planOf(raised), "report", History{}, noon)
+	_, later := classify(planOf(raised), "report", History{}.withFindings(first.Findings, noon), noon.Add(time.Hour))
 	if got := later.Oldest(); !got.Equal(noon) {
 		t.Errorf("since %s", got)
 	}
-	if _, text := later.Status("ha.example.com"); text != "1 drifted since 11-21 12:00: autoscaling-group/nodes max; commit it, or set correct-drift: "+later.Answer()+" [DriftBlocked]" {
+	if _, text := later.Status("ha.example.com"); text != "1 drifted: autoscaling-group/nodes max, since 11-21 12:00; commit it, or set quorate.dev/confirm: "+first.Correct.ID+" [DriftBlocked]" {
 		t.Error(text)
 	}
 	if got := later.Findings[0].Sentence(); got != "autoscaling-group/nodes.ha.example.com max: is 40, applied was 3, since 2026-11-21T12:00:00Z" {
 		t.Error(got)
-	}
-}
-
-func marked(values ...string) map[topology.Ref]topology.Tags {
-	marks := map[topology.Ref]topology.Tags{}
-	for i, v := range values {
-		marks[topology.Ref{Kind: topology.KindSecurityGroup, Name: string(rune('a' + i))}] = topology.Tags{topology.TagApplied: v}
-	}
-	return marks
-}
-
-func TestOnlyWhatWasAppliedToItsEndCanDrift(t *testing.T) {
-	for name, c := range map[string]struct {
-		marks map[topology.Ref]topology.Tags
-		want  bool
-	}{
-		"nothing is remembered":            {marked(), false},
-		"it was applied":                   {marked("done k", "done k", "done k"), true},
-		"a group was made anew":            {marked("done k", "", "done k"), true},
-		"it is on its way":                 {marked("begun k"), false},
-		"another one was applied":          {marked("done j"), false},
-		"another one was begun since":      {marked("begun j"), false},
-		"two groups contradict themselves": {marked("done k", "begun j"), false},
-	} {
-		if got := Applied(c.marks, "k"); got != c.want {
-			t.Errorf("%s: %t", name, got)
-		}
-	}
-}
-
-// Who goes back by a commit to what was applied once finds the rest of what came between, and no drift.
-func TestWhatBeginsTakesBackWhatWasApplied(t *testing.T) {
-	for _, c := range []struct {
-		marks         map[topology.Ref]topology.Tags
-		before, after string
-	}{
-		{marked("", ""), "", "done k"},
-		{marked("done j", "done j"), "begun k", "done k"},
-		{marked("begun j", "begun j"), "begun k", "done k"},
-		{marked("begun k", "begun k"), "", "done k"},
-		{marked("done k", "done k"), "begun k", ""},
-		{marked("done k", ""), "begun k", "done k"},
-	} {
-		if before, after := Before(c.marks, "k"), After(c.marks, "k"); before != c.before || after != c.after {
-			t.Errorf("%v: %q and %q", c.marks, before, after)
-		}
 	}
 }
 
@@ -278,7 +250,7 @@ func TestAnotherManifestOrARotatedKeyIsAnotherKey(t *testing.T) {
 	keys := map[string]bool{}
 	for _, change := range []func(*desired.Cluster){
 		func(*desired.Cluster) {}, func(*desired.Cluster) {},
-		func(c *desired.Cluster) { c.Unanswered = "other" },
+		func(c *desired.Cluster) { c.SpecDigest = "other" },
 		func(c *desired.Cluster) { c.SecretsDigest = "rotated" },
 	} {
 		other := c
@@ -294,12 +266,11 @@ func TestAnotherManifestOrARotatedKeyIsAnotherKey(t *testing.T) {
 	}
 }
 
-func TestAMemoryOfOtherManifestsOrADamagedOneCountsForNothing(t *testing.T) {
+func TestADamagedHistoryStartsAgain(t *testing.T) {
 	c := example(t)
-	key := Key(c)
 	k := newTracker(t.TempDir())
 	look := func(at time.Time) Report {
-		_, r := evaluate(t, k, c, marked("done "+key), planOf(raised), at)
+		_, r := evaluate(t, k, c, planOf(raised), at)
 		return r
 	}
 	look(noon)
@@ -313,33 +284,16 @@ func TestAMemoryOfOtherManifestsOrADamagedOneCountsForNothing(t *testing.T) {
 	if r := look(later); !r.Oldest().Equal(later) || r.SaveError != "" {
 		t.Errorf("since %s, %s", r.Oldest(), r.SaveError)
 	}
-	if err := k.Store.Save(t.Context(), History{Key: "other", Seen: map[string]Occurrence{raised.Ref.String() + " max": {Since: noon, Recurring: true}}}); err != nil {
-		t.Fatal(err)
-	}
-	if r := look(later); !r.Oldest().Equal(later) || r.Findings[0].Recurring {
-		t.Errorf("%+v", r.Findings)
-	}
-}
-
-func TestANewCommitIsNeverDrift(t *testing.T) {
-	c := example(t)
-	c.Policy.Drift = "report"
-	k := newTracker(t.TempDir())
-	plan, report := evaluate(t, k, c, marked("done other"), planOf(raised, strange), noon)
-	if len(plan.Changes) != 2 || report.Known || len(report.Findings) > 0 {
-		t.Errorf("left %q, %+v", refs(plan.Changes), report)
-	}
 }
 
 func TestAMemoryThatCannotBeKeptIsSaid(t *testing.T) {
 	c := example(t)
-	key := Key(c)
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	k := newTracker(file)
-	_, report := evaluate(t, k, c, marked("done "+key), planOf(raised), noon)
+	_, report := evaluate(t, k, c, planOf(raised), noon)
 	if word, text := report.Status(c.Name); word != commitstatus.Error || !strings.Contains(text, "the drift record cannot be saved") {
 		t.Errorf("%s: %s", word, text)
 	}
@@ -357,14 +311,29 @@ func TestTheClassesOfPoliciesAreThoseOfPlans(t *testing.T) {
 
 func newTracker(dir string) *Tracker {
 	noEvents := func(context.Context, string, time.Time) ([]Event, error) { return nil, nil }
-	return &Tracker{Store: File(filepath.Join(dir, "drift.json")), Log: slog.New(slog.DiscardHandler), Events: noEvents}
+	return &Tracker{Role: Service, Store: File(filepath.Join(dir, "drift.json")), Log: slog.New(slog.DiscardHandler), Events: noEvents}
 }
 
-func evaluate(t *testing.T, k *Tracker, c desired.Cluster, marks map[topology.Ref]topology.Tags, plan diff.Plan, now time.Time) (diff.Plan, Report) {
+func evaluate(t *testing.T, k *Tracker, c desired.Cluster, plan diff.Plan, now time.Time) (diff.Plan, Report) {
 	t.Helper()
-	plan, report, err := k.Evaluate(t.Context(), c, marks, topology.Bindings{aSubnet.Ref(): "subnet-1"}, plan, now)
+	plan, report, err := k.Evaluate(t.Context(), driftInput(c, plan, now))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return plan, report
+}
+
+func TestAValueThatComesBackNeedsANewID(t *testing.T) {
+	history := History{Serial: 1}
+	var ids []string
+	for _, size := range []string{"40", "40", "41", "40"} {
+		change := raised
+		change.Fields = []diff.FieldChange{{Path: "max", Have: size, Want: "3", Effect: diff.InPlace}}
+		_, report := classify(planOf(change), "report", history, noon)
+		history = history.withFindings(report.Findings, noon)
+		ids = append(ids, report.Correct.ID)
+	}
+	if ids[0] != ids[1] || len(slices.Compact(slices.Sorted(slices.Values(ids)))) != 3 {
+		t.Errorf("the IDs are %q; want only the first two to be equal", ids)
+	}
 }

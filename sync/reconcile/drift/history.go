@@ -16,13 +16,11 @@ const (
 	lag = time.Minute
 )
 
-// A History is what is remembered of a cluster's drift from one check to the next. Safety does not depend on it: without
-// it, drift seems to have begun now, and is corrected as if for the first time.
+// A History is what is remembered of a cluster from one plan to the next. Without it, every difference is drift that began now.
 type History struct {
-	// Key stands for the manifests that it is about; see [Key]. New manifests begin a new history.
-	Key string `json:"key"`
-	// Matched says that AWS was once equal to the manifests, as seen by a service that only plans.
-	Matched bool `json:"matched,omitempty"`
+	// Serial changes with the findings and with the manifests, whose digest is Manifests. It is a time in Unix seconds.
+	Serial    int64  `json:"serial,omitempty"`
+	Manifests string `json:"manifests,omitempty"`
 	// Seen are the findings of the last check.
 	Seen map[string]Occurrence `json:"seen,omitempty"`
 	// Corrected says when each thing was corrected, the earliest first.
@@ -30,7 +28,8 @@ type History struct {
 	// Traces are the searches for who made what.
 	Traces map[string]Trace `json:"traces,omitempty"`
 	// LookupError is why CloudTrail told nothing when it was asked last; empty if it told.
-	LookupError string `json:"lookupError,omitempty"`
+	LookupError string  `json:"lookupError,omitempty"`
+	Applied     Applied `json:"applied,omitzero"`
 }
 
 // An Occurrence is what is remembered of a finding.
@@ -38,15 +37,23 @@ type Occurrence struct {
 	Since time.Time `json:"since"`
 	// Recurring stays until the finding is gone: time alone must not begin the fight anew.
 	Recurring bool `json:"recurring,omitempty"`
-	// Released stays until the finding is gone, too: the correction may take many reconciles.
-	Released bool `json:"released,omitempty"`
+	// Serial is that of the history before the finding was recorded. It stands for the beginning in a confirmation's ID: unlike
+	// Since, it is the same for a plan that sees the finding first and for the service that records it.
+	Serial int64 `json:"serial,omitempty"`
+	// Value is a hash of what AWS has. Another value gets another serial, so that a value that returns revives no ID.
+	Value string `json:"value,omitempty"`
 }
 
 // about says what is remembered of a finding that is seen now.
-func (m History) about(finding string, now time.Time) (since time.Time, recurring bool) {
+func (m History) about(f Finding, now time.Time) Occurrence {
+	finding := f.key()
 	seen, known := m.Seen[finding]
 	if !known {
 		seen.Since = now
+	}
+	if value := f.hashValue(); value != seen.Value {
+		seen.Value = value
+		seen.Serial = m.Serial
 	}
 	recent := 0
 	for _, at := range m.Corrected[finding] {
@@ -56,21 +63,31 @@ func (m History) about(finding string, now time.Time) (since time.Time, recurrin
 	}
 	// AWS tells the old value for a moment after the last correction.
 	fresh := recent > 0 && now.Sub(m.Corrected[finding][len(m.Corrected[finding])-1]) < lag
-	return seen.Since, seen.Recurring || recent >= corrections && !fresh
+	seen.Recurring = seen.Recurring || recent >= corrections && !fresh
+	return seen
 }
 
 // withFindings is the history after a check: what is no longer there is forgotten, but for how often it was corrected.
 func (m History) withFindings(findings []Finding, now time.Time) History {
 	seen := map[string]Occurrence{}
 	for _, f := range findings {
-		seen[f.key()] = Occurrence{Since: f.Since, Recurring: f.Recurring, Released: f.Released}
+		seen[f.key()] = f.Occurrence
 	}
 	corrected := maps.Clone(m.Corrected)
 	maps.DeleteFunc(corrected, func(finding string, at []time.Time) bool {
 		_, there := seen[finding]
 		return !there && now.Sub(slices.MaxFunc(at, time.Time.Compare)) > window
 	})
-	m.Seen, m.Corrected = seen, corrected
+	if !maps.Equal(m.Seen, seen) {
+		m = m.withNextSerial(now)
+	}
+	m.Seen = seen
+	m.Corrected = corrected
+	return m
+}
+
+func (m History) withNextSerial(now time.Time) History {
+	m.Serial = max(now.Unix(), m.Serial+1)
 	return m
 }
 

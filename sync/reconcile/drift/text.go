@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
@@ -19,7 +19,7 @@ func (r Report) Status(cluster string) (commitstatus.State, string) {
 		return commitstatus.Error, commitstatus.Describe(condition.Of(condition.DriftUnrecorded, "why", r.SaveError))
 	case len(r.Findings) == 0:
 		return commitstatus.Success, "no drift"
-	case r.Refused || slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.returns() || f.Mode == desired.ReportDrift }):
+	case r.Refused || slices.ContainsFunc(r.Findings, Finding.Blocked):
 		return commitstatus.Failure, commitstatus.Describe(r.Why(cluster))
 	}
 	return commitstatus.Pending, commitstatus.Describe(r.Why(cluster))
@@ -39,27 +39,45 @@ func (r Report) Why(cluster string) condition.Condition {
 			}
 		}
 	}
-	fields, since := strings.Join(names, ", "), r.Oldest().UTC().Format("01-02 15:04")
-	var by string
+	fields := strings.Join(names, ", ")
+	since := r.Oldest().UTC().Format("01-02 15:04")
+	var by, addedBy string
 	if actors := r.actors(); len(actors) > 0 {
-		since, by = since+" by "+strings.Join(actors, ", "), ", added by "+strings.Join(actors, ", ")
+		by = " by " + strings.Join(actors, ", ")
+		addedBy = ", added" + by
 	}
 	switch {
 	case r.Refused:
-		return condition.Of(condition.DriftForbidden, "since", since, "fields", fields)
+		return condition.Of(condition.DriftForbidden, "since", since+by, "fields", fields)
 	case slices.ContainsFunc(r.Findings, Finding.returns):
-		return condition.Of(condition.DriftReturns, "corrections", corrections, "since", since, "fields", fields, "answer", r.Answer())
-	case slices.ContainsFunc(r.Findings, Finding.AwaitsAnswer):
-		return condition.Of(condition.DriftBlocked, "count", len(names), "since", since, "fields", fields, "answer", r.Answer())
+		return condition.Of(condition.DriftReturns, "corrections", corrections, "since", since+by, "fields", fields, "confirm", valueOf(r.Correct))
+	case slices.ContainsFunc(r.Findings, Finding.AwaitsConfirmation):
+		return condition.Of(condition.DriftBlocked, "count", len(names), "by", by, "since", since, "fields", fields, "confirm", valueOf(r.Correct))
 	case len(rules) > 0:
-		return condition.Of(condition.UnmanagedRuleExposes, "services", strings.Join(services, ", "), "rules", strings.Join(rules, ", ")+by)
+		return condition.Of(condition.UnmanagedRuleExposes, "services", strings.Join(services, ", "), "rules", strings.Join(rules, ", ")+addedBy)
 	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Unmanaged }):
-		return condition.Of(condition.UnmanagedGroup, "fields", fields+by)
+		return condition.Of(condition.UnmanagedGroup, "fields", fields+addedBy)
 	case r.Paused:
-		return condition.Of(condition.DriftPaused, "count", len(names), "since", since, "fields", fields)
+		return condition.Of(condition.DriftPaused, "count", len(names), "since", since+by, "fields", fields)
 	}
-	return condition.Of(condition.DriftCorrecting, "count", len(names), "since", since, "fields", fields)
+	return condition.Of(condition.DriftCorrecting, "count", len(names), "since", since+by, "fields", fields)
 }
+
+// Conflict is why the manifests are not applied; zero unless they would overwrite drift that is only reported.
+func (r Report) Conflict(cluster string) condition.Condition {
+	var names []string
+	for _, f := range r.Findings {
+		if f.Conflicts {
+			names = append(names, f.name(cluster))
+		}
+	}
+	if len(names) == 0 {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.DriftConflict, "fields", strings.Join(names, ", "), "confirm", valueOf(r.Overwrite))
+}
+
+func valueOf(r confirm.Request) string { return cmp.Or(r.Value, "(see quorate plan)") }
 
 func (f Finding) returns() bool { return f.Recurring && f.Blocked() }
 

@@ -23,71 +23,135 @@ type Store interface {
 	Save(ctx context.Context, h History) error
 }
 
+// A Role is what a process does with the history.
+type Role int
+
+const (
+	// Preview only reads it, as quorate plan does.
+	Preview Role = iota
+	// Operator is quorate apply. It leaves the service's record of the applied manifests as it is: to the service, what it changes is drift.
+	Operator
+	// Service also logs drift, finds out who made it, and counts corrections.
+	Service
+)
+
 // A Tracker tells drift from commits for one cluster, during one reconcile.
 type Tracker struct {
+	Role  Role
 	Store Store
-	// Log gets each finding when it is new.
-	Log *slog.Logger
-	// Events says who changed what.
+	// Log gets each finding when it is new, and Events says who changed what. Only a [Service] needs them.
+	Log    *slog.Logger
 	Events Events
-	// ReadOnly is for a service that cannot write tags: manifests count as applied once AWS was seen to match them.
-	ReadOnly bool
+
+	// saved is the history as the store has it, and cluster what was planned last.
+	saved   History
+	cluster desired.Cluster
 }
 
-// Evaluate takes the drift that must not be corrected out of a plan. It does so only if the tags in the state say that
-// the cluster's manifests were fully applied before; otherwise, and for a deletion, the whole plan is a commit's. The
-// error is for a history that cannot be read; that it could not be saved is in the report.
-func (t *Tracker) Evaluate(ctx context.Context, c desired.Cluster, marks map[topology.Ref]topology.Tags, ids topology.Bindings, all diff.Plan, now time.Time) (diff.Plan, Report, error) {
-	key := Key(c)
-	applied := Applied(marks, key)
-	if all.EndsCluster() || !applied && !t.ReadOnly {
-		return all, ReportUnmanaged(key, all, now), nil
+// Evaluate is [Classify] with the stored history. The error is for a history that cannot be read; that it could not be saved is in
+// the report.
+func (t *Tracker) Evaluate(ctx context.Context, in Input) (plan diff.Plan, report Report, err error) {
+	if t.Role == Preview && in.Plan.Empty() {
+		return in.Plan, ReportUnmanaged(in.Plan, in.Now), nil
 	}
-	before, err := t.Store.Load(ctx)
-	if err != nil {
-		return all, Report{}, fmt.Errorf("read the drift history of %s: %w", c.Name, err)
+	if t.saved, err = t.Store.Load(ctx); err != nil {
+		return in.Plan, Report{}, fmt.Errorf("read the drift history of %s: %w", in.Cluster.Name, err)
 	}
-	history := before
-	if history.Key != key {
-		history = History{Key: key}
+	t.cluster = in.Cluster
+	history := t.saved
+	if t.Role != Preview && history.Serial == 0 {
+		history = history.withNextSerial(in.Now)
 	}
-	if history.Matched = !applied && (history.Matched || all.Empty()); !applied && !history.Matched {
-		return all, ReportUnmanaged(key, all, now), nil
+	plan, report = Classify(in, history)
+	if t.Role == Preview || t.saved.Serial == 0 && len(report.Findings) == 0 {
+		return plan, report, nil
 	}
-	plan, report := Classify(all, c.Policy.Drift, history, now)
-	if answer := report.Answer(); answer != "" && answer == c.Policy.Answer && !t.ReadOnly {
-		t.Log.Info("drift that waited is put back, as it was answered", "cluster", c.Name, "answer", answer)
-		history = history.release(report.Findings)
-		plan, report = Classify(all, c.Policy.Drift, history, now)
+	history = history.withFindings(report.Findings, in.Now)
+	if history.Manifests != in.Cluster.Digest { // an ID in them that has matched nothing must not match later drift
+		history = history.withNextSerial(in.Now)
+		history.Manifests = in.Cluster.Digest
 	}
-	for _, f := range report.Findings {
-		if _, known := history.Seen[f.key()]; !known {
-			t.Log.Warn("drift", "cluster", c.Name, "what", f.Sentence(), "class", f.Risk.String(), "mode", f.Mode)
-		}
+	if t.Role == Service {
+		t.logNewFindings(report.Findings)
+		history = t.attribute(ctx, in.Cluster.Name, history, in.Plan, in.IDs, report.Findings, in.Now)
 	}
-	report.Key, report.history = key, t.attribute(ctx, c.Name, history.withFindings(report.Findings, now), all, ids, report.Findings, now)
-	if err := t.save(ctx, before, report.history); err != nil {
+	if err := t.save(ctx, history); err != nil {
 		report.SaveError = err.Error()
 	}
 	return plan, report, nil
 }
 
+func (t *Tracker) logNewFindings(findings []Finding) {
+	for _, f := range findings {
+		if _, known := t.saved.Seen[f.key()]; !known {
+			t.Log.Warn("drift", "cluster", t.cluster.Name, "what", f.Sentence(), "class", f.Risk.String(), "mode", f.Mode)
+		}
+	}
+}
+
+// RecordStart is called before the evaluated plan is carried out.
+func (t *Tracker) RecordStart(ctx context.Context, report Report, now time.Time) error {
+	return t.saveApplied(ctx, Applied{Done: report.Known, Pending: report.pending}, now)
+}
+
+// RecordDone is called when nothing is left of the evaluated manifests, apart from drift that is only reported.
+func (t *Tracker) RecordDone(ctx context.Context, now time.Time) error {
+	return t.saveApplied(ctx, Applied{Done: true}, now)
+}
+
+// saveApplied takes Done and Pending from progress.
+func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Time) (err error) {
+	next := t.saved
+	if next.Serial == 0 {
+		next = next.withNextSerial(now)
+		next.Manifests = t.cluster.Digest
+	}
+	applied := &next.Applied
+	applied.Pending = progress.Pending
+	if t.Role == Service || applied.ByOperator || applied.Key == "" {
+		applied.Key = Key(t.cluster)
+		applied.Done = progress.Done
+		applied.Pruning = pruningOf(t.cluster)
+		applied.ByOperator = t.Role == Operator
+		if *applied, err = applied.withTopology(t.cluster.Topology); err != nil {
+			return err
+		}
+	}
+	return t.save(ctx, next)
+}
+
+// RecordDeletion is called before a cluster is deleted. If the deletion is reverted, what it has removed is then created again,
+// whatever the drift policy says.
+func (t *Tracker) RecordDeletion(ctx context.Context) (err error) {
+	if t.saved, err = t.Store.Load(ctx); err != nil {
+		return err
+	}
+	var next History
+	if next.Applied, err = next.Applied.withTopology(topology.Topology{}); err != nil {
+		return err
+	}
+	return t.save(ctx, next)
+}
+
 // RecordCorrections counts a correction for each finding whose resource is among those that a reconcile finished.
 func (t *Tracker) RecordCorrections(ctx context.Context, report Report, done []topology.Ref, now time.Time) error {
-	corrected := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return f.Blocked() || !slices.Contains(done, f.Ref) })
-	return t.save(ctx, report.history, report.history.withCorrections(corrected, now))
-}
-
-// save writes nothing for a cluster that has no drift and had none.
-func (t *Tracker) save(ctx context.Context, before, after History) error {
-	empty := History{Key: after.Key}
-	if equal(before, after) || before.Key == "" && equal(after, empty) {
+	if t.Role != Service {
 		return nil
 	}
-	return t.Store.Save(ctx, after)
+	corrected := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return f.Blocked() || !slices.Contains(done, f.Ref) })
+	return t.save(ctx, t.saved.withCorrections(corrected, now))
 }
 
-func equal(a, b History) bool { return cmp.Equal(a, b, cmpopts.EquateEmpty()) }
+func (t *Tracker) save(ctx context.Context, next History) error {
+	if cmp.Equal(t.saved, next, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(Applied{}, "Topology")) { // the hash stands for it
+		return nil
+	}
+	if err := t.Store.Save(ctx, next); err != nil {
+		return err
+	}
+	t.saved = next
+	return nil
+}
 
 // Stored keeps the history in the cluster's folder of the state store.
 func Stored(s *state.Store) Store { return stored{s} }

@@ -2,12 +2,15 @@ package identity
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
@@ -36,16 +39,31 @@ type Result struct {
 	Identity Identity
 	// Refused are the resources that the plan must not create, each with its reason.
 	Refused map[topology.Ref]condition.Condition
+	// GivenUp are the IDs of the lost resources that the plan may create anew.
+	GivenUp []string
 
 	known *record // nil if nothing was checked
 }
+
+// A Loss is a VPC, or some etcd volumes, that the cluster had and AWS no longer shows.
+type Loss struct {
+	// IDs has the name of a volume whose ID was never recorded.
+	IDs []string
+	// Deleted is set if AWS has confirmed that they are gone. Otherwise the cluster is only asked to be elsewhere.
+	Deleted bool
+	// Effect is that of giving them up; see [confirm.Request.Effect].
+	Effect string
+}
+
+// ConfirmLoss says whether a loss is accepted, and otherwise how to confirm it.
+type ConfirmLoss func(Loss) confirm.Request
 
 // DeletionBegan reports that an earlier reconcile was allowed to delete the cluster.
 func (r Result) DeletionBegan() bool { return r.known != nil && r.known.Deleting }
 
 // Check compares what AWS lists with the record. After an error nothing may be changed: the cluster is in another account
 // or region, AWS has a resource that it did not list, or a request failed.
-func (k *Checker) Check(ctx context.Context, c desired.Cluster, state actual.State) (Result, error) {
+func (k *Checker) Check(ctx context.Context, c desired.Cluster, state actual.State, confirmLoss ConfirmLoss) (Result, error) {
 	if c.ConfigBase == "" { // the planner reports a missing state store
 		return Result{}, nil
 	}
@@ -58,18 +76,11 @@ func (k *Checker) Check(ctx context.Context, c desired.Cluster, state actual.Sta
 	if err != nil {
 		return Result{}, fmt.Errorf("find out where %s lives: %w", c.Name, err)
 	}
-	if slices.Contains(c.Policy.Lost, known.VPC) && known.VPC != observed.VPC {
-		if observed.VPC == "" && samePlace(c.Name, known.Identity, observed) == nil {
-			if err := k.proveGone(ctx, known.VPC); err != nil {
-				return Result{}, err
-			}
-		}
-		known.Identity = Identity{Recreated: true} // the author has given up the VPC, and all that was in it
-	}
-	if err := samePlace(c.Name, known.Identity, observed); err != nil {
+	r := Result{Refused: map[topology.Ref]condition.Condition{}, known: &known}
+	if err := k.checkPlace(ctx, c, observed, confirmLoss, &r); err != nil {
 		return Result{}, err
 	}
-	r := Result{Identity: known.merge(observed), Refused: map[topology.Ref]condition.Condition{}, known: &known}
+	r.Identity = known.merge(observed)
 	switch {
 	case c.Policy.Deletion && remains(state):
 		r.Identity.Deleting = true
@@ -77,11 +88,8 @@ func (k *Checker) Check(ctx context.Context, c desired.Cluster, state actual.Sta
 		r.Identity, err = Identity{}, k.proveGone(ctx, withoutRetired(known.unlisted(observed), state)...)
 	case known.Deleting: // and the author took that back
 		r.Identity, err = Identity{Recreated: true}.merge(observed), k.proveGone(ctx, withoutRetired(known.unlisted(observed), state)...)
-	default:
-		if err = k.checkVPC(ctx, c, known.VPC, observed.VPC, r.Refused); err == nil {
-			err = k.checkVolumes(ctx, c, state, known, r.Refused)
-		}
-		if err == nil && len(r.Refused) == 0 {
+	case len(r.Refused) == 0:
+		if err = k.checkVolumes(ctx, c, state, confirmLoss, &r); err == nil && len(r.Refused) == 0 {
 			err = k.proveGone(ctx, known.missing(c.Topology, state.Bindings)...)
 		}
 	}
@@ -124,51 +132,84 @@ func remains(state actual.State) bool {
 		slices.ContainsFunc(topology.Of[topology.VPC](state.Topology), func(v topology.VPC) bool { return v.Ownership == topology.Owned })
 }
 
-// checkVPC refuses every VPC but the known one.
-func (k *Checker) checkVPC(ctx context.Context, c desired.Cluster, known, observed string, refused map[topology.Ref]condition.Condition) error {
+// checkPlace refuses every account, region and VPC but the known ones, unless the VPC is given up. The record then starts over.
+func (k *Checker) checkPlace(ctx context.Context, c desired.Cluster, observed Identity, confirmLoss ConfirmLoss, r *Result) error {
+	known := r.known
+	elsewhere := samePlace(c.Name, known.Identity, observed)
+	isDeleted := elsewhere == nil && (c.Policy.Deletion || known.Deleting)
+	if known.VPC == "" || known.VPC == observed.VPC || isDeleted {
+		return elsewhere
+	}
+	loss := Loss{IDs: []string{known.VPC}, Deleted: elsewhere == nil && observed.VPC == "", Effect: "give up " + known.VPC + ", and create the cluster again without its data"}
+	if loss.Deleted {
+		if err := k.proveGone(ctx, known.VPC); err != nil {
+			return err
+		}
+	}
 	var ref topology.Ref
 	for _, v := range topology.Of[topology.VPC](c.Topology) {
 		ref = v.Ref()
 	}
-	switch {
-	case known == observed && slices.Contains(c.Policy.Lost, known):
-		refused[ref] = condition.Of(condition.VPCNotLost, "vpc", known)
-		return nil
-	case known == "" || known == observed:
-		return nil
-	case observed != "":
-		refused[ref] = condition.Of(condition.VPCExchanged, "known", known, "observed", observed)
-		return nil
+	failure, isElsewhere := errors.AsType[*condition.FailureError](elsewhere)
+	switch request := confirmLoss(loss); {
+	case request.Confirmed:
+		r.GivenUp = loss.IDs
+		known.Identity = Identity{Recreated: true}
+	case isElsewhere:
+		return condition.Fail(failure.Reason.Suffix(" (only if " + known.VPC + " is lost for good: " + request.Line() + ")"))
+	case loss.Deleted:
+		r.Refused[ref] = condition.Of(condition.VPCLost, "vpc", known.VPC, "confirm", request.Value)
+	default:
+		r.Refused[ref] = condition.Of(condition.VPCExchanged, "known", known.VPC, "observed", observed.VPC, "confirm", request.Value)
 	}
-	refused[ref] = condition.Of(condition.VPCLost, "vpc", known)
-	return k.proveGone(ctx, known)
+	return nil
 }
 
 // checkVolumes refuses to create an etcd volume that existed before: it may have had the only copy of the data.
-func (k *Checker) checkVolumes(ctx context.Context, c desired.Cluster, state actual.State, known record, refused map[topology.Ref]condition.Condition) error {
+func (k *Checker) checkVolumes(ctx context.Context, c desired.Cluster, state actual.State, confirmLoss ConfirmLoss, r *Result) error {
+	var volumes []topology.Volume
+	loss := Loss{Deleted: true}
 	for _, v := range topology.EtcdVolumes(c.Topology) {
-		if _, listed := state.Topology.Get(v.Ref()); listed {
-			continue
-		}
-		var err error
-		id, existed := known.Volumes[v.Name]
-		if isRetired(id, state) {
-			continue // Quorate took it out of use, and its data is still there
-		}
-		if existed {
-			err = k.proveGone(ctx, id)
-		} else if len(known.Volumes) == 0 && !known.Recreated {
-			id = v.Name // its id was never recorded
-			existed, err = k.wasMember(ctx, c, state, v)
-		}
+		id, err := k.findLostVolume(ctx, c, state, *r.known, v)
 		if err != nil {
 			return err
 		}
-		if existed && !slices.Contains(c.Policy.Lost, id) {
-			refused[v.Ref()] = condition.Of(condition.EtcdVolumeLost, "volume", id, "restore", adviseRestore(v, state))
+		if id != "" {
+			volumes = append(volumes, v)
+			loss.IDs = append(loss.IDs, id)
 		}
 	}
+	if len(volumes) == 0 {
+		return nil
+	}
+	loss.Effect = "create empty etcd volumes in place of " + strings.Join(loss.IDs, ", ")
+	request := confirmLoss(loss)
+	if request.Confirmed {
+		r.GivenUp = append(r.GivenUp, loss.IDs...)
+		return nil
+	}
+	for i, v := range volumes {
+		r.Refused[v.Ref()] = condition.Of(condition.EtcdVolumeLost, "volume", loss.IDs[i], "restore", adviseRestore(v, state), "confirm", request.Value)
+	}
 	return nil
+}
+
+// findLostVolume returns the ID of a wanted volume that existed and is gone; empty for any other.
+func (k *Checker) findLostVolume(ctx context.Context, c desired.Cluster, state actual.State, known record, v topology.Volume) (string, error) {
+	_, listed := state.Topology.Get(v.Ref())
+	id, recorded := known.Volumes[v.Name]
+	switch {
+	case listed, isRetired(id, state): // Quorate took it out of use, and its data is still there
+		return "", nil
+	case recorded:
+		return id, k.proveGone(ctx, id)
+	case len(known.Volumes) > 0 || known.Recreated:
+		return "", nil
+	}
+	if existed, err := k.wasMember(ctx, c, state, v); err != nil || !existed {
+		return "", err
+	}
+	return v.Name, nil
 }
 
 // proveGone asks for each resource by its id. It is an error if AWS has one: its list was wrong, or the tags were removed.
@@ -210,5 +251,5 @@ func adviseRestore(lost topology.Volume, state actual.State) string {
 	if 2*len(left) > len(lost.Members) {
 		return ""
 	}
-	return "set quorate.dev/restore, or "
+	return "restore etcd, or "
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/state"
@@ -31,6 +32,13 @@ type world struct {
 	has     map[string]bool         // what AWS tells of, asked by an id
 	shows   map[topology.Ref]string // what it lists as the cluster's
 	trail   Identity
+	// lost are the IDs whose loss is confirmed.
+	lost []string
+}
+
+// confirmLoss takes the lost IDs themselves for the confirmation.
+func (w *world) confirmLoss(loss Loss) confirm.Request {
+	return confirm.Request{Value: strings.Join(loss.IDs, ","), Confirmed: slices.Equal(loss.IDs, w.lost)}
 }
 
 func newWorld(t *testing.T) *world {
@@ -108,7 +116,7 @@ func (w *world) reconcile() (refused []string, err error) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	s, err := k.Check(w.t.Context(), w.cluster, actual.State{Topology: found, Bindings: maps.Clone(w.shows)})
+	s, err := k.Check(w.t.Context(), w.cluster, actual.State{Topology: found, Bindings: maps.Clone(w.shows)}, w.confirmLoss)
 	if err == nil {
 		err = k.Save(w.t.Context(), w.cluster, s, true)
 	}
@@ -147,19 +155,19 @@ func TestAClusterIsKnownAgain(t *testing.T) {
 		"an answer without the volumes of events": {func(w *world) {
 			maps.DeleteFunc(w.shows, func(ref topology.Ref, _ string) bool { return strings.Contains(ref.Name, ".etcd-events.") })
 		}, "vol-a-events exists, but AWS does not list it"},
-		"the VPC was deleted under the volumes":  {func(w *world) { w.loses(vpc()) }, `set quorate.dev/lost: "vpc-1"`},
+		"the VPC was deleted under the volumes":  {func(w *world) { w.loses(vpc()) }, `set quorate.dev/confirm: vpc-1`},
 		"a page of volumes was lost":             {func(w *world) { delete(w.shows, volume("c", "main")) }, "so it is not recreated"},
 		"a deletion that is shown nothing":       {func(w *world) { w.shows, w.cluster.Policy.Deletion = nil, true }, "vol-a-events exists, but AWS does not list it"},
 		"a volume was deleted":                   {func(w *world) { w.loses(volume("b", "main")) }, `volume/b.etcd-main.ha.example.com: vol-b-main, which had`},
-		"a volume was deleted, and that is said": {func(w *world) { w.loses(volume("b", "main")); w.cluster.Policy.Lost = []string{"vol-b-main"} }, ""},
-		"another one is said to be lost":         {func(w *world) { w.loses(volume("b", "main")); w.cluster.Policy.Lost = []string{"vol-a-main"} }, `set quorate.dev/lost: "vol-b-main"`},
-		"everything was deleted":                 {func(w *world) { w.shows, w.has = nil, nil }, `was in vpc-1, which is gone; set quorate.dev/restore, or for an empty cluster, set quorate.dev/lost: "vpc-1"`},
-		"it is to be founded again":              {func(w *world) { w.shows, w.has, w.cluster.Policy.Lost = nil, nil, []string{"vpc-1"} }, ""},
+		"a volume was deleted, and that is said": {func(w *world) { w.loses(volume("b", "main")); w.lost = []string{"vol-b-main"} }, ""},
+		"another one is said to be lost":         {func(w *world) { w.loses(volume("b", "main")); w.lost = []string{"vol-a-main"} }, `set quorate.dev/confirm: vol-b-main`},
+		"everything was deleted":                 {func(w *world) { w.shows, w.has = nil, nil }, `was in vpc-1, which is gone; restore etcd, or for an empty cluster, set quorate.dev/confirm: vpc-1`},
+		"it is to be founded again":              {func(w *world) { w.shows, w.has, w.lost = nil, nil, []string{"vpc-1"} }, ""},
 		"it is to be founded again elsewhere": {func(w *world) {
-			w.account, w.shows, w.has, w.cluster.Policy.Lost = "222222222222", nil, nil, []string{"vpc-1"}
+			w.account, w.shows, w.has, w.lost = "222222222222", nil, nil, []string{"vpc-1"}
 		}, ""},
-		"the VPC is said to be lost, and is not":             {func(w *world) { w.cluster.Policy.Lost = []string{"vpc-1"} }, "remove vpc-1 from the annotation"},
-		"the VPC is said to be lost, and is only not listed": {func(w *world) { w.shows, w.cluster.Policy.Lost = nil, []string{"vpc-1"} }, "vpc-1 exists, but AWS does not list it"},
+		"the VPC is said to be lost, and is not":             {func(w *world) { w.lost = []string{"vpc-1"} }, ""},
+		"the VPC is said to be lost, and is only not listed": {func(w *world) { w.shows, w.lost = nil, []string{"vpc-1"} }, "vpc-1 exists, but AWS does not list it"},
 		"the store of another cluster of this name":          {func(w *world) { w.gets(vpc(), "vpc-2") }, "the cluster is in vpc-1, not in vpc-2"},
 		"what is known was damaged":                          {func(w *world) { w.write(w.file(".quorate/"+w.cluster.Name+"/identity.json"), "{") }, "is damaged; restore"},
 	} {
@@ -178,12 +186,12 @@ func TestAVolumeThatWasMadeAnewIsTheOneThatIsKnown(t *testing.T) {
 	w := newWorld(t).found()
 	w.want("")
 	w.loses(volume("a", "events"))
-	w.cluster.Policy.Lost = []string{"vol-a-events"}
+	w.lost = []string{"vol-a-events"}
 	w.want("")
 	w.gets(volume("a", "events"), "vol-new")
 	w.want("")
 	w.loses(volume("a", "events"))
-	w.want(`set quorate.dev/lost: "vol-new"`)
+	w.want(`set quorate.dev/confirm: vol-new`)
 }
 
 func TestAClusterThatGrowsGetsVolumes(t *testing.T) {
@@ -202,7 +210,7 @@ func TestOfAClusterThatHasNoRecordTheStoreAndItsVolumesTell(t *testing.T) {
 		want    string
 	}{
 		"everything is there":                {func(*world) {}, true, ""},
-		"a volume was deleted":               {func(w *world) { w.loses(volume("b", "main")) }, true, `set quorate.dev/lost: "b.etcd-main.ha.example.com"`},
+		"a volume was deleted":               {func(w *world) { w.loses(volume("b", "main")) }, true, `set quorate.dev/confirm: b.etcd-main.ha.example.com`},
 		"a volume was not made yet":          {func(w *world) { w.loses(volume("b", "main")) }, false, ""},
 		"no volume is shown":                 {func(w *world) { w.loses(volume("a", "main"), volume("b", "main"), volume("c", "main")) }, true, "a.etcd-main.ha.example.com, which had"},
 		"the trail knows of another home":    {func(w *world) { w.shows, w.trail = nil, Identity{Account: "222222222222", VPC: "vpc-2"} }, false, "is in AWS account 222222222222"},
@@ -237,7 +245,7 @@ func TestVolumesThatCameAndWentBetweenTwoReconcilesAreMissed(t *testing.T) {
 
 func TestWhatAnEarlierClusterLeftInTheStoreDoesNotStopTheNext(t *testing.T) {
 	for story, ends := range map[string]func(w *world){
-		"it was given up": func(w *world) { w.cluster.Policy.Lost = []string{"vpc-1"} },
+		"it was given up": func(w *world) { w.lost = []string{"vpc-1"} },
 		"it was deleted":  func(w *world) { w.cluster.Policy.Deletion = true; w.want(""); w.cluster.Policy.Deletion = false },
 	} {
 		t.Run(story, func(t *testing.T) {
@@ -298,7 +306,7 @@ func TestAVolumeIsMissedWhereverEtcdKeepsItsBackups(t *testing.T) {
 	w.cluster = moved[0]
 	w.write(w.file("backups/main/control/etcd-cluster-created"), "")
 	w.loses(volume("b", "main"))
-	w.want(`set quorate.dev/lost: "b.etcd-main.ha.example.com"`)
+	w.want(`set quorate.dev/confirm: b.etcd-main.ha.example.com`)
 }
 
 // files keeps Quorate's state in the world's folder.

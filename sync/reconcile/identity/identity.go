@@ -8,7 +8,7 @@
 //   - Another account or region: an error, and nothing is planned.
 //   - The VPC or a volume is not listed, but AWS finds it by its id: an error, and the next reconcile asks again.
 //     The same holds for gateways, route tables, addresses and DHCP options, which are created again once they are gone.
-//   - The VPC or a volume is really gone: the plan refuses to create it, until the author names it in quorate.dev/lost.
+//   - The VPC or a volume is really gone: the plan refuses to create it, until the author confirms the loss.
 //
 // It also keeps a cluster from claiming the stores, names or instance profiles of another one (claims.go).
 //

@@ -20,7 +20,7 @@ const document = "identity.json"
 // Save records the identity that a check found. It writes nothing if that is recorded already, or if the check refused
 // something. Manifests that may not proceed cannot give up a resource.
 func (k *Checker) Save(ctx context.Context, c desired.Cluster, r Result, proceeds bool) error {
-	givesUp := c.Policy.Deletion || len(c.Policy.Lost) > 0
+	givesUp := c.Policy.Deletion || len(r.GivenUp) > 0
 	if r.known == nil || len(r.Refused) > 0 || givesUp && !proceeds {
 		return nil
 	}

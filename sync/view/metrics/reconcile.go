@@ -91,11 +91,13 @@ func (m *Metrics) recordImages(cluster string, images []reconcile.GroupImage) {
 }
 
 // drifted keeps how much is not as it was applied, whether it is corrected or left to an operator. On the way to another
-// commit nothing is drift.
+// commit, only the latter counts.
 func (m *Metrics) drifted(cluster string, p reconcile.Planned) {
 	var found diff.Plan
 	if p.Drift != nil && p.Drift.Known {
 		found = p.Plan
+	}
+	if p.Drift != nil {
 		found.Changes = slices.Concat(found.Changes, p.Drift.Blocked)
 	}
 	counts := found.Risks()

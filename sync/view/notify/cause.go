@@ -57,7 +57,7 @@ func CauseOf(r reconcile.Result) (c Cause, ok bool) {
 		c.Kind = NeedsAction
 	case r.Err != nil:
 		c.Kind, c.About = Failed, apply.Code(r.Err)
-	case len(r.Planned.Plan.Forbidden()) > 0:
+	case len(r.Planned.Plan.Forbidden()) > 0, r.AwaitsConfirmation():
 		c.Kind = NeedsAction
 	case r.Report.Halted:
 		c.Kind = Halted

@@ -119,7 +119,7 @@ func newRecord(target Target, result reconcile.Result, last Record, now time.Tim
 	if result.Err != nil || target.Digest == "" || planned.Plan.Empty() || unchanged && last.State == Halted {
 		return Record{}, false
 	}
-	maintenance := unchanged && last.State == Succeeded || planned.Drift != nil && planned.Drift.Known && !planned.Drift.Answered()
+	maintenance := unchanged && last.State == Succeeded || planned.Drift != nil && planned.Drift.Known
 	if maintenance && (len(planned.Rollout.Stages) == 0 || !result.Mode.Proceeds()) {
 		return Record{}, false
 	}

@@ -1,0 +1,77 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/quorate/quorate/internal/keysample"
+)
+
+// apiServerLeases are the prefixes under which each kube-apiserver announces its address, with an etcd lease. The first fills the
+// endpoints of the Service default/kubernetes.
+var apiServerLeases = []string{"/registry/masterleases/", "/registry/peerserverleases/"}
+
+// Restored is etcd main after a restore.
+type Restored struct {
+	Revision int64
+	// Mismatches counts the keys of the sample that are missing, or have another value.
+	Mismatches int
+}
+
+// FinishRestore compares etcd main with a sample of its backup, and deletes the entries of API servers that the restore has brought
+// back. etcd-manager restores keys without their leases, so these entries would never expire, and pods would keep connecting to
+// addresses that are gone. The entry of a running API server has a lease, and stays.
+func (p Prober) FinishRestore(ctx context.Context, main Cluster, sample keysample.Sample) (r Restored, err error) {
+	s := p.connect(ctx, main)
+	defer s.close()
+	err = errors.New("no member can be reached")
+	for _, client := range s.clients {
+		if r.Mismatches, err = p.countMismatches(ctx, client, sample); err != nil {
+			continue
+		}
+		if r.Revision, err = p.removeStaleLeases(ctx, client); err == nil {
+			break
+		}
+	}
+	return r, err
+}
+
+func (p Prober) countMismatches(ctx context.Context, client *clientv3.Client, sample keysample.Sample) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*p.patience())
+	defer cancel()
+	var found []keysample.Key
+	for _, r := range keysample.Ranges {
+		list, err := client.Get(ctx, r.From, clientv3.WithRange(r.To))
+		if err != nil {
+			return 0, fmt.Errorf("read the restored keys: %w", err)
+		}
+		for _, kv := range list.Kvs {
+			found = append(found, keysample.Key{Name: kv.Key, Value: kv.Value, Version: kv.Version})
+		}
+	}
+	return sample.Mismatches(found), nil
+}
+
+func (p Prober) removeStaleLeases(ctx context.Context, client *clientv3.Client) (revision int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*p.patience())
+	defer cancel()
+	for _, prefix := range apiServerLeases {
+		list, err := client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
+		if err != nil {
+			return 0, fmt.Errorf("list %s: %w", prefix, err)
+		}
+		revision = list.Header.Revision
+		for _, kv := range list.Kvs {
+			key := string(kv.Key)
+			done, err := client.Txn(ctx).If(clientv3.Compare(clientv3.LeaseValue(key), "=", clientv3.NoLease)).Then(clientv3.OpDelete(key)).Commit()
+			if err != nil {
+				return 0, fmt.Errorf("delete %s: %w", key, err)
+			}
+			revision = done.Header.Revision
+		}
+	}
+	return revision, nil
+}

@@ -1,0 +1,148 @@
+package restore
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/confirm"
+)
+
+const (
+	// ConfirmationTTL is how long after it was printed the ID of a restore is valid: time for a review, but not for another day's outage.
+	ConfirmationTTL = 4 * time.Hour
+	// maxClockSkew is how far the time of an ID may be ahead. Both sides go by AWS's clock, which they know to about a second.
+	maxClockSkew = time.Minute
+)
+
+// Quorum is what is known of etcd main.
+type Quorum int
+
+// The values.
+const (
+	QuorumUnknown Quorum = iota
+	QuorumKept
+	QuorumLost
+)
+
+// A Situation is what the confirmation of a restore is tied to.
+type Situation struct {
+	Scope confirm.Scope
+	Log   Log
+	// Backup is the name of the backup of etcd main, and Volumes are the sorted IDs of the etcd volumes that exist.
+	Backup  string
+	Volumes []string
+	Quorum  Quorum
+	// QuorumSeen is when etcd was last seen with quorum, and LastBackup when its newest backup was taken.
+	QuorumSeen, LastBackup time.Time
+	Now                    time.Time
+}
+
+// A Verdict says whether a restore is confirmed.
+type Verdict struct {
+	// Requests has the confirmed request, or else one for each state that etcd may be in, the outage first.
+	Requests []confirm.Request
+	// Void says why a given ID no longer counts; empty if there is no such ID.
+	Void string
+	// Refusals are to be added to [Log.Refusals].
+	Refusals map[string]condition.Condition
+}
+
+// Confirmed returns the ID that confirms the restore; empty if there is none.
+func (v Verdict) Confirmed() string {
+	if len(v.Requests) == 0 || !v.Requests[0].Confirmed {
+		return ""
+	}
+	return v.Requests[0].ID
+}
+
+// Review checks the given IDs. New IDs carry the time printAt, or a later one if they would be void with that.
+func (s Situation) Review(printAt time.Time) Verdict {
+	verdict := Verdict{Refusals: map[string]condition.Condition{}}
+	for _, id := range s.Scope.Given {
+		action, at, isRestore := ParseID(id)
+		if !isRestore {
+			continue
+		}
+		request := s.request(action, at)
+		if request.ID != id {
+			verdict.Void = "the ID is for another cluster, another backup or other etcd volumes"
+			continue
+		}
+		if at.After(s.Now.Add(maxClockSkew)) {
+			verdict.Refusals[id] = condition.Condition{} // or it would become valid by itself
+		}
+		if verdict.Void = s.whyVoid(id, action, at); verdict.Void == "" {
+			return Verdict{Requests: []confirm.Request{request}}
+		}
+	}
+	for _, evidence := range []time.Time{s.QuorumSeen, s.LastBackup, s.Log.Last().Started.Add(time.Second)} {
+		if evidence.After(printAt) {
+			printAt = evidence
+		}
+	}
+	if s.Quorum != QuorumKept {
+		verdict.Requests = append(verdict.Requests, s.request(confirm.Restore, printAt))
+	}
+	if s.Quorum != QuorumLost {
+		verdict.Requests = append(verdict.Requests, s.request(confirm.Overwrite, printAt))
+	}
+	for i := range verdict.Requests {
+		verdict.Requests[i].Confirmed = false
+	}
+	return verdict
+}
+
+func (s Situation) request(action confirm.Action, at time.Time) confirm.Request {
+	var effect string
+	switch {
+	case action == confirm.Restore && s.Quorum == QuorumUnknown:
+		effect = "restore etcd if it has LOST quorum (that cannot be seen from here)"
+	case action == confirm.Restore:
+		effect = "restore etcd, which has lost quorum"
+	case s.Quorum == QuorumUnknown:
+		effect = "overwrite the data of etcd if it still HAS quorum"
+	default:
+		effect = "overwrite the data of etcd, which still has quorum"
+	}
+	return s.Scope.RequestAt(at, action, effect, s.Backup, s.Volumes)
+}
+
+// whyVoid is empty for an ID that is valid now.
+func (s Situation) whyVoid(id string, action confirm.Action, at time.Time) string {
+	_, refused := s.Log.Refusals[id]
+	switch {
+	case refused, at.After(s.Now.Add(maxClockSkew)):
+		return "the ID was refused"
+	case s.Now.Sub(at) > ConfirmationTTL:
+		return "the ID is more than four hours old"
+	case !at.After(s.Log.Last().Started):
+		return "a restore has begun since the ID was printed"
+	case action == confirm.Overwrite && s.Quorum == QuorumLost:
+		return "the ID is for a cluster that has quorum"
+	case action == confirm.Overwrite:
+		return ""
+	case s.Quorum == QuorumKept, s.QuorumSeen.Truncate(time.Second).After(at):
+		return "the ID is for an outage, and etcd has had quorum since"
+	case s.LastBackup.After(at):
+		return "the ID is for an outage, and etcd has been backed up since"
+	}
+	return ""
+}
+
+// ParseID returns the action and the time of the ID of a restore. isRestore is false for any other text.
+func ParseID(id string) (action confirm.Action, at time.Time, isRestore bool) {
+	word, _, _ := strings.Cut(id, "-")
+	action = confirm.Action(word)
+	at, hasTime := confirm.TimeOf(id)
+	return action, at, hasTime && (action == confirm.Restore || action == confirm.Overwrite)
+}
+
+// MayRepeat reports whether one of the IDs could confirm a request that was restored before.
+func (l Log) MayRepeat(given []string, now time.Time) bool {
+	return slices.ContainsFunc(given, func(id string) bool {
+		_, at, isRestore := ParseID(id)
+		return isRestore && at.After(l.Last().Started) && now.Sub(at) <= ConfirmationTTL
+	})
+}

@@ -1,0 +1,113 @@
+package restore
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/topology"
+)
+
+var printed = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
+
+func TestWhenTheIDOfARestoreIsVoid(t *testing.T) {
+	later := printed.Add(time.Minute)
+	for name, c := range map[string]struct {
+		quorum Quorum // when the ID is printed
+		change func(*Situation)
+		void   string
+	}{
+		"an outage goes on":            {QuorumLost, func(*Situation) {}, ""},
+		"etcd cannot be seen any more": {QuorumLost, func(s *Situation) { s.Quorum = QuorumUnknown }, ""},
+		"four hours have passed":       {QuorumLost, func(s *Situation) { s.Now = printed.Add(ConfirmationTTL) }, ""},
+		"more time has passed":         {QuorumLost, func(s *Situation) { s.Now = printed.Add(ConfirmationTTL + time.Second) }, "four hours old"},
+		"its time is in the future":    {QuorumLost, func(s *Situation) { s.Now = printed.Add(-time.Hour) }, "refused"},
+		"etcd has quorum again":        {QuorumLost, func(s *Situation) { s.Quorum = QuorumKept }, "has had quorum since"},
+		"it had quorum in between":     {QuorumLost, func(s *Situation) { s.QuorumSeen = later }, "has had quorum since"},
+		"it was backed up in between":  {QuorumLost, func(s *Situation) { s.LastBackup = later }, "backed up since"},
+		"another restore has begun":    {QuorumLost, func(s *Situation) { s.Log.Add(Restore{Started: later}) }, "has begun since"},
+		"another backup":               {QuorumLost, func(s *Situation) { s.Backup = "other" }, "another backup"},
+		"other volumes":                {QuorumLost, func(s *Situation) { s.Volumes = []string{"vol-2"} }, "other etcd volumes"},
+		"another cluster":              {QuorumLost, func(s *Situation) { s.Scope.Cluster = "prod" }, "another cluster"},
+		"a healthy cluster runs on":    {QuorumKept, func(s *Situation) { s.QuorumSeen, s.LastBackup = later, later }, ""},
+		"it has lost quorum since":     {QuorumKept, func(s *Situation) { s.Quorum = QuorumLost }, "cluster that has quorum"},
+	} {
+		s := Situation{Scope: confirm.Scope{Cluster: "dev"}, Backup: "backup", Volumes: []string{"vol-1"}, Quorum: c.quorum, Now: printed}
+		s.Scope.Given = []string{s.Review(printed).Requests[0].ID}
+		s.Now = printed.Add(time.Hour)
+		c.change(&s)
+		got := s.Review(s.Now)
+		if isConfirmed := got.Confirmed() != ""; isConfirmed != (c.void == "") || !strings.Contains(got.Void, c.void) {
+			t.Errorf("%s: %+v, want void because of %q", name, got, c.void)
+		}
+		if s.Scope.Given = []string{got.Requests[0].ID}; s.Review(s.Now).Confirmed() == "" && !s.Now.Before(printed) {
+			t.Errorf("%s: the new ID is void too", name)
+		}
+	}
+}
+
+func TestAnIDFromTheFutureDoesNotBecomeValid(t *testing.T) {
+	s := Situation{Quorum: QuorumLost, Now: printed.Add(-time.Hour)}
+	s.Scope.Given = []string{s.Review(printed).Requests[0].ID}
+	s.Log.Refusals = s.Review(s.Now).Refusals
+	if s.Now = printed; s.Review(s.Now).Confirmed() != "" {
+		t.Error("it is confirmed an hour later")
+	}
+}
+
+func TestBothIDsArePrintedIfEtcdCannotBeSeen(t *testing.T) {
+	requests := Situation{Now: printed}.Review(printed).Requests
+	if len(requests) != 2 || !strings.Contains(requests[0].Effect, "LOST quorum") || !strings.Contains(requests[1].Effect, "HAS quorum") {
+		t.Errorf("got %+v", requests)
+	}
+}
+
+func TestWhatIsRememberedOfEtcd(t *testing.T) {
+	before, now := printed.Add(-time.Hour), printed.Add(time.Minute)
+	healthy := Etcd{ClusterID: "a", QuorumSeen: before}
+	waiting := []string{confirm.Scope{}.RequestAt(printed, confirm.Restore, "").ID}
+	for name, c := range map[string]struct {
+		known    Etcd
+		sighting Sighting
+		want     Etcd
+	}{
+		"the first sighting":     {Etcd{}, Sighting{ClusterID: "a"}, Etcd{ClusterID: "a", QuorumSeen: now}},
+		"nothing has happened":   {healthy, Sighting{ClusterID: "a"}, healthy},
+		"an outage begins":       {healthy, Sighting{QuorumSeen: printed}, Etcd{ClusterID: "a", Outage: true, QuorumSeen: printed}},
+		"it ends":                {Etcd{ClusterID: "a", Outage: true}, Sighting{ClusterID: "a"}, Etcd{ClusterID: "a", QuorumSeen: now}},
+		"a waiting ID is voided": {healthy, Sighting{ClusterID: "a", Given: waiting}, Etcd{ClusterID: "a", QuorumSeen: now}},
+		"another cluster ID":     {healthy, Sighting{ClusterID: "b"}, Etcd{ClusterID: "b", QuorumSeen: before, Alert: Alert{Since: now, PreviousID: "a"}}},
+	} {
+		c.sighting.At = now
+		if got := c.known.Observe(c.sighting); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
+func TestWhichMembersAreFencedAfterARestore(t *testing.T) {
+	for _, c := range []struct{ members, listed, healthy, replace, retire string }{
+		{"a", "a", "a", "", ""},
+		{"abc", "abc", "abc", "b", ""},
+		{"abc", "bc", "bc", "a", "a"},
+		{"abc", "ac", "ac", "b", "b"},
+		{"abc", "ab", "ab", "bc", "c"},
+		{"abc", "abc", "bc", "ab", ""},
+		{"abcde", "abcde", "abcde", "bc", ""},
+	} {
+		m := Membership{Listed: strings.Split(c.listed, ""), Healthy: strings.Split(c.healthy, "")}
+		for _, name := range c.members {
+			m.Members = append(m.Members, topology.Volume{Member: fmt.Sprintf("%c", name)})
+		}
+		replace, volumes := m.Fence()
+		retire := ""
+		for _, v := range volumes {
+			retire += v.Member
+		}
+		if strings.Join(replace, "") != c.replace || retire != c.retire {
+			t.Errorf("%+v: replaces %q, and retires %q", c, replace, retire)
+		}
+	}
+}

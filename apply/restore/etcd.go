@@ -1,0 +1,95 @@
+package restore
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// Etcd is what is remembered of etcd main between restores.
+type Etcd struct {
+	// ClusterID is in hexadecimal; empty until etcd has been seen with quorum.
+	ClusterID string `json:"clusterID,omitempty"`
+	// Outage is set while etcd is not seen with quorum. QuorumSeen is the last sighting that was worth a write.
+	Outage     bool      `json:"outage,omitempty"`
+	QuorumSeen time.Time `json:"quorumSeen,omitzero"`
+	// Alert is zero unless the data has changed in a way that no operator has accepted yet.
+	Alert Alert `json:"alert,omitzero"`
+}
+
+// An Alert is an unexpected change of etcd's data.
+type Alert struct {
+	Since time.Time `json:"since,omitzero"`
+	// PreviousID is set if the cluster ID changed without a restore by Quorate.
+	PreviousID string `json:"previousID,omitempty"`
+	// Mismatches counts the sampled keys that a restore did not bring back as the backup has them.
+	Mismatches int `json:"mismatches,omitempty"`
+}
+
+// A Sighting is one probe of etcd main.
+type Sighting struct {
+	// ClusterID is empty if no majority answered.
+	ClusterID string
+	At        time.Time
+	// QuorumSeen is the last time at which this process saw quorum.
+	QuorumSeen time.Time
+	// Given are the cluster's confirmations.
+	Given []string
+}
+
+// Observe returns the record after a probe. While nothing happens it stays the same, so that nothing is written.
+func (e Etcd) Observe(s Sighting) Etcd {
+	if s.ClusterID == "" {
+		if e.ClusterID != "" && !e.Outage {
+			e.Outage = true
+			e.QuorumSeen = slices.MaxFunc([]time.Time{e.QuorumSeen, s.QuorumSeen}, time.Time.Compare)
+		}
+		return e
+	}
+	voidsID := slices.ContainsFunc(s.Given, func(id string) bool {
+		_, at, isRestore := ParseID(id)
+		return isRestore && !e.QuorumSeen.Truncate(time.Second).After(at) && s.At.After(at)
+	})
+	if e.Outage || e.ClusterID == "" || voidsID {
+		e.Outage = false
+		e.QuorumSeen = s.At
+	}
+	if e.ClusterID != "" && e.ClusterID != s.ClusterID {
+		e.Alert = Alert{Since: s.At, PreviousID: e.ClusterID}
+	}
+	e.ClusterID = s.ClusterID
+	return e
+}
+
+// A Membership is how one etcd cluster stands after etcd-manager has restored it.
+type Membership struct {
+	// Members are sorted by name, as [Restore.Members] returns them.
+	Members []topology.Volume
+	// Listed are the names on etcd's member list, and Healthy those that work.
+	Listed, Healthy []string
+}
+
+// Fence says which members must not go on as they are.
+//
+// The manager with the first name leads the others, and caches the commands when it begins to. Only the one that executes a command
+// drops it. Any other that has led a majority would restore again the next time it leads, so its node is replaced. The first
+// listed member has executed the command, or leads now and would have done so by now. The last members can never lead a majority.
+//
+// A member that is not listed may have the data of an abandoned attempt, and etcd-manager never adds such a member. Its volume is
+// retired, and its node is replaced.
+func (m Membership) Fence() (replace []string, retire []topology.Volume) {
+	mayLead := len(m.Members) - len(m.Members)/2
+	first := slices.IndexFunc(m.Members, func(v topology.Volume) bool { return slices.Contains(m.Listed, v.Member) })
+	for i, v := range m.Members {
+		switch {
+		case !slices.Contains(m.Listed, v.Member):
+			replace = append(replace, v.Member)
+			retire = append(retire, v)
+		case i == first && slices.Contains(m.Healthy, v.Member):
+		case i < mayLead:
+			replace = append(replace, v.Member)
+		}
+	}
+	return replace, retire
+}

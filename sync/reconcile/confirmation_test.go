@@ -1,0 +1,229 @@
+//go:build integration
+
+package reconcile_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/topology"
+)
+
+// A guardedAction is one that needs a confirmation.
+type guardedAction struct {
+	action confirm.Action
+	// manifest is the one that runs, and request returns the one that needs the action.
+	manifest string
+	request  func(n *scenario, manifest string) string
+	// change alters the situation while the confirmation waits, and returns the manifest from then on.
+	change func(n *scenario, requested string) string
+	// repeat brings the same situation about again, after the action has finished.
+	repeat func(n *scenario, confirmed string)
+	// effect returns something that the action changes.
+	effect func(n *scenario) string
+}
+
+func setMax(size int32) func(*scenario, string) string {
+	return func(n *scenario, manifest string) string {
+		n.updateGroup(func(in *autoscaling.UpdateAutoScalingGroupInput) { in.MaxSize = &size })
+		return manifest
+	}
+}
+
+func maxOfWorkers(n *scenario) string { return fmt.Sprint(*n.group(workers).MaxSize) }
+
+func etcdVolumes(n *scenario) string {
+	out, err := n.EC2.DescribeVolumes(n.Context(), &ec2.DescribeVolumesInput{Filters: []ec2types.Filter{{Name: new("tag-key"), Values: []string{"k8s.io/etcd/main", "k8s.io/etcd/events"}}}})
+	n.must(err)
+	var ids []string
+	for _, v := range out.Volumes {
+		ids = append(ids, *v.VolumeId)
+	}
+	return fmt.Sprint(slices.Sorted(slices.Values(ids)))
+}
+
+func (n *scenario) loseVolume(name string) {
+	n.reconcile()
+	n.sim.region.LoseVolume(n.last.Planned.State.Bindings[topology.Ref{Kind: topology.KindVolume, Name: name + ".ha.example.com"}])
+}
+
+func (n *scenario) haltAt(manifest string) string {
+	n.commits(manifest, "does not boot")
+	n.until("the rollout halts and rolls back", 2*time.Hour, n.stopped)
+	return manifest
+}
+
+func withNetwork(manifest, plugin string) string {
+	return strings.NewReplacer("cilium: {}", plugin+": {}", "calico: {}", plugin+": {}").Replace(manifest)
+}
+
+var guardedActions = []guardedAction{{
+	action:   confirm.FirstPlan,
+	manifest: guarded("report"),
+	request: func(n *scenario, manifest string) string {
+		n.adopts = true
+		n.deleteOwnState()
+		for _, group := range topology.Of[topology.SecurityGroup](n.last.Planned.State.Topology) {
+			n.did(n.EC2.DeleteTags(n.Context(), &ec2.DeleteTagsInput{Resources: []string{n.id(group.Ref().String())}, Tags: []ec2types.Tag{{Key: new(topology.TagApplied)}}}))
+		}
+		return setMax(40)(n, manifest)
+	},
+	change: setMax(41),
+	repeat: func(n *scenario, manifest string) { setMax(41)(n, manifest) },
+	effect: maxOfWorkers,
+}, {
+	action:   confirm.CorrectDrift,
+	manifest: guarded("report"),
+	request:  setMax(40),
+	change:   setMax(41),
+	repeat:   func(n *scenario, manifest string) { setMax(41)(n, manifest) },
+	effect:   maxOfWorkers,
+}, {
+	action:   confirm.Preflight,
+	manifest: small,
+	request: func(n *scenario, manifest string) string {
+		n.life.answer = strings.NewReplacer("<EvalDecision>allowed<", "<EvalDecision>explicitDeny<").Replace // the calls themselves work
+		return strings.Replace(manifest, "maxSize: 6", "maxSize: 7", 1)
+	},
+	change: func(_ *scenario, manifest string) string {
+		return strings.Replace(manifest, "maxSize: 7", "maxSize: 8", 1)
+	},
+	repeat: func(n *scenario, manifest string) { setMax(6)(n, manifest) },
+	effect: maxOfWorkers,
+}, {
+	action:   confirm.SwitchNetwork,
+	manifest: small,
+	request:  func(_ *scenario, manifest string) string { return withNetwork(manifest, "kindnet") },
+	change:   func(_ *scenario, manifest string) string { return strings.Replace(manifest, "kindnet", "calico", 1) },
+	repeat: func(n *scenario, _ string) {
+		n.commits(small, "switch back")
+		n.commits(confirming(small, n.awaitRequest(confirm.SwitchNetwork)), "confirm the way back")
+		n.until("the network is as before", 3*time.Hour, n.well)
+	},
+	effect: func(n *scenario) string { return tagsOf(mastersG)(n) + rulesOf(mastersG)(n) },
+}, {
+	action:   confirm.GiveUpLost,
+	manifest: small,
+	request: func(n *scenario, manifest string) string {
+		for _, etcd := range []string{"main", "events"} {
+			n.putObject(n.backupKey(etcd, "control/etcd-cluster-created"), nil)
+		}
+		n.loseVolume("a.etcd-main")
+		n.terminate(n.instanceOf(aMaster))
+		return manifest
+	},
+	change: func(n *scenario, manifest string) string { n.loseVolume("a.etcd-events"); return manifest },
+	repeat: func(n *scenario, _ string) { n.loseVolume("a.etcd-main") },
+	effect: etcdVolumes,
+}, {
+	action:   confirm.Retry,
+	manifest: small,
+	request: func(n *scenario, manifest string) string {
+		n.sim.region.SetBoots(func(l awssim.Launch) bool { return l.Version == 1 })
+		return n.haltAt(strings.ReplaceAll(manifest, "server-20251001", "server-20260601"))
+	},
+	change: func(n *scenario, _ string) string { return n.haltAt(newest) },
+	repeat: func(*scenario, string) {}, // the retry has halted again
+	effect: func(n *scenario) string { return n.sim.out() },
+}, {
+	action:   confirm.Restore,
+	manifest: small,
+	request: func(n *scenario, manifest string) string {
+		n.takeBackup()
+		n.loseQuorum()
+		return restoring(manifest)
+	},
+	change: func(n *scenario, manifest string) string { n.regainQuorum(); n.loseQuorum(); return manifest },
+	repeat: func(n *scenario, _ string) { n.loseQuorum() },
+	effect: etcdVolumes,
+}, {
+	action:   confirm.Overwrite,
+	manifest: small,
+	request:  func(n *scenario, manifest string) string { n.takeBackup(); return restoring(manifest) },
+	change:   func(n *scenario, manifest string) string { n.loseVolume("c.etcd-events"); return manifest },
+	repeat:   func(*scenario, string) {},
+	effect:   etcdVolumes,
+}, {
+	action:   confirm.AcceptData,
+	manifest: small,
+	request:  func(n *scenario, manifest string) string { n.replaceEtcdData(); return setMax(40)(n, manifest) },
+	change:   func(n *scenario, manifest string) string { n.replaceEtcdData(); return manifest },
+	repeat:   func(n *scenario, manifest string) { n.replaceEtcdData(); setMax(40)(n, manifest) },
+	effect:   maxOfWorkers,
+}}
+
+func (n *scenario) replaceEtcdData() {
+	n.sim.clusterID++
+	n.reconcile()
+}
+
+// wantNoAction commits the manifests one after the other, and fails if the action happens or counts as confirmed.
+func (a guardedAction) wantNoAction(n *scenario, situation string, manifests ...string) {
+	n.Helper()
+	before := a.effect(n)
+	for _, manifest := range manifests {
+		n.commits(manifest, situation)
+		for range 3 {
+			n.reconciles(1)
+			if slices.ContainsFunc(n.last.Planned.Confirmations(), func(r confirm.Request) bool { return r.Confirmed }) {
+				n.Fatalf("%s: confirmed: %+v", situation, n.last.Planned.Confirmations())
+			}
+		}
+	}
+	if after := a.effect(n); after != before {
+		n.Fatalf("%s: it acted: %s became %s", situation, before, after)
+	}
+}
+
+func TestNoActionHappensWithoutAConfirmationThatMatches(t *testing.T) {
+	for _, a := range guardedActions {
+		t.Run(string(a.action), func(t *testing.T) {
+			t.Parallel()
+			var first string
+			simulate(t, func(t *testing.T) { first = a.playFourSituations(newWatch(t, a.manifest)) })
+			simulate(t, func(t *testing.T) {
+				// This cluster differs only in its state store: the region gives it the same IDs.
+				other := strings.Replace(a.manifest, stateBucket+"/", stateBucket+"/other/", 1)
+				n := newWatch(t, other)
+				a.wantNoAction(n, "the annotation is copied to another cluster", confirming(a.request(n, other), first))
+				n.awaitRequest(a.action)
+			})
+		})
+	}
+}
+
+// playFourSituations returns the first ID that was printed.
+func (a guardedAction) playFourSituations(n *scenario) (first string) {
+	n.Helper()
+	requested := a.request(n, a.manifest)
+	a.wantNoAction(n, "there is no confirmation", requested)
+	first = n.awaitRequest(a.action)
+
+	requested = a.change(n, requested)
+	a.wantNoAction(n, "the resources changed while it waited", confirming(requested, first))
+
+	before := a.effect(n)
+	confirmed := confirming(requested, n.awaitRequest(a.action))
+	n.commits(confirmed, "confirm")
+	n.until("the action has finished", 3*time.Hour, func() bool { return a.effect(n) != before && (n.settled() || n.stopped()) })
+	n.reconciles(2)
+
+	a.repeat(n, confirmed)
+	a.wantNoAction(n, "it has finished, and the annotation stays", confirmed)
+	a.wantNoAction(n, "the commit is reverted and applied again", requested, confirmed)
+	n.deleteOwnState()
+	if a.action == confirm.AcceptData {
+		setMax(6)(n, confirmed) // the record had the only trace of the other cluster ID, so nothing holds the plan any more
+	}
+	a.wantNoAction(n, ".quorate/ is deleted", confirmed)
+	return first
+}

@@ -1,0 +1,111 @@
+package reconcile
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// lastQuorum is when this process last saw a cluster's etcd with quorum; zero if it never did.
+func (r *Reconciler) lastQuorum(c desired.Cluster) time.Time {
+	value, _ := r.quorumSeen.Load(c.ConfigBase)
+	at, _ := value.(time.Time)
+	return at
+}
+
+// noteQuorum remembers a probe that found quorum. It returns etcd's cluster ID; empty without quorum.
+func (r *Reconciler) noteQuorum(c desired.Cluster, result Result) string {
+	if !result.HealthKnown() {
+		return ""
+	}
+	id := result.Report.Status.ClusterID("main")
+	if id != "" {
+		r.quorumSeen.Store(c.ConfigBase, result.Planned.At)
+	}
+	return id
+}
+
+// watchEtcd records outages and etcd's cluster ID. If the ID has changed, the result says so.
+func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result) {
+	c, known := req.Cluster, &result.Planned.restore
+	sighting := restore.Sighting{ClusterID: r.noteQuorum(c, *result), At: result.Planned.At, QuorumSeen: r.lastQuorum(c), Given: c.Policy.Confirm}
+	isWritable := req.Lease != nil && !r.cfg.PlanOnly && result.Mode != PlanOnly
+	if !isWritable || !result.HealthKnown() || !known.loaded || known.log.Etcd.Observe(sighting) == known.log.Etcd {
+		return
+	}
+	var before restore.Etcd
+	err := Planner{Store: r.cfg.Backend.ClusterStore}.updateRestoreLog(ctx, c, func(log *restore.Log) error {
+		if before = log.Etcd; log.Last().Phase != restore.Stopping && log.Last().Phase != restore.Restoring {
+			log.Etcd = log.Etcd.Observe(sighting)
+		}
+		known.log.Etcd = log.Etcd
+		return nil
+	})
+	if err != nil && ctx.Err() == nil {
+		r.cfg.Log.Warn("cannot record the state of etcd", "cluster", c.Name, "error", apply.ReasonOf(err).String())
+	}
+	if err != nil || known.log.Etcd.Alert == before.Alert {
+		return
+	}
+	known.alert, _ = describeAlert(known.log.Etcd, confirm.NewLedger(c.Confirmations(), confirm.Record{}))
+	r.cfg.Log.Error("the cluster ID of etcd has changed", "cluster", c.Name, "from", before.ClusterID, "to", sighting.ClusterID, "code", known.alert.Code)
+	if result.Err == nil {
+		result.Decision = requireConfirmation(req.Source, result.Planned)
+		result.Mode, result.Hold = decideMode(*result, true)
+	}
+}
+
+// describeAlert is zero if etcd has no alert, or if that is accepted now.
+func describeAlert(etcd restore.Etcd, ledger *confirm.Ledger) (why condition.Condition, accepted bool) {
+	alert := etcd.Alert
+	if alert.Since.IsZero() {
+		return why, false
+	}
+	request := ledger.Add(ledger.Request(confirm.AcceptData, "accept the data that etcd has now", etcd.ClusterID, alert.Since.Unix()))
+	switch {
+	case request.Confirmed:
+		return why, true
+	case alert.Mismatches > 0:
+		why = condition.Of(condition.RestoreMismatch, "keys", printable.Count(alert.Mismatches, "key"), "confirm", request.Value)
+	default:
+		ids := condition.Long{Whole: fmt.Sprintf(" from %s to %s", alert.PreviousID, etcd.ClusterID)}
+		why = condition.Of(condition.EtcdClusterReplaced, "ids", ids, "confirm", request.Value)
+	}
+	return why.Begun(alert.Since), false
+}
+
+// resetEtcdRecord drops an alert that is accepted. It forgets the cluster ID if the plan creates a new etcd cluster.
+func (w work) resetEtcdRecord(ctx context.Context, p Planned) error {
+	founds := p.restore.log.Etcd.ClusterID != "" && foundsEtcd(p.Plan)
+	if !founds && !p.restore.alertAccepted {
+		return nil
+	}
+	return w.planner.updateRestoreLog(ctx, w.Cluster, func(log *restore.Log) error {
+		if founds {
+			log.Etcd.ClusterID = ""
+		}
+		if log.Etcd.Alert == p.restore.log.Etcd.Alert {
+			log.Etcd.Alert = restore.Alert{}
+		}
+		return nil
+	})
+}
+
+// foundsEtcd reports whether all members of etcd main get new volumes.
+func foundsEtcd(plan diff.Plan) bool {
+	created := slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool {
+		v, _ := c.Want.(topology.Volume)
+		return c.Effect != diff.Create || v.EtcdCluster != "main"
+	})
+	return len(created) > 0 && len(created) == len(created[0].Want.(topology.Volume).Members)
+}

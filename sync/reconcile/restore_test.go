@@ -1,0 +1,207 @@
+package reconcile_test
+
+import (
+	"bytes"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sim/awssim"
+)
+
+// backupName is from before the simulated time begins.
+const backupName = "2026-11-21T02:00:00Z-000001"
+
+// backupKey is the key of an object in the backup store of an etcd cluster.
+func (n *scenario) backupKey(etcd, path string) string {
+	return strings.TrimPrefix(n.want.BackupStore(etcd), "s3://"+stateBucket+"/") + "/" + path
+}
+
+func (n *scenario) putObject(key string, data []byte) {
+	n.Helper()
+	n.did(n.S3.PutObject(n.Context(), &s3.PutObjectInput{Bucket: new(stateBucket), Key: &key, Body: bytes.NewReader(data)}))
+}
+
+// deleteObjects deletes those whose key contains the text, and counts them.
+func (n *scenario) deleteObjects(text string) (count int) {
+	n.Helper()
+	list, err := n.S3.ListObjectsV2(n.Context(), &s3.ListObjectsV2Input{Bucket: new(stateBucket)})
+	n.must(err)
+	for _, object := range list.Contents {
+		if strings.Contains(*object.Key, text) {
+			n.did(n.S3.DeleteObject(n.Context(), &s3.DeleteObjectInput{Bucket: new(stateBucket), Key: object.Key}))
+			count++
+		}
+	}
+	return count
+}
+
+// takeBackup stores a real snapshot as [backupName]. From then on, the scenario executes the commands for etcd-manager.
+func (n *scenario) takeBackup() {
+	n.Helper()
+	snapshot, err := os.ReadFile("../../internal/etcdbackup/testdata/etcd-3.6.gz")
+	n.must(err)
+	for _, etcd := range []string{"main", "events"} {
+		n.putObject(n.backupKey(etcd, backupName+"/etcd.backup.gz"), snapshot)
+		n.putObject(n.backupKey(etcd, backupName+"/_etcd_backup.meta"), []byte(`{"etcdVersion": "3.6.5"}`))
+	}
+	n.sim.listsMembers = true
+}
+
+func (n *scenario) executeRestoreCommands() {
+	n.sim.mu.Lock()
+	hasMajority := n.sim.members("main") >= 2
+	n.sim.mu.Unlock()
+	if hasMajority && n.deleteObjects(restore.CommandPath) > 0 {
+		n.restores++
+		n.sim.clusterID++
+	}
+}
+
+// restoring is the manifest with the request to restore [backupName].
+func restoring(manifest string) string { return annotateCluster(manifest, "restore", backupName) }
+
+// loseQuorum terminates two control-plane nodes. Their successors do not boot, unless a restore launches them.
+func (n *scenario) loseQuorum() {
+	n.Helper()
+	launches := map[string]int{} // only the region's transitions use it
+	n.sim.region.SetBoots(func(l awssim.Launch) bool {
+		launches[l.Template]++
+		return launches[l.Template] > 1 || l.Template != masterIn("b") && l.Template != masterIn("c")
+	})
+	n.terminate(n.instanceOf(masterIn("b")))
+	n.terminate(n.instanceOf(masterIn("c")))
+	n.reconciles(6)
+}
+
+func (n *scenario) regainQuorum() {
+	n.Helper()
+	n.sim.region.SetBoots(nil)
+	n.sim.region.RebootInstance(n.instanceOf(masterIn("b")))
+	n.sim.region.RebootInstance(n.instanceOf(masterIn("c")))
+	n.reconciles(6)
+}
+
+func (n *scenario) controlPlaneInstances() []string {
+	n.Helper()
+	return []string{n.instanceOf(masterIn("a")), n.instanceOf(masterIn("b")), n.instanceOf(masterIn("c"))}
+}
+
+func TestARestoreThatWaitsIsShownAndIsVoidOnceEtcdHasRecovered(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.takeBackup()
+		n.loseQuorum()
+		paused := annotateCluster(restoring(small), "paused", "two zones are down")
+		n.commits(paused, "ask")
+		id := n.awaitRequest(confirm.Restore)
+		n.commits(confirming(paused, id), "confirm")
+		n.reconciles(2)
+		if text := n.explained(); !strings.Contains(text, "code: RestoreWaits") {
+			t.Errorf("explain does not show the restore:\n%s", text)
+		}
+
+		n.regainQuorum()
+		before := n.controlPlaneInstances()
+		n.commits(confirming(restoring(small), id), "resume")
+		n.reconciles(5)
+		if n.last.Hold.Code != condition.RestoreUnconfirmed || !slices.Equal(before, n.controlPlaneInstances()) {
+			t.Errorf("the control plane was %v, and is %v: %s", before, n.controlPlaneInstances(), n.last.Reason())
+		}
+	})
+}
+
+func TestARestoreDoesNotStopAControlPlaneThatCannotLaunchAgain(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.takeBackup()
+		n.commits(restoring(small), "ask")
+		id := n.awaitRequest(confirm.Overwrite)
+		before := n.controlPlaneInstances()
+		n.deregisterImageOf(before[0])
+		n.commits(confirming(restoring(small), id), "confirm")
+		n.reconciles(5)
+		if n.last.Hold.Code != condition.RestoreCannotLaunch || !slices.Equal(before, n.controlPlaneInstances()) {
+			t.Fatalf("the control plane was %v, and is %v: %s", before, n.controlPlaneInstances(), n.last.Reason())
+		}
+
+		n.commits(confirming(restoring(newer), id), "another image")
+		n.until("etcd is restored", 2*time.Hour, n.well)
+		if n.restores != 1 {
+			t.Errorf("etcd was restored %d times", n.restores)
+		}
+	})
+}
+
+func TestARestoreWhoseResultDiffersIsReportedAndNotRepeated(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.takeBackup()
+		n.sim.mismatches = 3
+		n.commits(restoring(small), "ask")
+		n.commits(confirming(restoring(small), n.awaitRequest(confirm.Overwrite)), "confirm")
+		n.until("the mismatch is reported", time.Hour, func() bool { return n.last.Hold.Code == condition.RestoreMismatch })
+		n.reconciles(10)
+		n.commits(confirming(restoring(small), n.awaitRequest(confirm.AcceptData)), "accept")
+		n.until("the workers are replaced", 2*time.Hour, n.well)
+		if n.restores != 1 {
+			t.Errorf("etcd was restored %d times", n.restores)
+		}
+	})
+}
+
+// EC2 shows an instance in a zone that is down as shutting down until the zone returns.
+func TestARestoreDoesNotWaitForTheInstancesOfTwoDeadZones(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.takeBackup()
+		n.sim.region.ZoneDown("us-east-1b")
+		n.sim.region.ZoneDown("us-east-1c")
+		n.commits(restoring(small), "ask")
+		n.commits(confirming(restoring(small), n.awaitRequest(confirm.Restore)), "confirm")
+		if calls := n.life.calls.ByOperation()["RunInstances"]; calls != 3 {
+			t.Errorf("the preflight made %d dry runs, want one for each zone", calls)
+		}
+		n.until("the control plane starts again", 15*time.Minute, func() bool { return n.last.Planned.LastRestore().Phase == restore.Restoring })
+		n.sim.region.ZoneUp("us-east-1c")
+		n.until("etcd is restored in two zones", time.Hour, func() bool { return n.last.Planned.LastRestore().Phase == restore.Finished })
+		n.sim.region.ZoneUp("us-east-1b")
+		n.until("the third member has joined", 2*time.Hour, n.well)
+		if n.restores != 1 {
+			t.Errorf("etcd was restored %d times", n.restores)
+		}
+	})
+}
+
+func TestARestoreLeavesReportedDriftAlone(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newWatch(t, guarded("report"))
+		n.takeBackup()
+		n.revoke("security-group/nodes.ha.example.com", "security-group-rule/nodes.ha.example.com-ingress-tcp-22-from-10.0.0.0/8")
+		n.did(n.EC2.CreateLaunchTemplateVersion(n.Context(), &ec2.CreateLaunchTemplateVersionInput{
+			LaunchTemplateName: new(aMaster), SourceVersion: new("1"), LaunchTemplateData: &ec2types.RequestLaunchTemplateData{InstanceType: "t3.xlarge"},
+		}))
+		n.reconciles(2)
+		drifted := n.found()
+		n.commits(restoring(guarded("report")), "ask")
+		n.commits(confirming(restoring(guarded("report")), n.awaitRequest(confirm.Overwrite)), "confirm")
+		n.until("etcd is restored, and the workers are replaced", 2*time.Hour, n.settled)
+		if n.restores != 1 || len(drifted) != 2 || !slices.Equal(n.found(), drifted) {
+			t.Errorf("after %d restores, %q has drifted; want %q", n.restores, n.found(), drifted)
+		}
+	})
+}
