@@ -303,3 +303,22 @@ func exemption(kind, field string) string {
 	}
 	return uncompared[kind+".*"]
 }
+
+func TestAKeyAliasIsComparedByTheKeyThatItStandsFor(t *testing.T) {
+	const arn = "arn:aws:kms:us-east-1:123456789012:key/"
+	want := made(t, with(volume(), func(v *topology.Volume) { v.KMSKey = "alias/etcd" }))
+	have := made(t, with(volume(), func(v *topology.Volume) { v.KMSKey = arn + "old" }))
+	for name, c := range map[string]struct {
+		resolved string
+		differs  bool
+	}{
+		"the key of the volume":     {arn + "old", false},
+		"another key":               {arn + "new", true},
+		"the alias is not resolved": {"", false},
+	} {
+		plan := Policy{KeyARNs: map[string]string{"alias/etcd": c.resolved}}.Between(want, have, nil)
+		if plan.Change(volume().Ref()).Has("kmsKey") != c.differs {
+			t.Errorf("%s: the plan is %+v", name, plan.Changes)
+		}
+	}
+}

@@ -18,7 +18,11 @@ func (s *controller) reportDrift(ctx context.Context, m *member, commit string, 
 		return
 	}
 	report := r.Planned.Drift
-	if r.Err != nil || report == nil || r.Planned.Plan.EndsCluster() || !report.Known && !r.Settled() && r.Planned.ReportedDrift().Code == "" {
+	if r.Err != nil || report == nil || r.Planned.Plan.EndsCluster() {
+		return
+	}
+	isApplied := report.Known || r.Settled()
+	if !isApplied && r.Planned.ReportedDrift().Code == "" {
 		return
 	}
 	state, text := report.Status(want.Name)

@@ -139,7 +139,7 @@ func (a *application) agreed(ctx context.Context, p reconcile.Planned) (bool, er
 		return false, err
 	}
 	if why := p.UnconfirmedAction(); why.Code != "" {
-		return false, unconfirmed(why)
+		return false, unconfirmedError(why)
 	}
 	if a.yes || p.Plan.Empty() {
 		return true, nil
@@ -158,7 +158,7 @@ func (a *application) show(p reconcile.Planned) error {
 	return nil
 }
 
-func unconfirmed(why condition.Condition) error {
+func unconfirmedError(why condition.Condition) error {
 	return fmt.Errorf("nothing was changed: %s; without a commit, give the ID in --confirm", why)
 }
 

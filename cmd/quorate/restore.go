@@ -129,7 +129,7 @@ func (a *application) planConfirmedRestore(ctx context.Context, planner reconcil
 		}
 	}
 	if why := planned.UnconfirmedAction(); why.Code != "" {
-		return planned, "", unconfirmed(why)
+		return planned, "", unconfirmedError(why)
 	}
 	return planned, listRestoreRequests(planned)[0].ID, nil
 }

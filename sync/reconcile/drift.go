@@ -76,10 +76,11 @@ func (p Planned) requestedResources() (refs []topology.Ref) {
 	rebuildsAll := mayRebuild && len(topology.Of[topology.SecurityGroup](p.State.Topology)) == 0 // they go with the VPC
 	for _, c := range p.Plan.Changes {
 		replacesLostVolume := mayRebuild && c.Ref.Kind == topology.KindVolume
+		mayCreate := rebuildsAll || replacesLostVolume || needed[c.Ref]
 		switch {
 		case c.Restores(), c.Member != nil && c.Has("id"):
 			refs = append(refs, c.Ref)
-		case c.Effect == diff.Create && (rebuildsAll || replacesLostVolume || needed[c.Ref]):
+		case c.Effect == diff.Create && mayCreate:
 			refs = append(refs, c.Ref)
 		}
 	}

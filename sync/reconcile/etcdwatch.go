@@ -40,8 +40,11 @@ func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result)
 	c, known := req.Cluster, &result.Planned.restore
 	sighting := restore.Sighting{ClusterID: r.noteQuorum(c, *result), At: result.Planned.At, QuorumSeen: r.lastQuorum(c), Given: c.Policy.Confirm}
 	isWritable := req.Lease != nil && !r.cfg.PlanOnly && result.Mode != PlanOnly
-	if !isWritable || !result.HealthKnown() || !known.loaded || known.log.Etcd.Observe(sighting) == known.log.Etcd {
+	if !isWritable || !result.HealthKnown() || !known.loaded {
 		return
+	}
+	if known.log.Etcd.Observe(sighting) == known.log.Etcd {
+		return // nothing to write
 	}
 	var before restore.Etcd
 	err := Planner{Store: r.cfg.Backend.ClusterStore}.updateRestoreLog(ctx, c, func(log *restore.Log) error {

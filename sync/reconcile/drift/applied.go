@@ -116,9 +116,9 @@ func changedParts(before, after topology.Topology) Parts {
 	return changed
 }
 
-// unfinished drops the parts that AWS has as wanted, so that a later change by hand is drift, even while a rollout is halted.
+// withoutApplied drops the parts that AWS has as wanted, so that a later change by hand is drift, even while a rollout is halted.
 // A group's template stays until the manifests are fully applied, because a rollback can take it back.
-func (p Parts) unfinished(want, have topology.Topology) Parts {
+func (p Parts) withoutApplied(want, have topology.Topology) Parts {
 	left := Parts{}
 	for ref, parts := range p {
 		wanted, isWanted := want.Get(ref)

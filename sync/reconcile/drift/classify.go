@@ -34,7 +34,7 @@ type Input struct {
 func Classify(in Input, history History) (diff.Plan, Report) {
 	c := newClassifier(in, history)
 	for {
-		plan, report := c.split()
+		plan, report := c.splitPlan()
 		confirmed := c.requestConfirmations(&report)
 		if len(confirmed) == 0 {
 			report.pending = c.requested.union(c.changed).union(sideEffects(plan))
@@ -63,7 +63,7 @@ func newClassifier(in Input, history History) *classifier {
 	applied := history.Applied
 	c := &classifier{Input: in, history: history, changed: Parts{}}
 	c.known = applied.Done && applied.Key == Key(in.Cluster)
-	c.requested = applied.Pending.unfinished(in.Cluster.Topology, in.Have)
+	c.requested = applied.Pending.withoutApplied(in.Cluster.Topology, in.Have)
 	for _, ref := range in.Requested {
 		c.requested.add(ref, wholeResource)
 	}
@@ -106,8 +106,8 @@ func (c *classifier) driftedDocuments(ref topology.Ref, applied topology.Topolog
 	return slices.DeleteFunc(diff.DifferingParts(old, have), func(part string) bool { return !diff.IsDocument(ref, part) })
 }
 
-// split takes the drift that is only reported out of the plan.
-func (c *classifier) split() (diff.Plan, Report) {
+// splitPlan takes the drift that is only reported out of the plan.
+func (c *classifier) splitPlan() (diff.Plan, Report) {
 	report := Report{Known: c.known, Refused: c.known && len(c.Plan.Forbidden()) > 0}
 	reported := Parts{}
 	for _, change := range c.Plan.Changes {
@@ -147,7 +147,7 @@ func (c *classifier) findDrift(change diff.Change) []Finding {
 	for i := range found {
 		f := &found[i]
 		f.Risk = risk
-		f.Occurrence = c.history.about(*f, c.Now)
+		f.Occurrence = c.history.findOccurrence(*f, c.Now)
 		f.Mode = c.Cluster.Policy.Drift.Mode(risk.String())
 		if f.Recurring || correction.Effect == diff.Forbid || correction.Member != nil { // no policy replaces an etcd member
 			f.Mode = desired.ReportDrift
@@ -213,7 +213,7 @@ func (c *classifier) withoutParts(reported Parts) (plan diff.Plan, conflicts map
 	left := map[topology.Ref]diff.Change{}
 	replanned := c.Replan(maps.Clone(reported))
 	for ref, parts := range reported {
-		left[ref], conflicts[ref] = c.separate(c.Plan.Change(ref), parts, replanned.Change(ref))
+		left[ref], conflicts[ref] = c.dropReportedParts(c.Plan.Change(ref), parts, replanned.Change(ref))
 	}
 	remainder := func(change diff.Change) diff.Change {
 		if rest, isReported := left[change.Ref]; isReported && !conflicts[change.Ref] {
@@ -240,9 +240,9 @@ func (c *classifier) withoutParts(reported Parts) (plan diff.Plan, conflicts map
 	return plan, conflicts
 }
 
-// separate returns what is left of a change without its reported parts; zero if nothing is. replanned is the change as it is planned
+// dropReportedParts returns what is left of a change without its reported parts; zero if nothing is. replanned is the change as it is planned
 // with those parts as AWS has them.
-func (c *classifier) separate(change diff.Change, reported []string, replanned diff.Change) (rest diff.Change, conflict bool) {
+func (c *classifier) dropReportedParts(change diff.Change, reported []string, replanned diff.Change) (rest diff.Change, conflict bool) {
 	isWhole := slices.Contains(reported, wholeResource) || change.Ref.Kind == topology.KindLaunchTemplate
 	if isWhole {
 		return diff.Change{}, c.isRequested(change)
@@ -264,9 +264,12 @@ func (c *classifier) separate(change diff.Change, reported []string, replanned d
 
 // requestConfirmations returns the findings whose correction is confirmed. If there are none, it puts the open requests in the report.
 func (c *classifier) requestConfirmations(report *Report) (confirmed []Finding) {
+	if c.Confirmations == nil || report.Refused {
+		return nil
+	}
 	all := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return !f.AwaitsConfirmation() })
 	isUnrecorded := func(f Finding) bool { return f.Serial == 0 }
-	if c.Confirmations == nil || report.Refused || len(all) == 0 || slices.ContainsFunc(all, isUnrecorded) {
+	if len(all) == 0 || slices.ContainsFunc(all, isUnrecorded) {
 		return nil
 	}
 	conflicts := slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !f.Conflicts })

@@ -44,8 +44,8 @@ type Occurrence struct {
 	Value string `json:"value,omitempty"`
 }
 
-// about says what is remembered of a finding that is seen now.
-func (m History) about(f Finding, now time.Time) Occurrence {
+// findOccurrence says what is remembered of a finding that is seen now.
+func (m History) findOccurrence(f Finding, now time.Time) Occurrence {
 	finding := f.key()
 	seen, known := m.Seen[finding]
 	if !known {

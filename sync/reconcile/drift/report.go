@@ -103,7 +103,7 @@ func (r *Report) addUnmanaged(unmanaged []diff.Unmanaged, history History, now t
 	for _, u := range unmanaged {
 		if u.IsDrift() {
 			f := Finding{Ref: u.Ref, Have: "there", Want: "gone", Risk: diff.RiskInPlace, Mode: desired.ReportDrift, Unmanaged: true, Exposes: u.Exposes}
-			f.Occurrence = history.about(f, now)
+			f.Occurrence = history.findOccurrence(f, now)
 			r.Findings = append(r.Findings, f)
 			r.Blocked = append(r.Blocked, diff.Change{Ref: u.Ref, Effect: diff.Delete})
 		}
