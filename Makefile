@@ -66,6 +66,8 @@ soak: ## Run long tests by name, as in ONLY='chaos mutants'; without ONLY, list 
 
 .PHONY: lint
 lint: export GOGC := 100# at 400 they would take 12 GB
+# Findings are cached with absolute paths, so checkouts must not share them.
+lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/tools/lint-cache$(CURDIR)
 lint: $(LINTER) ## Run the linters in .golangci.yml
 	$(LINTER) run ./...
 	for module in internal/image sim/alerttest/firing; do (cd $$module && $(CURDIR)/$(LINTER) run ./...); done
