@@ -73,6 +73,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 			r.Mode, r.Decision = reconcile.FinishInFlight, &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}, PullRequest: "https://git.example.com/pulls/7"}
 		})}
 		drifted = with(begin.result, func(r *reconcile.Result) { r.Planned.Drift = &drift.Report{Known: true} })
+		timeout = with(rolling(0, "a", "b"), func(r *reconcile.Result) { r.Report.Etcd[0].Reason = condition.Of(condition.EtcdHealthUnknown) })
 	)
 	for name, c := range map[string]struct {
 		steps []step
@@ -82,6 +83,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		"waiting for a window":  {[]step{window}, []string{"waiting, open #7: 0 of 2 instances replaced"}},
 		"half way":              {[]step{window, begin, half}, []string{"in progress, open #7: 1 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
 		"finished":              {[]step{begin, half, done, done}, []string{"succeeded #0: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
+		"a probe times out":     {[]step{begin, {"1", timeout}, half, done}, []string{"succeeded #0: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
 		"an error ends nothing": {[]step{begin, noManifests}, []string{"blocked, open #0: 0 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
 		"rolling back":          {[]step{begin, rollsBack}, []string{"halted, open #0: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},
 		"halted":                {[]step{begin, rollsBack, halted, halted}, []string{"halted #0: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},

@@ -128,7 +128,10 @@ func (r *Record) addReport(result reconcile.Result) {
 		return
 	}
 	for _, v := range result.Report.Etcd {
-		r.lowerQuorum(Quorum{v.Margin.HealthyNow, v.Margin.Voters})
+		// A probe that timed out says nothing of the members.
+		if status := result.Report.Status; v.Reason.Code != condition.EtcdHealthUnknown || status != nil && status.IsLeaderless(v.Cluster) {
+			r.lowerQuorum(Quorum{v.Margin.HealthyNow, v.Margin.Voters})
+		}
 	}
 	// A member can leave and return between two reconciles, so the gate's own count is taken as well.
 	for _, o := range result.Report.Outcomes {
