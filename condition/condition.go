@@ -167,18 +167,26 @@ func (c Condition) Within(most int) string {
 	if utf8.RuneCountInString(whole) <= most {
 		return whole
 	}
-	for name, value := range c.Args {
-		if long, is := value.(Long); is {
-			c.Args = maps.Clone(c.Args)
-			c.Args[name] = long.Short
-			return c.Within(most)
-		}
+	if short, ok := c.shortened(); ok {
+		return short.Within(most)
 	}
 	if c.Code == HealthRegressed && c.Args != nil { // its remedy names a workload, and would leave no room for the cause
 		return whole
 	}
 	c.Before += c.Remedy() + ": "
 	return c.Cause()
+}
+
+// shortened replaces each [Long] parameter by its short form. It returns false if there is none.
+func (c Condition) shortened() (short Condition, ok bool) {
+	c.Args = maps.Clone(c.Args)
+	for name, value := range c.Args {
+		if long, is := value.(Long); is {
+			c.Args[name] = long.Short
+			ok = true
+		}
+	}
+	return c, ok
 }
 
 func (c Condition) fill(text string) string {

@@ -93,7 +93,8 @@ func (n Node) andOthers(state string) string {
 
 // haltAdvice is the advice for a roll that only an author can resume.
 func (g Group) haltAdvice(where, state string) Advice {
-	reason := condition.Of(condition.RollHalted, "story", g.describeHalt(where), "state", state, "confirm", g.RetryID)
+	details := condition.Long{Whole: "; " + state + "; no other instance is replaced"}
+	reason := condition.Of(condition.RollHalted, "story", g.describeHalt(where), "state", details, "confirm", g.RetryID)
 	return Advice{Verb: Wait, Reason: g.withFixForward(reason).Begun(g.Marks.Halt.At)}
 }
 
