@@ -50,7 +50,7 @@ func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planne
 	c.SecretsDigest = planned.Cluster.SecretsDigest
 	c.Topology = planned.Cluster.Topology
 	in := drift.Input{
-		Cluster: c, Have: planned.State.Topology, IDs: planned.State.Bindings, Plan: planned.Plan, Replan: planned.replan,
+		Cluster: c, Have: planned.State.Topology, IDs: planned.State.Bindings, Plan: planned.Plan, Replan: planned.replan, ImageName: planned.imageName,
 		Requested: planned.requestedResources(), NeverApplied: !planned.wasApplied(), Confirmations: planned.confirmations, Now: planned.At,
 	}
 	if p.planOnly { // its history is its own, so its IDs would not be valid for the service that applies

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
@@ -215,4 +216,29 @@ func TestARevertedDeletionIsNoDrift(t *testing.T) {
 		n.commits(guarded("report"), "revert")
 		n.until("the cluster is built again", 2*time.Hour, n.well)
 	})
+}
+
+// The name of the image stays the same in the manifests, and no reconcile runs between the release and the commit.
+func TestAnImageReleaseIsNoDrift(t *testing.T) {
+	t.Parallel()
+	floating := strings.ReplaceAll(guarded("report"), "server-20251001", "server-*")
+	following := annotateCluster(floating, "follow-image", "true")
+	for name, c := range map[string]struct{ before, after string }{
+		"followed":                 {following, following},
+		"refreshed by a commit":    {floating, annotateCluster(floating, "refresh-image", "September")},
+		"a commit keeps its image": {floating, strings.Replace(floating, "machineType: t3.medium\n  minSize: 3", "machineType: t3.xlarge\n  minSize: 3", 1)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				n := newWatch(t, c.before)
+				n.sim.region.SetCatalog(awssim.Catalog{Release: "20260901"})
+				n.commits(c.after, "after the release")
+				n.reconcile()
+				if found := n.found(); len(found) > 0 || len(n.last.Report.Done()) == 0 {
+					t.Errorf("found drift in %q: %s", found, n.last.Reason())
+				}
+			})
+		})
+	}
 }

@@ -95,6 +95,16 @@ func (p Planned) imagePins() map[topology.Ref]desired.ImagePin {
 	return pins
 }
 
+// imageName is [drift.Input.ImageName].
+func (p Planned) imageName(template topology.Ref, ami string) string {
+	for _, g := range p.Images {
+		if g.Template == template {
+			return g.nameOf(ami, p.State)
+		}
+	}
+	return ami
+}
+
 // blockedGroups are those whose image is deregistered, for [diff.Policy.Blocked].
 func blockedGroups(images []GroupImage) map[topology.Ref]condition.Condition {
 	blocked := map[topology.Ref]condition.Condition{}

@@ -148,11 +148,15 @@ func (p pinning) couldHaveMeant(name, ami string) bool {
 // pinnedImages says how the launch templates write each AMI, which must be as [actual.Observe] writes it.
 func (p pinning) pinnedImages(images []GroupImage) (pinned []desired.PinnedImage) {
 	for _, g := range images {
-		image := desired.PinnedImage{ImageRequest: g.ImageRequest, AMI: g.Pin.AMI, Image: g.Name}
-		if g.Pin.AMI != g.Latest {
-			image.Image = cmp.Or(p.state.Facts.AMIs[g.Pin.AMI].Image, g.Pin.AMI)
-		}
-		pinned = append(pinned, image)
+		pinned = append(pinned, desired.PinnedImage{ImageRequest: g.ImageRequest, AMI: g.Pin.AMI, Image: g.nameOf(g.Pin.AMI, p.state)})
 	}
 	return pinned
+}
+
+// nameOf is how the group's launch template writes an AMI: a name that resolves to it today, or else its ID.
+func (g GroupImage) nameOf(ami string, state actual.State) string {
+	if ami == g.Latest {
+		return g.Name
+	}
+	return cmp.Or(state.Facts.AMIs[ami].Image, ami)
 }

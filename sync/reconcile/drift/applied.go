@@ -2,6 +2,7 @@ package drift
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/sha256"
 	"encoding/json"
@@ -34,6 +35,42 @@ type Applied struct {
 	// Topology is what the manifests asked for, as gzipped JSON. Hash is the SHA-256 of that JSON.
 	Hash     string `json:"hash,omitempty"`
 	Topology []byte `json:"topology,omitempty"`
+	// AMIs has the AMI of each launch template. The topology may have only a name, which resolves to another AMI later.
+	AMIs map[topology.Ref]string `json:"amis,omitempty"`
+}
+
+func pinnedAMIs(c desired.Cluster) map[topology.Ref]string {
+	amis := map[topology.Ref]string{}
+	for _, image := range c.PinnedImages() {
+		amis[image.Template] = image.AMI
+	}
+	return amis
+}
+
+// withCurrentImageNames writes the images of the applied topology as [Input.ImageName] does now.
+func (a Applied) withCurrentImageNames(applied topology.Topology, imageName func(topology.Ref, string) string) topology.Topology {
+	digests := map[string]string{}
+	var resources []topology.Resource
+	for ref, r := range applied.All() { // templates come before their groups
+		switch typed := r.(type) {
+		case topology.LaunchTemplate:
+			if ami := a.AMIs[ref]; ami != "" {
+				before := typed.Digest()
+				typed.Image = imageName(ref, ami)
+				digests[before] = typed.Digest()
+			}
+			r = typed
+		case topology.AutoScalingGroup:
+			typed.Template = cmp.Or(digests[typed.Template], typed.Template)
+			r = typed
+		}
+		resources = append(resources, r)
+	}
+	renamed, err := topology.New(resources...)
+	if err != nil {
+		return applied
+	}
+	return renamed
 }
 
 // withTopology replaces the topology, unless it is the same.

@@ -21,6 +21,8 @@ type Input struct {
 	Plan    diff.Plan
 	// Replan makes the plan again, with some parts as AWS has them; see [diff.Policy.AsFound].
 	Replan func(asFound map[topology.Ref][]string) diff.Plan
+	// ImageName says how the topologies write the AMI of a launch template today.
+	ImageName func(template topology.Ref, ami string) string
 	// Requested are resources that an operation needs as the manifests say, such as the volumes of a restore.
 	Requested []topology.Ref
 	// NeverApplied is set for a cluster that is new, or is being adopted. It has no drift.
@@ -77,6 +79,7 @@ func newClassifier(in Input, history History) *classifier {
 func (c *classifier) requestCommitChanges() {
 	applied := c.history.Applied
 	before, recorded := applied.loadTopology(c.Cluster.Topology)
+	before = applied.withCurrentImageNames(before, c.ImageName)
 	isFirst := c.NeverApplied && !recorded
 	if recorded || isFirst {
 		c.changed = changedParts(before, c.Cluster.Topology)
