@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/apply/monitor"
 	"github.com/quorate/quorate/apply/validation"
 )
 
@@ -40,14 +41,15 @@ func (w Watcher) Checkpoint(ctx context.Context, in Input, report Report, nodesU
 	if !report.Health.Observed {
 		return c, nil
 	}
-	record, err := w.reader.records.Load(ctx)
+	record, err := w.cfg.Records.Load(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if record.Active {
 		return nil, errors.New("a rollout is in progress")
 	}
-	c.input = w.reader.begin(in).validationInput()
+	c.input = w.newScope(in).ValidationInput()
+	c.input.Proceeds = in.Paused.Code == ""               // the checks count
 	c.input.WantedAddons, c.input.StoredAddons = nil, nil // the plan is empty, so they are the same
 	c.record, err = json.Marshal(record)
 	return c, err
@@ -58,7 +60,11 @@ var ErrUnreachable = errors.New("the Kubernetes API is unreachable")
 
 // Recheck probes Kubernetes, etcd and the checks. The error says what is no longer as in the checkpoint; the report is then empty.
 func (w Watcher) Recheck(ctx context.Context, c *Checkpoint, checks validation.Checks) (Report, error) {
-	nodes, nodesErr := w.reader.nodesToJudgeBy(ctx)
+	var nodes map[string]kube.Node
+	var nodesErr error
+	if w.cfg.Nodes != nil {
+		nodes, nodesErr = w.cfg.Nodes.Nodes(ctx)
+	}
 	switch {
 	case nodesErr != nil && !c.nodesUnknown:
 		return Report{}, errors.Join(ErrUnreachable, nodesErr)
@@ -76,7 +82,7 @@ func (w Watcher) Recheck(ctx context.Context, c *Checkpoint, checks validation.C
 	if c.status == nil {
 		return Report{Health: c.summary}, nil
 	}
-	s := controlplane.Observer{Etcd: w.etcd, Now: w.reader.now}.Refresh(ctx, *c.status, nodes, nodesErr)
+	s := controlplane.Observer{Etcd: w.etcd, Now: w.cfg.Now}.Refresh(ctx, *c.status, nodes, nodesErr)
 	switch {
 	case s.Ready() != c.status.Ready(), s.Reached() != c.status.Reached():
 		return Report{}, errors.New("the health of the control plane has changed")
@@ -96,14 +102,14 @@ func (w Watcher) recheckWorkloads(ctx context.Context, c *Checkpoint, nodes map[
 	if err := json.Unmarshal(c.record, &record); err != nil {
 		return err
 	}
-	if w.reader.nodes == nil {
+	if w.cfg.Nodes == nil {
 		return errors.New("there is no access to Kubernetes any more")
 	}
-	ctx, cancel := context.WithTimeout(ctx, observeLimit)
+	ctx, cancel := context.WithTimeout(ctx, monitor.Timeout)
 	defer cancel()
 	in := c.input
-	in.At, in.Nodes = w.reader.now(), nodes
-	(&run{applier: w.reader, in: Input{Checks: checks}}).observeWorkloads(ctx, &in, record)
+	in.At, in.Nodes = w.cfg.Now(), nodes
+	(&monitor.Monitor{Kubernetes: w.cfg.Nodes, Checks: checks}).ReadWorkloads(ctx, &in, record)
 	if now := validation.Observe(record, in).Summarize(); now.Problem.Code != "" || !slices.Equal(now.Warnings, c.summary.Warnings) {
 		return errors.New("the health of nodes, pods or checks has changed")
 	}

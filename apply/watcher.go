@@ -8,6 +8,9 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/monitor"
+	repairop "github.com/quorate/quorate/apply/operation/repair"
+	"github.com/quorate/quorate/apply/scope"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -17,9 +20,8 @@ import (
 // refuse every changing call.
 type Watcher struct {
 	rolling map[topology.Ref]topology.RollingUpdate
-	// reader has what [Watcher.Advise] reads with, and nothing that carries out a plan.
-	reader *Applier
-	etcd   controlplane.Etcd
+	cfg     Config
+	etcd    controlplane.Etcd
 }
 
 // WatchConfig is what a [Watcher] works with.
@@ -32,7 +34,7 @@ type WatchConfig struct {
 	// access to it.
 	Nodes Nodes
 	// Records are only read.
-	Records Records
+	Records monitor.Records
 	// Rolling is the pace of each group; the gate lets an only control-plane node go if that allows downtime.
 	Rolling map[topology.Ref]topology.RollingUpdate
 	// Now is the time; nil means AWS's clock.
@@ -44,19 +46,25 @@ func NewWatcher(c WatchConfig) Watcher {
 	if c.Now == nil {
 		c.Now = awsapi.Now
 	}
-	e := env{clients: c.Clients, cluster: c.Cluster, now: c.Now}
-	return Watcher{rolling: c.Rolling, etcd: c.Etcd, reader: &Applier{env: e, nodes: c.Nodes, records: c.Records, groups: newGroupWriter(e)}}
+	return Watcher{rolling: c.Rolling, etcd: c.Etcd, cfg: Config{Clients: c.Clients, Cluster: c.Cluster, Nodes: c.Nodes, Records: c.Records, Now: c.Now}}
+}
+
+// newScope has nothing that could change the control plane.
+func (w Watcher) newScope(in Input) *scope.Scope {
+	s := scope.New(w.cfg, in, scope.Advise)
+	s.ControlPlane.Etcd = w.etcd
+	return s
 }
 
 // Observe checks the control plane: by four describing calls, and one for each load balancer in front of it; and it asks every
 // etcd member twice.
 func (w Watcher) Observe(ctx context.Context, want topology.Topology, ids topology.Bindings) (controlplane.Status, error) {
-	return w.reader.observer(w.etcd, w.reader.nodes, w.rolling, func() topology.Bindings { return ids }).Observe(ctx, want)
+	return w.newScope(Input{Observed: Observed{Bindings: ids}, Target: Target{Rolling: w.rolling}}).ControlPlane.Observe(ctx, want)
 }
 
 // LastLaunch is the newest attempt of a group to launch an instance.
 func (w Watcher) LastLaunch(ctx context.Context, group string) (repair.Launch, error) {
-	return w.reader.groups.LastLaunch(ctx, group)
+	return w.newScope(Input{}).Resources.Groups.LastLaunch(ctx, group)
 }
 
 // Advise checks the control plane, and says what is wrong with the groups of the cluster and what the next run would do about
@@ -64,24 +72,22 @@ func (w Watcher) LastLaunch(ctx context.Context, group string) (repair.Launch, e
 // be found out about one group is an advice to wait, with the reason. The input is that of the run, of a plan that does not end
 // the cluster.
 func (w Watcher) Advise(ctx context.Context, in Input) (controlplane.Status, []repair.Advice, error) {
-	in.recovers = true // it has no checks, and begins no rollout
-	r := w.reader.begin(in)
-	r.control.Etcd = w.etcd
-	if !r.hasControlPlane() {
-		return controlplane.Status{At: r.now()}, nil, nil
+	s := w.newScope(in)
+	if !s.HasControlPlane() {
+		return controlplane.Status{At: s.Now()}, nil, nil
 	}
 	var validating sync.WaitGroup
-	validating.Go(func() { r.validate(ctx, false) })
-	seen, err := r.control.Check(ctx)
+	validating.Go(func() { s.ObserveHealth(ctx) })
+	seen, err := s.ControlPlane.Check(ctx)
 	if validating.Wait(); err != nil {
 		return controlplane.Status{}, nil, err
 	}
 	if seen.ReadOnly() {
-		r.suspendValidation(ctx, false)
+		s.Health.Suspend(ctx)
 	}
-	advice := append(advised(r.control.Judge(ctx, seen)), advised(r.judgeWorkers(ctx, seen.Ready()))...)
-	if t := r.validator.tracker; t != nil && len(advice) == 0 && seen.Ready() {
-		for _, wait := range t.Waits() {
+	advice := append(advised(s.ControlPlane.Judge(ctx, seen)), advised(repairop.Operation{Scope: s}.JudgeWorkers(ctx, seen.Ready()))...)
+	if s.Health.IsTracking() && len(advice) == 0 && seen.Ready() {
+		for _, wait := range s.Health.Waits() {
 			if wait.Code != condition.GroupShort && wait.Code != condition.Validating { // the first is told anyway, and the second is no fault
 				advice = append(advice, repair.Advice{Verb: repair.Wait, Reason: wait})
 			}

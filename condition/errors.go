@@ -1,6 +1,7 @@
 package condition
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"strings"
@@ -17,6 +18,20 @@ type WaitError struct {
 
 // Wait is the error of a step that has to wait for the reason.
 func Wait(reason Condition) error { return &WaitError{Reason: reason} }
+
+// WaitIdle is [Wait] for a step that has changed nothing. It returns nil for the zero condition.
+func WaitIdle(reason Condition) error {
+	if reason.Code == "" {
+		return nil
+	}
+	return &WaitError{Reason: reason, Idle: true}
+}
+
+// IsWait reports whether the error is a [*WaitError].
+func IsWait(err error) bool {
+	_, is := errors.AsType[*WaitError](err)
+	return is
+}
 
 func (e *WaitError) Error() string { return "waiting: " + e.Reason.String() }
 

@@ -13,6 +13,11 @@ import (
 // SurplusField stands for the instances of a group that its new maxSize has no room for.
 const SurplusField = "surplus"
 
+// Surplus returns the instances that the change removes for good.
+func (c Change) Surplus() []OldInstance {
+	return slices.DeleteFunc(slices.Clone(c.Old), func(m OldInstance) bool { return !m.Surplus })
+}
+
 // shrink names the instances that a lower maxSize has no room for. AWS would end them all at once, and with what
 // runs on them. Until they are gone the group launches none: an autoscaler would bring back what leaves.
 func (c *Change) shrink(instances []topology.Instance) {

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
@@ -121,7 +122,7 @@ func TestARecordTellsTheStepsAndWhatTheGateSaw(t *testing.T) {
 	yes := quorum.Verdict{Answer: quorum.Proceed, Cluster: "main", Margin: quorum.Margin{Voters: 3, HealthyNow: 3, HealthyAfter: 2, Majority: 2}}
 	record, _ := recordOf(reconcile.Result{Report: apply.Report{Outcomes: []apply.Outcome{
 		{Ref: group, Effect: diff.Roll, State: apply.Waiting, Reason: because("it boots"), Zone: "us-east-1a", Acted: true, Verdict: &yes, Began: began, Took: 1500 * time.Millisecond,
-			Requests: []apply.Request{{Operation: "TerminateInstances", ID: "id-1"}}, RequestCount: 3},
+			Requests: []awsapi.Request{{Operation: "TerminateInstances", ID: "id-1"}}, RequestCount: 3},
 		{Ref: vpc, Effect: diff.InPlace, State: apply.Waiting, Reason: because("it comes after"), Behind: group},
 	}}})
 	want := audit.Record{Result: audit.Changed, Behind: 1, Steps: []audit.Step{{

@@ -34,3 +34,6 @@ func RoleOf(tags Tags) Role {
 	}
 	return ""
 }
+
+// RunsWorkloads is true for workers, and for instances whose role is unknown.
+func (r Role) RunsWorkloads() bool { return r != ControlPlane && r != APIServer && r != Bastion }

@@ -14,7 +14,6 @@
 //     irreversible.go: steps that cannot be rolled back. member.go: a node whose members get new volumes.
 //  7. maintenance.go: compaction and defragmentation. nospace.go: what is done while etcd is out of space.
 //
-// A [Run] is all that one reconcile does here. It changes AWS only through a [Writer], which package apply implements;
-// this package uses no type of the AWS SDK. Worker groups are in package apply too: it asks here when they may roll,
-// and marks and halts them by the same rules.
+// A [Run] is all that one reconcile does here. It changes AWS only through a [Writer] and a [Remover], and uses no type
+// of the AWS SDK. The operations ask here when worker groups may roll, and mark and halt them by the same rules.
 package controlplane

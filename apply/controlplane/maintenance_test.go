@@ -59,11 +59,11 @@ func (w *fullWorld) Nodes(ctx context.Context) (map[string]kube.Node, error) {
 	return nodes, err
 }
 
-func (w *fullWorld) Drain(ctx context.Context, node kube.Node, pace topology.RollingUpdate) (kube.Progress, error) {
+func (w *fullWorld) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
 	if w.alarm {
 		return kube.Progress{}, errors.New("database space exceeded")
 	}
-	return w.world.Drain(ctx, node, pace)
+	return w.world.DrainNode(ctx, group, node)
 }
 
 func (w *fullWorld) Compact(context.Context, health.Cluster, int64) (bool, error) {
@@ -96,7 +96,7 @@ func (w *fullWorld) HasDirectRoute(context.Context, health.Cluster) bool { retur
 // maintain is one reconcile. It returns what maintenance waits for.
 func (w *fullWorld) maintain(t *testing.T, version string, policy MaintenancePolicy, change ...func(*Run)) condition.Code {
 	t.Helper()
-	r := w.run(version, append(change, func(r *Run) { r.Etcd, r.Nodes, r.Maintainer, r.Policy = w, w, w, policy })...)
+	r := w.run(version, append(change, func(r *Run) { r.Etcd, r.Remover, r.Maintainer, r.Policy = w, w, w, policy })...)
 	if _, err := r.Repair(t.Context()); err != nil {
 		t.Fatal(err)
 	}

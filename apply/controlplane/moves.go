@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -16,13 +17,20 @@ type Instances interface {
 	// TagInstance writes a tag on an instance, and UntagInstance takes it away.
 	TagInstance(ctx context.Context, instance, key, value string) error
 	UntagInstance(ctx context.Context, instance, key string) error
+}
+
+// A Remover takes nodes out of service, and returns them to it; apply/node implements it.
+type Remover interface {
 	// Deregister takes an instance out of a load balancer, and Register puts it back.
 	Deregister(ctx context.Context, balancer topology.Ref, instance string) error
 	Register(ctx context.Context, balancer topology.Ref, instance string) error
-	// Terminate ends an instance; its group makes another.
+	// DrainNode takes one step in draining a node, and says what is left. Release gives one back for good.
+	DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error)
+	Release(ctx context.Context, node kube.Node) error
+	// Terminate terminates an instance; its group launches another.
 	Terminate(ctx context.Context, instance string) error
-	// CompleteHook lets an instance end that waits at a lifecycle hook of its group.
-	CompleteHook(ctx context.Context, group, hook, instance string) error
+	// CompleteHooks releases the drained instances of a group that wait at its termination hook.
+	CompleteHooks(ctx context.Context, group topology.Ref, live Group, nodes map[string]kube.Node) error
 }
 
 // make makes one move, and notes what it changed.
@@ -106,7 +114,7 @@ func (p *replacement) deregister(ctx context.Context) error {
 		if !p.facts.SentClientsBy(p.facts.Balancers[i]) {
 			continue
 		}
-		if err := p.Writer.Deregister(ctx, ref, p.facts.ID); err != nil {
+		if err := p.Remover.Deregister(ctx, ref, p.facts.ID); err != nil {
 			return err
 		}
 		p.facts.Balancers[i].State = rollout.Draining
@@ -119,7 +127,7 @@ func (p *replacement) drain(ctx context.Context) (err error) {
 		// The node is out of service, and must reach a safe point whatever the store does. After an error no other follows.
 		_ = p.Validator.RecordDrain(ctx, p.mine.joined)
 	}
-	p.blocked, err = p.Nodes.Drain(ctx, p.mine.joined, p.Rolling[p.group.Ref()])
+	p.blocked, err = p.Remover.DrainNode(ctx, p.group.Ref(), p.mine.joined)
 	p.facts.Node.Drained, p.facts.Node.Left = true, p.blocked.Sentence()
 	return err
 }
@@ -135,7 +143,7 @@ func (p *replacement) terminate(ctx context.Context) error {
 	if p.remove != nil {
 		err = p.remove(disruption.WithPermits(ctx, p.permitSettle), Removal{Down: p.facts.Down, Confirm: p.confirmGate})
 	} else {
-		err = p.Writer.Terminate(ctx, p.facts.ID)
+		err = p.Remover.Terminate(ctx, p.facts.ID)
 	}
 	p.facts.Ended = err == nil
 	return err

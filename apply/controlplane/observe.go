@@ -52,15 +52,12 @@ type Etcd interface {
 	Observe(ctx context.Context, clusters []health.Cluster) []health.Report
 }
 
-// Nodes knows the instances as Kubernetes does, and drains them; [kube.Cluster] does.
+// Nodes knows the instances as Kubernetes does; [kube.Cluster] does.
 type Nodes interface {
 	// Nodes lists the nodes by EC2 instance id.
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
 	// Readiness asks the API server of a node, a second witness to the etcd members beside it.
 	Readiness(ctx context.Context, node string) kube.Readiness
-	// Drain takes one step in draining a node, and says what is left. Release gives one back for good.
-	Drain(ctx context.Context, node kube.Node, pace topology.RollingUpdate) (kube.Progress, error)
-	Release(ctx context.Context, node kube.Node) error
 }
 
 // Observe takes four describing calls, and one for each load balancer in front of the control plane; and asks every etcd

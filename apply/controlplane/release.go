@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -22,12 +21,12 @@ func (r *Run) release(ctx context.Context, n Node) error {
 		if n.Balancers[i].State == rollout.Registered {
 			continue
 		}
-		if err := r.Writer.Register(ctx, ref, n.Instance); err != nil {
+		if err := r.Remover.Register(ctx, ref, n.Instance); err != nil {
 			return fmt.Errorf("give instance %s back to %s: %w", n.Instance, ref, err)
 		}
 	}
 	if r.Nodes != nil && n.joined.Name != "" {
-		if err := r.Nodes.Release(ctx, n.joined); err != nil {
+		if err := r.Remover.Release(ctx, n.joined); err != nil {
 			return err
 		}
 	}
@@ -57,7 +56,7 @@ func (r *Run) ReleaseAllBut(ctx context.Context, s Status, working topology.Ref)
 // FinishReplacements sees to both ends of a replacement: the successor that has just become ready, and the instance that
 // waits to end.
 func (r *Run) FinishReplacements(ctx context.Context, s Status) error {
-	return errors.Join(r.noteReady(ctx, s), r.letGo(ctx, s), r.clearTransferAttempts(ctx, s))
+	return errors.Join(r.noteReady(ctx, s), r.completeHooks(ctx, s), r.clearTransferAttempts(ctx, s))
 }
 
 // learnsFrom is how long after its launch an instance that is seen to be ready tells how long that took: later on, no reconcile
@@ -78,9 +77,9 @@ func (r *Run) noteReady(ctx context.Context, s Status) error {
 	return nil
 }
 
-// letGo is LetGo for all nodes, as far as the gate lets it: until the hook is answered, a member may still run on the
+// completeHooks goes as far as the gate lets it: until the hook is answered, a member may still run on the
 // instance, and be missed.
-func (r *Run) letGo(ctx context.Context, s Status) error {
+func (r *Run) completeHooks(ctx context.Context, s Status) error {
 	for _, n := range s.Nodes {
 		if s.MayGo(n.Group).Answer != quorum.Proceed {
 			continue
@@ -88,45 +87,9 @@ func (r *Run) letGo(ctx context.Context, s Status) error {
 		ctx := disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 			return r.issuePermit(ctx, s, n.Group, disruption.Finish)
 		})
-		if err := r.LetGo(ctx, n.Group, s.facts.Groups[n.Group.Name], s.joined); err != nil {
+		if err := r.Remover.CompleteHooks(ctx, n.Group, s.facts.Groups[n.Group.Name], s.joined); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// LetGo completes the lifecycle hook at which ended instances wait to be drained, for those that this service has
-// drained itself. Without it an instance would hold its volumes until the hook times out. Instances that others ended
-// are left to the program that drains them.
-func (r *Run) LetGo(ctx context.Context, group topology.Ref, live Group, nodes map[string]kube.Node) error {
-	for _, i := range live.Instances {
-		node, joined := nodes[i.ID]
-		if i.Lifecycle != "Terminating:Wait" || !joined || node.Draining.IsZero() {
-			continue
-		}
-		left, err := r.Nodes.Drain(ctx, node, r.Rolling[group])
-		if err != nil {
-			return err
-		}
-		if !left.Empty() {
-			continue // it was terminated while it was being drained
-		}
-		for _, hook := range r.terminationHooks(group) {
-			if err := r.Writer.CompleteHook(ctx, group.Name, hook, i.ID); err != nil {
-				return fmt.Errorf("let instance %s go, which is empty: %w", i.ID, err)
-			}
-		}
-	}
-	return nil
-}
-
-// terminationHooks are the cluster's own; another one on the group has a purpose that Quorate does not know.
-func (r *Run) terminationHooks(group topology.Ref) []string {
-	var names []string
-	for _, h := range topology.Of[topology.LifecycleHook](r.Have) {
-		if h.Group == group && h.Transition == topology.Terminating && h.Ownership == topology.Owned {
-			names = append(names, h.Name)
-		}
-	}
-	return names
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/repair"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -63,40 +62,14 @@ func TestANodeThatCannotReturnToServiceIsReported(t *testing.T) {
 	}
 }
 
-func TestATerminationHookIsCompletedOnlyForAnInstanceThatQuorateDrained(t *testing.T) {
-	hook := func(name, letter, transition string, owner topology.Ownership) topology.Resource {
-		return topology.LifecycleHook{Name: name, Group: groupIn(letter), Transition: transition, Ownership: owner}
-	}
-	have, err := topology.New(
-		topology.AutoScalingGroup{Name: groupIn("a").Name}, topology.AutoScalingGroup{Name: groupIn("b").Name},
-		hook("drain", "a", topology.Terminating, topology.Owned), hook("foreign", "a", topology.Terminating, topology.Shared),
-		hook("launch", "a", topology.Launching, topology.Owned), hook("elsewhere", "b", topology.Terminating, topology.Owned),
-	)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, c := range map[string]struct {
-		but  func(*scene)
-		want []string
-	}{
-		"it is drained":              {func(*scene) {}, []string{"drain i-1a"}},
-		"it is not at the hook yet":  {func(s *scene) { s.aws = groupIs("a", func(g *Group) { g.Instances[0].Lifecycle = "Terminating" }) }, nil},
-		"Quorate did not drain it":   {func(s *scene) { s.nodes = nil }, nil},
-		"a pod is left":              {func(s *scene) { s.pods = budget }, nil},
-		"its pods cannot be listed":  {func(s *scene) { s.fails = []string{"Drain"} }, nil},
-		"Kubernetes does not answer": {func(s *scene) { s.fails = []string{"Nodes"} }, nil},
-		"quorum needs its members":   {func(s *scene) { s.sites["b"].dead = true }, nil},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newScene(t, "1")
-			s.aws = groupIs("a", func(g *Group) { g.Instances[0].Lifecycle = "Terminating:Wait" })
-			s.nodes = func(n map[string]kube.Node) { n["i-1a"] = kube.Node{Name: "node-a", Ready: true, Draining: noon} }
-			c.but(s)
-			err := s.reconcile("1", s.wire, func(r *Run) { r.Have = have })
-			if !slices.Equal(s.hooks, c.want) {
-				t.Errorf("completed %v (%v), want %v", s.hooks, err, c.want)
-			}
-		})
+func TestATerminationHookIsCompletedOnlyIfQuorumDoesNotNeedTheInstance(t *testing.T) {
+	for otherDead, want := range map[bool][]string{false: {"i-1a"}, true: nil} {
+		s := newScene(t, "1")
+		s.aws = groupIs("a", func(g *Group) { g.Instances[0].Lifecycle = "Terminating:Wait" })
+		s.sites["b"].dead = otherDead
+		if err := s.reconcile("1", s.wire); !slices.Equal(s.hooks, want) {
+			t.Errorf("another node is dead: %t: completed %v (%v), want %v", otherDead, s.hooks, err, want)
+		}
 	}
 }
 

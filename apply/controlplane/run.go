@@ -19,8 +19,9 @@ import (
 type Run struct {
 	Observer
 	Input
-	// Writer is nil if a caller only wants to know what would be done.
-	Writer Writer
+	// Writer and Remover are nil if a caller only wants to know what would be done.
+	Writer  Writer
+	Remover Remover
 	// Leadership is moved before a leader goes.
 	Leadership Leadership
 	// Maintainer is nil if etcd cannot be maintained.
@@ -83,7 +84,7 @@ type Validator interface {
 	ChangedAddons() []string
 }
 
-// Writer is all that is changed in AWS from here. Nothing of it asks whether it may: that was done.
+// Writer changes what removes no node. Nothing of it asks whether it may: that was done.
 type Writer interface {
 	Groups
 	Instances

@@ -27,7 +27,7 @@ type scene struct {
 
 	// bootFiles are the template versions whose boot files were saved, by zone letter.
 	bootFiles map[string]string
-	// hooks are the completed lifecycle hooks, and detached the requests to detach a volume.
+	// hooks are the instances whose lifecycle hooks were completed, and detached the requests to detach a volume.
 	hooks    []string
 	detached []repair.Advice
 	// failedTransfers are the numbers of the attempts to transfer leadership that failed.
@@ -69,7 +69,7 @@ func newScene(t *testing.T, version string) *scene {
 }
 
 func (s *scene) wire(r *Run) {
-	r.Reader, r.Etcd, r.Nodes, r.Writer, r.Leadership = s, s, s, s, s
+	r.Reader, r.Etcd, r.Nodes, r.Writer, r.Remover, r.Leadership = s, s, s, s, s, s
 	if s.paused != "" {
 		r.Paused = condition.Of(condition.Paused, "why", s.paused)
 	}
@@ -269,8 +269,8 @@ func (s *scene) BackUp(ctx context.Context, of Member, v Volume) error {
 	return s.world.BackUp(ctx, of, v)
 }
 
-func (s *scene) Drain(ctx context.Context, n kube.Node, pace topology.RollingUpdate) (kube.Progress, error) {
-	_, err := s.world.Drain(ctx, n, pace)
+func (s *scene) DrainNode(ctx context.Context, group topology.Ref, n kube.Node) (kube.Progress, error) {
+	_, err := s.world.DrainNode(ctx, group, n)
 	return s.pods, errors.Join(err, s.failure("Drain"))
 }
 
@@ -314,6 +314,11 @@ func (s *scene) Detach(_ context.Context, a repair.Advice, _ time.Time) error {
 	return s.do(func() { s.detached = append(s.detached, a) })
 }
 
-func (s *scene) CompleteHook(_ context.Context, _, hook, instance string) error {
-	return s.do(func() { s.hooks = append(s.hooks, hook+" "+instance) })
+func (s *scene) CompleteHooks(_ context.Context, _ topology.Ref, live Group, _ map[string]kube.Node) error {
+	for _, i := range live.Instances {
+		if i.Lifecycle == "Terminating:Wait" {
+			return s.do(func() { s.hooks = append(s.hooks, i.ID) })
+		}
+	}
+	return nil
 }

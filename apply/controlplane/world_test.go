@@ -138,7 +138,7 @@ func (w *world) run(version string, change ...func(*Run)) *Run {
 		Validator: noWorkloads{},
 		Observer:  Observer{Cluster: "c.example.com", Reader: w, Etcd: w, Nodes: w, Now: func() time.Time { return w.now }},
 		Input:     Input{Want: w.want, Have: w.want, Digest: "d", Marks: map[topology.Ref]topology.Tags{}},
-		Writer:    w, Leadership: w, CheckPause: func(context.Context) error { return nil },
+		Writer:    w, Remover: w, Leadership: w, CheckPause: func(context.Context) error { return nil },
 	}
 	for _, l := range letters {
 		s := w.sites[l]
@@ -269,7 +269,7 @@ func (w *world) do(change func()) error {
 	return nil
 }
 
-func (w *world) Drain(_ context.Context, node kube.Node, _ topology.RollingUpdate) (kube.Progress, error) {
+func (w *world) DrainNode(_ context.Context, _ topology.Ref, node kube.Node) (kube.Progress, error) {
 	return kube.Progress{}, w.do(func() { w.sites[letterOf(node.Name)].drained = true })
 }
 
@@ -339,8 +339,10 @@ func (w *world) Terminate(_ context.Context, id string) error {
 	})
 }
 
-func (w *world) CompleteHook(context.Context, string, string, string) error { return nil }
-func (w *world) Detach(context.Context, repair.Advice, time.Time) error     { return nil }
+func (w *world) CompleteHooks(context.Context, topology.Ref, Group, map[string]kube.Node) error {
+	return nil
+}
+func (w *world) Detach(context.Context, repair.Advice, time.Time) error { return nil }
 
 func (w *world) Backups(context.Context, map[string]string) (Backups, error) {
 	var all Backups

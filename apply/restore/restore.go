@@ -1,6 +1,6 @@
 // Package restore answers one question: which etcd restores has a cluster had, and how far is the current one?
 //
-// It holds plain values. apply/restore.go carries a restore out, and sync/reconcile/restore.go plans and starts it.
+// It holds plain values. apply/operation/restore carries a restore out, and sync/reconcile/restore.go plans and starts it.
 // ADRs 44 and 51 explain the design.
 package restore
 
@@ -196,4 +196,10 @@ func (r Restore) Command(b Backup) string {
 		},
 	})
 	return string(data)
+}
+
+// Describe reports a finished restore.
+func (r Restore) Describe() condition.Condition {
+	main := r.Backups[0]
+	return condition.Of(condition.Restored, "backup", main.Name, "keys", main.Keys, "from", main.Revision, "revision", r.Revision, "took", r.Finished.Sub(r.Started).Round(time.Second))
 }

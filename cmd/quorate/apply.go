@@ -120,7 +120,7 @@ func (a *application) converge(ctx context.Context, session *sync.Session) error
 	result, err := a.reconciles(ctx, session)
 	a.shown.end()
 	if last := result.Planned.LastRestore(); last.Phase == restore.Finished && last.Request == a.cluster.Policy.Restore.Text {
-		fmt.Fprintf(a.c.OutOrStdout(), "etcd: %s.\n", apply.DescribeRestored(last))
+		fmt.Fprintf(a.c.OutOrStdout(), "etcd: %s.\n", last.Describe())
 	}
 	if err == nil && result.Planned.Gone() {
 		fmt.Fprintf(a.c.OutOrStdout(), "Gone: %s, with %d AWS calls.\n", result.Planned.Ended(), a.service.Calls())

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -201,7 +200,7 @@ func (a *application) followRestore(ctx context.Context, planner reconcile.Plann
 		case last.Mismatches > 0:
 			return errors.New("the restored data differs from the backup; see quorate status")
 		case last.Phase == restore.Finished:
-			fmt.Fprintf(a.c.OutOrStdout(), "etcd: %s. The service now replaces the workers.\n", apply.DescribeRestored(last))
+			fmt.Fprintf(a.c.OutOrStdout(), "etcd: %s. The service now replaces the workers.\n", last.Describe())
 			return nil
 		case last.Phase != shown:
 			shown = last.Phase

@@ -21,7 +21,7 @@ var stages = []struct {
 	{"actual", true},
 	{"diff", true},
 	{"sim/awssim", false},
-	{"apply", true},
+	{"apply/resource", true},
 }
 
 // notOfKops are the kinds that kops has no task for.

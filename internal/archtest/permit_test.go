@@ -31,11 +31,11 @@ func TestEveryOperationThatIsCalledIsClassified(t *testing.T) {
 var permitUsers = map[string][]string{
 	"awsapi.WithPermit":       {"apply/disruption/permit.go"},
 	"disruption.QuorumGate":   {"apply/controlplane/permit.go"},
-	"disruption.WorkerBudget": {"apply/permit.go"},
-	"disruption.Teardown":     {"apply/permit.go"},
-	"disruption.Stop":         {"apply/stop.go"},
-	"disruption.Restore":      {"apply/restore.go"},
-	"disruption.Recovery":     {"apply/controlplane/repair.go", "apply/early.go"},
+	"disruption.WorkerBudget": {"apply/node/remover.go"},
+	"disruption.Teardown":     {"apply/operation/rollout/permit.go", "apply/operation/teardown/teardown.go"},
+	"disruption.Stop":         {"apply/operation/stop/stop.go"},
+	"disruption.Restore":      {"apply/operation/restore/restore.go"},
+	"disruption.Recovery":     {"apply/controlplane/repair.go", "apply/operation/rollout/early.go"},
 	"External":                {"internal/awsapi/clients.go", "internal/awsapi/permit.go"},
 }
 

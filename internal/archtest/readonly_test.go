@@ -141,12 +141,12 @@ func TestNoCallIsMadeWithoutNamingItsInput(t *testing.T) {
 
 // An etcd volume holds what nothing else has.
 func TestVolumesAreRemovedAndDetachedInOnePlaceEach(t *testing.T) {
-	places := map[string]string{"DeleteVolumeInput": "retire.go", "DetachVolumeInput": "repairer.go"}
+	places := map[string]string{"DeleteVolumeInput": "volumedeletion.go", "DetachVolumeInput": "instance.go"}
 	for _, pkg := range callers {
 		for name, file := range sources(t, pkg) {
 			for sel := range inputs(file) {
-				if place := places[sel.Sel.Name]; place != "" && (pkg != "apply" || filepath.Base(name) != place) {
-					t.Errorf("%s names %s, which only apply/%s may", name, sel.Sel.Name, place)
+				if place := places[sel.Sel.Name]; place != "" && (pkg != "apply/resource" || filepath.Base(name) != place) {
+					t.Errorf("%s names %s, which only apply/resource/%s may", name, sel.Sel.Name, place)
 				}
 			}
 		}

@@ -8,8 +8,9 @@ type row struct {
 
 // The stages, in the order in which a reconcile goes through them.
 const (
-	pureStage = "it is a function from values to values; what it needs to know comes in as an argument"
-	noSibling = "stages do not import each other, so that each can be read, tested and replaced alone"
+	pureStage   = "it is a function from values to values; what it needs to know comes in as an argument"
+	anOperation = "an operation works through the scope, so that it can be added or removed alone"
+	noSibling   = "stages do not import each other, so that each can be read, tested and replaced alone"
 )
 
 // table has one row for each package, by its path below the module. A pattern that ends in /...
@@ -40,10 +41,19 @@ var table = map[string]row{
 		"it asks AWS about what would be made, in the words of the topology; AWS's list of types is data",
 	},
 
-	"apply": {
-		[]string{"apply/controlplane/...", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/pace", "apply/restore", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/keysample", "internal/kopskeys", "internal/launchtemplate", "internal/printable", "topology"},
-		"apply runs a plan, so it reads diff; every other stage stays unknown to it. Of the keysets that it writes it publishes the half that is no secret",
-	},
+	"apply":                       {[]string{"apply/controlplane", "apply/controlplane/repair", "apply/kube", "apply/monitor", "apply/operation/...", "apply/order", "apply/resource", "apply/scope", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "topology"}, "it orders the operations, and makes no call itself"},
+	"apply/scope":                 {[]string{"apply/controlplane", "apply/controlplane/health", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/monitor", "apply/node", "apply/order", "apply/resource", "apply/restore", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/keysample", "topology"}, "it holds what operations share, and knows none of them"},
+	"apply/step":                  {[]string{"apply/controlplane", "apply/controlplane/quorum", "apply/order", "apply/validation", "condition", "diff", "internal/awsapi", "topology"}, "it runs steps without knowing what they do"},
+	"apply/monitor":               {[]string{"apply/controlplane/repair", "apply/kube", "apply/validation", "condition", "internal/awsapi", "topology"}, "it does the I/O of apply/validation, and changes nothing of the cluster"},
+	"apply/node":                  {[]string{"apply/controlplane", "apply/disruption", "apply/kube", "apply/monitor", "apply/pace", "apply/resource", "condition", "diff", "internal/awsapi", "topology"}, "it removes nodes for any operation, and knows none of them"},
+	"apply/resource":              {[]string{"apply/controlplane", "apply/controlplane/repair", "apply/creation", "apply/order", "condition", "diff", "internal/awsapi", "internal/kopskeys", "internal/launchtemplate", "internal/printable", "topology"}, "it makes AWS calls, and decides nothing. Of the keysets that it writes it publishes the half that is no secret"},
+	"apply/operation/teardown":    {[]string{"apply/disruption", "apply/order", "apply/scope", "apply/step", "condition", "diff", "topology"}, anOperation},
+	"apply/operation/restore":     {[]string{"apply/controlplane", "apply/controlplane/quorum", "apply/disruption", "apply/order", "apply/restore", "apply/scope", "apply/step", "condition", "diff", "internal/confirm", "internal/printable", "topology"}, anOperation},
+	"apply/operation/stop":        {[]string{"apply/disruption", "apply/node", "apply/order", "apply/scope", "apply/step", "condition", "diff", "topology"}, anOperation},
+	"apply/operation/repair":      {[]string{"apply/controlplane", "apply/controlplane/repair", "apply/kube", "apply/scope", "apply/step", "condition", "topology"}, anOperation},
+	"apply/operation/member":      {[]string{"apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/disruption", "apply/order", "apply/resource", "apply/scope", "apply/step", "condition", "diff", "topology"}, anOperation},
+	"apply/operation/maintenance": {[]string{"apply/scope", "apply/step"}, anOperation},
+	"apply/operation/rollout":     {[]string{"apply/controlplane", "apply/controlplane/repair", "apply/disruption", "apply/kube", "apply/order", "apply/resource", "apply/scope", "apply/step", "condition", "diff", "internal/awsapi", "topology"}, anOperation},
 	"apply/controlplane": {
 		[]string{"apply/controlplane/...", "apply/disruption", "apply/kube", "apply/order", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/printable", "topology"},
 		"it guards quorum and can be read alone: of the plan it knows what is replaced, of Kubernetes the nodes, and of AWS how long a permit is valid",
@@ -269,7 +279,7 @@ var outsiders = []struct {
 }{
 	{
 		"github.com/aws/",
-		[]string{"actual/...", "apply", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/chaos", "sim/demo", "internal/instancetypes", "internal/kopsstore", "internal/launchtemplate", "sim/kopstest", "internal/pricelist", "preflight"},
+		[]string{"actual/...", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/chaos", "sim/demo", "internal/instancetypes", "internal/kopsstore", "internal/launchtemplate", "sim/kopstest", "internal/pricelist", "preflight"},
 		"AWS types stay at the edges: in between, everything is a topology value",
 	},
 	{

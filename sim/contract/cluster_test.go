@@ -92,7 +92,10 @@ func (c *cluster) converge(plan func(actual.State) diff.Plan) []string {
 func (c *cluster) run(p diff.Plan, state actual.State) apply.Report {
 	c.Helper()
 	applier := apply.New(apply.Config{Clients: c.clients, Cluster: c.name, CheckPause: apply.NeverPaused, Commit: "c0ffee", Etcd: wellEtcd{}, Now: c.now})
-	report := applier.Run(c.Context(), apply.Input{Plan: p, Want: c.want.Topology, Have: state.Topology, Bindings: state.Bindings, Instances: state.Instances})
+	report := applier.Run(c.Context(), apply.Input{
+		Target:   apply.Target{Plan: p, Want: c.want.Topology},
+		Observed: apply.Observed{Have: state.Topology, Bindings: state.Bindings, Instances: state.Instances},
+	})
 	for _, o := range report.Outcomes {
 		// A lost answer is for the next reconcile to check.
 		if o.State == apply.Failed && !awsapi.LostAnswer(o.Err) {

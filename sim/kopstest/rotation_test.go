@@ -68,7 +68,7 @@ func publish(t *testing.T, w *kopstest.World) {
 	p := planned(t, w, name)
 	plan := diff.Plan{Changes: slices.DeleteFunc(p.Plan.Changes, func(c diff.Change) bool { return c.Ref.Kind != topology.KindStoreSecret })}
 	applier := apply.New(apply.Config{Clients: w.Clients, Cluster: name, CheckPause: apply.NeverPaused, Etcd: nobody{}, Now: func() time.Time { return time.Now().Truncate(time.Hour) }})
-	if report := applier.Run(t.Context(), apply.Input{Plan: plan, Bindings: p.State.Bindings}); report.State() != apply.Done {
+	if report := applier.Run(t.Context(), apply.Input{Target: apply.Target{Plan: plan}, Observed: apply.Observed{Bindings: p.State.Bindings}}); report.State() != apply.Done {
 		t.Fatal(report.Reason())
 	}
 }

@@ -128,7 +128,7 @@ type keyMaker interface {
 // rolloutDocument is the record of the latest rollout, in the cluster's folder of Quorate's state.
 const rolloutDocument = "rollout.json"
 
-// records is [apply.Records]. Only the holder of the lease writes the document, so it is cached until the next write.
+// records is [monitor.Records]. Only the holder of the lease writes the document, so it is cached until the next write.
 type records struct {
 	provider *Provider
 	cluster  desired.Cluster
@@ -153,7 +153,7 @@ func (r records) Save(ctx context.Context, record validation.Record) error {
 	})
 }
 
-// checkPause is [apply.Config.CheckPause].
+// checkPause is [scope.Config.CheckPause].
 func (p *Provider) checkPause(ctx context.Context, cluster desired.Cluster) error {
 	var pause *state.Pause
 	store, err := p.ClusterStore(ctx, cluster)

@@ -287,12 +287,17 @@ func onlyPlanned(p Planned) *promotion.Decision {
 // manifests, which the plan may reach in several upgrade steps.
 func (p Planned) Input(c desired.Cluster) apply.Input {
 	return apply.Input{
-		Plan: p.Plan, Steps: p.Steps, Want: p.Cluster.Topology, Have: p.State.Topology,
-		Bindings: p.State.Bindings, Instances: p.State.Instances, Desired: p.State.Facts.Desired, Rolling: p.Cluster.Rolling, Approved: p.accepted.Rolling,
-		Marks: p.State.Facts.Marks, Status: p.Status, Created: p.Identity.Identity.Created, Digest: c.Digest, Paused: p.pause(),
-		Stopped: c.Policy.Stopped || p.accepted.Stopped, Maintenance: controlplane.MaintenancePolicy{Quotas: c.Policy.Etcd.Quotas},
-		RetiredVolumes: p.State.Facts.RetiredVolumes,
-		Restore:        p.LastRestore(), EndedHalts: p.endedHalts, Confirmations: c.Confirmations(),
+		Observed: apply.Observed{
+			Have: p.State.Topology, Bindings: p.State.Bindings, Instances: p.State.Instances,
+			Desired: p.State.Facts.Desired, Marks: p.State.Facts.Marks, RetiredVolumes: p.State.Facts.RetiredVolumes,
+			Created: p.Identity.Identity.Created, Restore: p.LastRestore(), Stopped: c.Policy.Stopped || p.accepted.Stopped,
+		},
+		Target: apply.Target{
+			Want: p.Cluster.Topology, Plan: p.Plan, Steps: p.Steps, Status: p.Status, Rolling: p.Cluster.Rolling,
+			Maintenance: controlplane.MaintenancePolicy{Quotas: c.Policy.Etcd.Quotas},
+			Digest:      c.Digest, EndedHalts: p.endedHalts, Confirmations: c.Confirmations(),
+		},
+		Paused: p.pause(), Approved: p.accepted.Rolling,
 	}
 }
 

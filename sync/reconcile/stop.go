@@ -12,7 +12,7 @@ import (
 
 // Stopped reports that the control plane is at zero because manifests asked for it: these, or the last accepted ones.
 func (p Planned) Stopped() bool {
-	return (p.Cluster.Policy.Stopped || p.accepted.Stopped) && apply.IsScaledToZero(p.State.Topology, p.State.Instances)
+	return apply.Observed{Have: p.State.Topology, Instances: p.State.Instances, Stopped: p.Cluster.Policy.Stopped || p.accepted.Stopped}.IsStopped()
 }
 
 // checkStop warns of a stop, and refuses it if a group could not be started again.

@@ -17,7 +17,7 @@ func presubmit() []mutant {
 		safeguard("the lease", test("sync/reconcile/lease", "^TestOnlyOneHoldsTheLeaseUntilItIsGivenBack$"),
 			"sync/reconcile/lease/lease.go", ">= there.time():", ">= there.time(), MISSING:"),
 		skip("draining a worker", test("sync/reconcile", "^TestAWorkerThatWasReadyForAMomentIsDrainedBeforeItIsEnded$"),
-			"apply/workerdrain.go", "group topology.Ref, w worker) (kube.Progress, error) {", "kube.Progress{}, nil"),
+			"apply/node/drain.go", "group topology.Ref, w worker) (kube.Progress, error) {", "kube.Progress{}, nil"),
 		skip("evicting pods", test("apply/kube", "^TestADrainEvictsThePodsThatKubectlWould$"),
 			"apply/kube/drain.go", "(pods []corev1.Pod, _ error) {", "nil, nil"),
 		safeguard("the halt on failing pods", test("apply/validation", "^TestOnlyWhatGotWorseRollsBack$"),

@@ -327,7 +327,7 @@ func (f Furnisher) listPublished(ctx context.Context, c desired.Cluster) (beside
 	return beside, published, err
 }
 
-// Keys makes the keysets and secrets of a cluster, as apply.Keys wants it.
+// Keys makes the keysets and secrets of a cluster, as resource.Keys wants it.
 func (f Furnisher) Keys(c desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error) {
 	return func(ctx context.Context, paths []string) (map[string]string, error) {
 		request := c.Sketch(SomeAccount) // the keys do not depend on AWS

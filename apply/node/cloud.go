@@ -1,0 +1,107 @@
+package node
+
+import (
+	"context"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
+	classictypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing/types"
+	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
+	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
+
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// cloud makes the AWS calls that remove capacity. Each needs a permit in its context.
+type cloud struct {
+	clients   awsapi.Clients
+	resources *resource.Client
+}
+
+// detachForSurge tags the instance first: one that left its group without a tag would run on, and no operator would know why.
+func (c cloud) detachForSurge(ctx context.Context, group, instance string) error {
+	if err := c.resources.Groups.TagInstance(ctx, instance, topology.TagDetachedFrom, group); err != nil {
+		return err
+	}
+	return c.detach(ctx, group, instance)
+}
+
+// detach makes the group launch another instance.
+func (c cloud) detach(ctx context.Context, group, instance string) error {
+	_, err := c.clients.AutoScaling.DetachInstances(ctx, &autoscaling.DetachInstancesInput{
+		AutoScalingGroupName: &group, InstanceIds: []string{instance}, ShouldDecrementDesiredCapacity: aws.Bool(false),
+	})
+	return resource.WaitIfBusy(err, resource.GroupBusy)
+}
+
+// terminateInEC2 waits for no lifecycle hook and no load balancer.
+func (c cloud) terminateInEC2(ctx context.Context, instance string) error {
+	_, err := c.clients.EC2.TerminateInstances(ctx, &ec2.TerminateInstancesInput{InstanceIds: []string{instance}})
+	return resource.IgnoreNotFound(err, resource.BusyWith("the instance"))
+}
+
+// terminateInGroup makes the group launch another instance, unless its desired capacity is decremented.
+func (c cloud) terminateInGroup(ctx context.Context, instance string, decrement bool) error {
+	_, err := c.clients.AutoScaling.TerminateInstanceInAutoScalingGroup(ctx, &autoscaling.TerminateInstanceInAutoScalingGroupInput{
+		InstanceId: &instance, ShouldDecrementDesiredCapacity: &decrement,
+	})
+	return resource.IgnoreNotFound(err, resource.GroupBusy)
+}
+
+// resize leaves the sizes that are nil as they are.
+func (c cloud) resize(ctx context.Context, group string, minSize, maxSize, desired *int32) error {
+	_, err := c.clients.AutoScaling.UpdateAutoScalingGroup(ctx, &autoscaling.UpdateAutoScalingGroupInput{
+		AutoScalingGroupName: &group, MinSize: minSize, MaxSize: maxSize, DesiredCapacity: desired,
+	})
+	return resource.WaitIfBusy(err, resource.GroupBusy)
+}
+
+// deleteGroup waits until AWS has terminated the group's instances. AWS refuses to delete a group twice, so it checks first.
+func (c cloud) deleteGroup(ctx context.Context, group string) error {
+	found, err := c.resources.Groups.Find(ctx, group)
+	if err != nil || len(found) == 0 {
+		return resource.IgnoreNotFound(err, resource.GroupBusy)
+	}
+	if aws.ToString(found[0].Status) == "" {
+		_, err = c.clients.AutoScaling.DeleteAutoScalingGroup(ctx, &autoscaling.DeleteAutoScalingGroupInput{AutoScalingGroupName: &group, ForceDelete: aws.Bool(true)})
+	}
+	if err == nil {
+		found, err = c.resources.Groups.Find(ctx, group)
+	}
+	if err != nil || len(found) == 0 {
+		return resource.IgnoreNotFound(err, resource.GroupBusy)
+	}
+	return condition.Wait(condition.Of(condition.InstancesEnding, "instances", "the group's instances"))
+}
+
+// completeHook lets an instance terminate that waits at a lifecycle hook.
+func (c cloud) completeHook(ctx context.Context, group, hook, instance string) error {
+	_, err := c.clients.AutoScaling.CompleteLifecycleAction(ctx, &autoscaling.CompleteLifecycleActionInput{
+		AutoScalingGroupName: &group, LifecycleHookName: &hook, InstanceId: &instance, LifecycleActionResult: aws.String("CONTINUE"),
+	})
+	if awsapi.Code(err) == "ValidationError" && strings.Contains(awsapi.Explain(err), "No active Lifecycle Action") {
+		return nil // another handler answered, or its time was over
+	}
+	return resource.WaitIfBusy(err, resource.GroupBusy)
+}
+
+// deregister takes an instance out of a target group or a Classic load balancer. id is its ARN or its name.
+func (c cloud) deregister(ctx context.Context, kind topology.Kind, id, instance string) (err error) {
+	if kind == topology.KindClassicELB {
+		_, err = c.clients.ClassicELB.DeregisterInstancesFromLoadBalancer(ctx, &classicelb.DeregisterInstancesFromLoadBalancerInput{
+			LoadBalancerName: &id, Instances: []classictypes.Instance{{InstanceId: &instance}},
+		})
+	} else {
+		_, err = c.clients.ELB.DeregisterTargets(ctx, &elb.DeregisterTargetsInput{TargetGroupArn: &id, Targets: []elbtypes.TargetDescription{{Id: &instance}}})
+	}
+	if awsapi.Code(err) == "InvalidInstance" {
+		return nil // it has left the Classic load balancer meanwhile
+	}
+	return resource.WaitIfBusy(err, resource.BalancerBusy)
+}

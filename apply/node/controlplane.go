@@ -1,0 +1,43 @@
+package node
+
+import (
+	"context"
+
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/topology"
+)
+
+// ControlPlane returns the moves of a control-plane node. The quorum gate issues their permits.
+func (r *Remover) ControlPlane() controlplane.Remover { return controlPlane{r} }
+
+type controlPlane struct{ r *Remover }
+
+func (c controlPlane) Deregister(ctx context.Context, balancer topology.Ref, instance string) error {
+	id, err := resource.RequireID(c.r.cfg.Resources.IDs(), balancer)
+	if err != nil {
+		return err
+	}
+	return c.r.aws.deregister(ctx, balancer.Kind, id, instance)
+}
+
+func (c controlPlane) Register(ctx context.Context, balancer topology.Ref, instance string) error {
+	return c.r.cfg.Resources.Balancers.Register(ctx, balancer, instance)
+}
+
+func (c controlPlane) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
+	return c.r.cfg.Kubernetes.Drain(ctx, node, c.r.cfg.Rolling[group])
+}
+
+func (c controlPlane) Release(ctx context.Context, node kube.Node) error {
+	return c.r.cfg.Kubernetes.Release(ctx, node)
+}
+
+func (c controlPlane) Terminate(ctx context.Context, instance string) error {
+	return c.r.aws.terminateInGroup(ctx, instance, false)
+}
+
+func (c controlPlane) CompleteHooks(ctx context.Context, group topology.Ref, live controlplane.Group, nodes map[string]kube.Node) error {
+	return c.r.completeHooks(ctx, group, live, nodes)
+}

@@ -1,0 +1,43 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// completeHooks completes the termination hook for the instances that Quorate has drained itself. Without that an instance
+// would hold its volumes until the hook times out. Instances that others terminated are left to the program that drains them.
+func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live controlplane.Group, nodes map[string]kube.Node) error {
+	for _, i := range live.Instances {
+		node, joined := nodes[i.ID]
+		if i.Lifecycle != "Terminating:Wait" || !joined || node.Draining.IsZero() {
+			continue
+		}
+		left, err := r.cfg.Kubernetes.Drain(ctx, node, r.cfg.Rolling[group])
+		if err != nil {
+			return err
+		}
+		if !left.Empty() {
+			continue // it was terminated while it was being drained
+		}
+		if err := r.completeOwnHooks(ctx, group, i.ID); err != nil {
+			return fmt.Errorf("let instance %s go, which is empty: %w", i.ID, err)
+		}
+	}
+	return nil
+}
+
+// completeOwnHooks leaves other hooks of the group alone: they have a purpose that Quorate does not know.
+func (r *Remover) completeOwnHooks(ctx context.Context, group topology.Ref, instance string) (err error) {
+	for _, h := range topology.Of[topology.LifecycleHook](r.cfg.Have) {
+		if h.Group == group && h.Transition == topology.Terminating && h.Ownership == topology.Owned {
+			err = errors.Join(err, r.aws.completeHook(ctx, group.Name, h.Name, instance))
+		}
+	}
+	return err
+}

@@ -1,0 +1,81 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Stop drains the workers of a cluster that stops.
+type Stop struct {
+	r      *Remover
+	cordon func() (map[string]kube.Node, error)
+}
+
+// NewStop makes no call. The context is for cordoning, which happens once for all groups.
+func (r *Remover) NewStop(ctx context.Context) *Stop {
+	s := &Stop{r: r}
+	s.cordon = sync.OnceValues(func() (map[string]kube.Node, error) { return s.cordonWorkers(ctx) })
+	return s
+}
+
+// workersOf lists the running workers of a group that stops.
+func (s *Stop) workersOf(group topology.Ref) []topology.Instance {
+	return slices.DeleteFunc(slices.Clone(s.r.cfg.Instances), func(m topology.Instance) bool {
+		return m.Group != group && m.Detached != group || !m.Role.RunsWorkloads() || m.Gone() || m.Warm()
+	})
+}
+
+// cordonWorkers cordons all of them before any is drained, so that no pod starts on another one only to be deleted again.
+func (s *Stop) cordonWorkers(ctx context.Context) (map[string]kube.Node, error) {
+	nodes, err := s.r.cfg.Kubernetes.Nodes(ctx)
+	if err != nil {
+		return nil, condition.WaitIdle(condition.Of(condition.StopCannotDrain, "why", err))
+	}
+	for _, c := range s.r.cfg.Plan.Changes {
+		for _, m := range s.workersOf(c.Ref) {
+			if node, known := nodes[m.ID]; known && c.Stops() {
+				if err := s.r.cfg.Kubernetes.Cordon(ctx, node); err != nil {
+					return nil, err
+				}
+			}
+		}
+	}
+	return nodes, nil
+}
+
+// DrainGroup deletes pods with their grace period, and does not evict them: with no node left to go to, no
+// PodDisruptionBudget could ever be met. A pod that does not end is waited for until quorate.dev/ready-within.
+func (s *Stop) DrainGroup(ctx context.Context, group topology.Ref) error {
+	workers := s.workersOf(group)
+	if s.r.cfg.Kubernetes == nil || len(workers) == 0 {
+		return nil
+	}
+	nodes, err := s.cordon()
+	if err != nil {
+		return err
+	}
+	var waits []condition.Condition
+	for _, m := range workers {
+		node, known := nodes[m.ID]
+		if overdue := !node.Draining.IsZero() && s.r.cfg.Now().Sub(node.Draining) > s.r.cfg.Rolling[group].RecoveryLimit(); !known || overdue {
+			continue
+		}
+		progress, err := s.r.cfg.Kubernetes.Drain(ctx, node, topology.RollingUpdate{Unmanaged: true, ForceAfter: time.Nanosecond})
+		if err != nil {
+			return err
+		}
+		if !progress.Empty() {
+			waits = append(waits, condition.Of(condition.InstanceDraining, "instance", m.ID, "zone", m.Zone, "left", progress.Sentence()))
+		}
+	}
+	if len(waits) > 0 {
+		return condition.Wait(waits[0].Prefix("stopping: "))
+	}
+	return nil
+}

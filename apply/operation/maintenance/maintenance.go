@@ -1,0 +1,28 @@
+// Package maintenance answers: when is etcd compacted and defragmented?
+//
+// It runs after repairs and before the plan. The rules are in apply/controlplane, beside the quorum gate that they use.
+package maintenance
+
+import (
+	"context"
+
+	"github.com/quorate/quorate/apply/scope"
+	"github.com/quorate/quorate/apply/step"
+)
+
+// Operation frees space in etcd.
+type Operation struct{ *scope.Scope }
+
+// Run also reports the state of etcd. It does nothing unless the repair operation has observed the control plane.
+func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
+	before := o.ControlPlane.Seen()
+	if before == nil {
+		return false
+	}
+	done, alarms := o.ControlPlane.Maintain(ctx)
+	report.Maintenance = done
+	report.Repairs = append(report.Repairs, alarms...)
+	report.Status = o.ControlPlane.Seen()
+	report.Etcd = before.Quorum()
+	return false
+}

@@ -1,0 +1,202 @@
+// Package member answers: how do the etcd members of a control-plane node get new volumes?
+//
+// See ADR 46. apply/controlplane decides when the node may go.
+package member
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/apply/scope"
+	"github.com/quorate/quorate/apply/step"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// Operation replaces etcd members.
+type Operation struct{ *scope.Scope }
+
+// Handles takes the steps that replace an etcd volume.
+func (o Operation) Handles(c diff.Change) bool { return c.Member != nil }
+
+// RunStep gives the etcd members of one control-plane node new, empty volumes (ADR 46). The step of the node's first
+// volume does that for all of them:
+//
+//  1. The node is taken out of service behind the gate.
+//  2. Its group is set to zero, and its instance is terminated.
+//  3. The volumes are retired. Until here a revert of the commit brings the old members back.
+//  4. New volumes are created, and the group, or its successor, launches an instance.
+//
+// After a crash before 3 the next plan has the same step. After 3 it has the creations and changes that are left.
+func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome) error {
+	m := *s.Change.Member
+	if err := o.checkBootedManagers(ctx, m.From.Ref()); err != nil {
+		return err
+	}
+	volumes, removed := o.Plan.ReplacedVolumes(m.From.Ref()), false
+	result, err := o.ControlPlane.RemoveNode(ctx, m.From, func(ctx context.Context, removal controlplane.Removal) error {
+		err := o.removeMembers(ctx, m.From, volumes, removal)
+		removed = err == nil
+		return err
+	})
+	out.Verdict, out.Acted = result.Verdict, result.Acted
+	if !removed {
+		if m.From.Min == 0 && result.Verdict != nil && result.Verdict.Answer != quorum.Proceed {
+			// An earlier attempt stopped half way, and now the members may be needed for quorum.
+			out.Acted = true
+			return cmp.Or(o.startGroup(ctx, m.From, m.From.Subnets), err)
+		}
+		return err
+	}
+	if err := o.addMembers(ctx, m, volumes); err != nil {
+		return err
+	}
+	return condition.Wait(condition.Of(condition.MemberRejoins, "from", m.From.Zones[0], "to", m.To.Zones[0]))
+}
+
+// checkBootedManagers covers what the plan cannot see: a node that has yet to be rolled runs an older etcd-manager than its
+// group's files name.
+func (o Operation) checkBootedManagers(ctx context.Context, leaving topology.Ref) error {
+	for _, group := range topology.ControlPlaneGroups(o.Have) {
+		for _, m := range topology.Members(group.Ref(), o.Instances) {
+			if group.Ref() == leaving || m.Template == group.Template {
+				continue
+			}
+			running, err := o.Resources.Reader().ControlPlaneInstances(ctx)
+			if err != nil {
+				return err
+			}
+			if running[m.ID].Version == "" {
+				return condition.Wait(resource.NotShown("instance " + m.ID))
+			}
+			files, err := o.Resources.BootFiles.Read(ctx, group.Name, running[m.ID].Version)
+			if err != nil {
+				return err
+			}
+			if refusal := diff.CheckEtcdManager(group.Tags[topology.TagGroup], files); refusal.Code != "" {
+				return condition.Fail(refusal)
+			}
+		}
+	}
+	return nil
+}
+
+func (o Operation) removeMembers(ctx context.Context, group topology.AutoScalingGroup, volumes []diff.Change, removal controlplane.Removal) error {
+	if err := o.Nodes.WithoutDrain().SetDesiredToZero(ctx, group.Name); err != nil {
+		return err
+	}
+	live, err := o.Resources.Groups.Group(ctx, group.Name)
+	if err != nil {
+		return err
+	}
+	var ids []string
+	for _, i := range live.Instances {
+		ids = append(ids, i.ID)
+		// In a dead zone this may fail for hours. terminateStale goes on with it.
+		if err := o.terminateNow(ctx, group.Name, i); err != nil && !removal.Down {
+			return err
+		}
+	}
+	if err := removal.Confirm(ctx); err != nil {
+		return err
+	}
+	for _, c := range volumes {
+		old, _ := c.Have.(topology.Volume)
+		id, err := resource.RequireID(o.Bindings, c.Ref)
+		if err != nil {
+			return err
+		}
+		reason := fmt.Sprintf("member %s was replaced by commit %.10s", old.Member, o.Config.Commit)
+		if err := o.Resources.RetireVolume(ctx, id, old, reason, topology.Tags{topology.TagRetiredInstance: strings.Join(ids, " ")}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// terminateNow terminates an instance without waiting for lifecycle hooks, during which its members would go on running.
+func (o Operation) terminateNow(ctx context.Context, group string, i controlplane.GroupInstance) error {
+	if group != "" && repair.Counts(i.Lifecycle) {
+		return o.Nodes.WithoutDrain().TerminateInGroup(ctx, i.ID)
+	}
+	return o.Nodes.WithoutDrain().Terminate(ctx, i.ID)
+}
+
+// addMembers does in the same step what the next plan would ask for, so that a pause or the end of a maintenance window does
+// not leave the control plane a node short.
+func (o Operation) addMembers(ctx context.Context, m diff.MemberReplacement, volumes []diff.Change) error {
+	for _, c := range volumes {
+		if err := o.Resources.Create(ctx, c.Want); err != nil {
+			return err
+		}
+	}
+	if m.To.Name == m.From.Name {
+		return o.startGroup(ctx, m.From, m.To.Subnets)
+	}
+	return o.Resources.Create(ctx, m.To)
+}
+
+// startGroup has a group that was set to zero launch one instance in the subnets, from the template that is known to work.
+func (o Operation) startGroup(ctx context.Context, group topology.AutoScalingGroup, subnets []topology.Ref) error {
+	var subnetIDs []string
+	if !slices.Equal(subnets, group.Subnets) {
+		for _, subnet := range subnets {
+			id, err := resource.RequireID(o.Resources.IDs(), subnet)
+			if err != nil {
+				return err
+			}
+			subnetIDs = append(subnetIDs, id)
+		}
+	}
+	return o.Resources.Groups.Start(o.withPermitsWithout(ctx, ""), group, 1, subnetIDs)
+}
+
+func (o Operation) withPermitsWithout(ctx context.Context, instance string) context.Context {
+	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+		return o.ControlPlane.PermitStale(ctx, instance)
+	})
+}
+
+// Run removes what outlives a replaced member: its alarm, and an instance that AWS could not terminate.
+func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
+	seen := o.ControlPlane.Seen()
+	if len(o.RetiredVolumes) == 0 || seen == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), step.Timeout)
+	defer cancel()
+	report.Repairs = append(report.Repairs, o.ControlPlane.DisarmOrphanedAlarms(ctx, *seen)...)
+	for _, m := range o.Instances {
+		stale := slices.ContainsFunc(o.RetiredVolumes, func(v topology.RetiredVolume) bool { return slices.Contains(strings.Fields(v.Instance), m.ID) })
+		if stale && m.State != "shutting-down" {
+			report.Repairs = append(report.Repairs, o.terminateStale(ctx, m))
+		}
+	}
+	return false
+}
+
+// terminateStale only waits if AWS refuses: that is to be expected while a zone is down.
+func (o Operation) terminateStale(ctx context.Context, m topology.Instance) controlplane.Repair {
+	ctx = o.withPermitsWithout(ctx, m.ID)
+	reason := condition.Of(condition.StaleInstance, "instance", m.ID, "zone", m.Zone)
+	err := o.terminateNow(ctx, m.Group.Name, controlplane.GroupInstance{ID: m.ID, Lifecycle: m.Lifecycle})
+	if err != nil {
+		reason = reason.Suffix(": " + step.ReasonOf(err).String())
+	}
+	if _, wanted := o.Want.Get(m.Group); err != nil && wanted && repair.Counts(m.Lifecycle) {
+		// Its group launches no successor while it counts this one. If that fails too, the next reconcile tries again.
+		_ = o.Nodes.WithoutDrain().Detach(ctx, m.Group.Name, m.ID)
+	}
+	o.ControlPlane.Changed()
+	return controlplane.Repair{Advice: repair.Advice{Verb: repair.Wait, Instance: m.ID, Reason: reason}, Acted: err == nil}
+}

@@ -1,0 +1,139 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/apply/step"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// planFence follows when etcd-manager has deleted all commands, which it does after it has copied the last key. It records what
+// [restore.Membership.Fence] says, by ID, so that no successor is taken for its predecessor.
+func (s *restorer) planFence(ctx context.Context) error {
+	status, err := s.awaitQuorum(ctx)
+	if err != nil {
+		return err
+	}
+	for _, n := range status.Nodes {
+		isHealthy := !slices.ContainsFunc(n.Members, func(m controlplane.Member) bool { return m.Health != quorum.Healthy })
+		if n.Instance != "" && !isHealthy && s.Now().Sub(n.Launched) < deadZoneWait {
+			return s.wait(condition.Of(condition.RestoreFencing, "what", "the node in "+n.Zone+" to join"), s.Stopped)
+		}
+	}
+	fence := restore.Fence{At: s.Now(), Volumes: map[topology.Ref]string{}}
+	var replaced []topology.Ref
+	for _, b := range s.Backups {
+		membership := restore.Membership{Members: s.Members(b.Etcd)}
+		membership.Listed, membership.Healthy = status.MemberNames(b.Etcd)
+		members, volumes := membership.Fence()
+		for _, member := range members {
+			replaced = append(replaced, status.GroupOf(b.Etcd, member))
+		}
+		for _, v := range volumes {
+			if id, exists := s.Bindings.ID(v.Ref()); exists {
+				fence.Volumes[v.Ref()] = id
+			}
+		}
+	}
+	instances, err := s.Resources.ListAPIServers(ctx)
+	if err != nil {
+		return err
+	}
+	for _, i := range instances {
+		id := i.ID
+		stays := slices.ContainsFunc(status.Nodes, func(n controlplane.Node) bool { return n.Instance == id && !slices.Contains(replaced, n.Group) })
+		if !stays && i.Role == topology.ControlPlane {
+			fence.Instances = append(fence.Instances, id)
+		}
+	}
+	s.Fence = fence
+	return s.SaveRestore(ctx, s.Restore)
+}
+
+// enforceFence returns nil once no instance of the fence runs. Their groups launch successors, which find no command.
+func (s *restorer) enforceFence(ctx context.Context) error {
+	for _, v := range topology.EtcdVolumes(s.Have) { // first, or a successor would attach it
+		if id := s.Fence.Volumes[v.Ref()]; id != "" && id == s.Bindings[v.Ref()] {
+			if err := s.Resources.RetireVolume(ctx, id, v, "its member did not join during a restore", nil); err != nil {
+				return err
+			}
+		}
+	}
+	instances, err := s.Resources.ListAPIServers(ctx)
+	if err != nil {
+		return err
+	}
+	instances = slices.DeleteFunc(instances, func(i topology.Instance) bool { return !slices.Contains(s.Fence.Instances, i.ID) })
+	left, err := s.terminateAll(ctx, instances, s.Fence.At)
+	if err != nil || len(left) == 0 {
+		return err
+	}
+	return s.wait(condition.Of(condition.RestoreFencing, "what", "the termination of "+printable.Some(left, 3, ", ")), s.Fence.At)
+}
+
+// terminateAll returns the instances that must still be waited for. One that EC2 has been shutting down since long is in a zone that
+// is down, and never runs again.
+func (s *restorer) terminateAll(ctx context.Context, instances []topology.Instance, since time.Time) (left []string, err error) {
+	for _, i := range instances {
+		id := i.ID
+		if i.State != "shutting-down" {
+			err = errors.Join(err, s.Nodes.WithoutDrain().Terminate(ctx, id))
+		} else if s.Now().Sub(since) > deadZoneWait {
+			continue
+		}
+		left = append(left, id)
+	}
+	return left, err
+}
+
+func (s *restorer) awaitQuorum(ctx context.Context) (controlplane.Status, error) {
+	status, err := s.ControlPlane.Observe(ctx, s.Have)
+	if err != nil {
+		return status, err
+	}
+	for _, b := range s.Backups {
+		if listed, healthy := status.MemberNames(b.Etcd); 2*len(healthy) <= len(listed) || len(listed) == 0 {
+			return status, s.wait(condition.Of(condition.RestoreNoQuorum, "etcd", b.Etcd), s.Stopped)
+		}
+	}
+	return status, nil
+}
+
+// finish fences off the managers that may remember the command, and compares the result with the backup.
+func (s *restorer) finish(ctx context.Context, out *step.Outcome) error {
+	if s.Fence.At.IsZero() {
+		if err := s.planFence(ctx); err != nil {
+			return err
+		}
+	}
+	if err := s.enforceFence(s.withPermits(ctx)); err != nil {
+		return err
+	}
+	status, err := s.awaitQuorum(ctx)
+	if err != nil {
+		return err
+	}
+	restored, err := s.Config.FinishRestore(ctx, status.EtcdCluster("main"), s.Sample)
+	if err != nil {
+		return s.wait(condition.Of(condition.RestoreNoQuorum, "etcd", "main").Suffix(": "+err.Error()), s.Stopped)
+	}
+	s.Phase = restore.Finished
+	s.Finished = s.Now()
+	s.ClusterID = status.ClusterID("main")
+	s.Revision = restored.Revision
+	s.Mismatches = restored.Mismatches
+	s.Sample = nil
+	if err := s.SaveRestore(ctx, s.Restore); err != nil {
+		return err
+	}
+	out.Reason = s.Describe()
+	return nil
+}

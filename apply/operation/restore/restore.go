@@ -1,0 +1,358 @@
+// Package restore answers: how is etcd restored from a backup?
+//
+// It continues the restore that is on record; see apply/restore and ADRs 44 and 51. Nothing is validated, repaired or
+// drained meanwhile, because there is no API. A pause does not stop it: the only safe point is its end.
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/apply/scope"
+	"github.com/quorate/quorate/apply/step"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+const (
+	// deadZoneWait is how long a restore waits for a node that may be in a zone that is down. It is
+	// twice the time that a node normally takes to boot or to shut down.
+	deadZoneWait = 4 * time.Minute
+	// restoreOverdue is when a restore asks for an operator. The documented manual restore took 13 minutes.
+	restoreOverdue = 30 * time.Minute
+	// queuedFor is how long a queued restore may wait. It outlasts a lease and a drift interval; after that, the operator has moved on.
+	queuedFor = 15 * time.Minute
+)
+
+// Operation restores etcd.
+type Operation struct{ *scope.Scope }
+
+// A restorer takes a copy of the record as far as it goes now.
+type restorer struct {
+	*scope.Scope
+	restore.Restore
+	// recovered is set if etcd was found with quorum, and the restore was canceled for that.
+	recovered *controlplane.Status
+}
+
+// Run is exclusive while a restore is in progress.
+func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
+	if !o.Restore.InProgress() {
+		return false
+	}
+	s := restorer{Scope: o.Scope, Restore: o.Restore}
+	phase := s.stopControlPlane
+	if s.Phase == restore.Restoring {
+		phase = s.startControlPlane
+	}
+	switch {
+	case !o.Proceeds():
+	case s.Phase == restore.Restoring: // new instances get the templates of the commit, and a lost VPC is created again
+		report.Outcomes = o.RunSteps(ctx, o.Steps)
+	case s.Phase == restore.Queued && !s.findSubnets():
+		report.Outcomes = o.RunSteps(ctx, slices.DeleteFunc(slices.Clone(o.Steps), func(next order.Step) bool { return !next.Prepares }))
+	}
+	out := o.Runner.RunOne(ctx, restore.Ref(o.Config.Cluster), diff.Replace, phase)
+	if out.State == step.Done {
+		report.Settling = []condition.Condition{out.Reason} // only the next plan shows which workers are to be replaced
+	}
+	o.Progress(out)
+	report.Outcomes = slices.Insert(report.Outcomes, 0, out)
+	report.Status = s.recovered
+	report.Recovering = true
+	return true
+}
+
+func (s *restorer) withPermits(ctx context.Context) context.Context {
+	return s.WithPermits(ctx, disruption.Restore, disruption.Finish)
+}
+
+// stopControlPlane is the phase [restore.Stopping].
+func (s *restorer) stopControlPlane(ctx context.Context, _ *step.Outcome) error {
+	ctx = s.withPermits(ctx)
+	if err := s.dequeue(ctx); err != nil {
+		return err
+	}
+	if err := s.checkBackupsExist(ctx); err != nil {
+		return err
+	}
+	if err := s.terminateInstances(ctx); err != nil {
+		return err
+	}
+	if err := s.retireVolumes(ctx); err != nil {
+		return err
+	}
+	for _, b := range s.Backups {
+		if err := s.Resources.PutObject(ctx, b.Store, restore.CommandPath, s.Command(b)); err != nil {
+			return fmt.Errorf("write the restore command for etcd %s: %w", b.Etcd, err)
+		}
+	}
+	s.Phase, s.Stopped = restore.Restoring, s.Now()
+	if err := s.SaveRestore(ctx, s.Restore); err != nil {
+		return err
+	}
+	return condition.Wait(condition.Of(condition.RestoreStarting, "what", "the new etcd volumes"))
+}
+
+// dequeue returns nil once the restore can no longer be canceled.
+func (s *restorer) dequeue(ctx context.Context) error {
+	if s.Phase != restore.Queued {
+		return nil
+	}
+	why, err := s.findReasonToCancel(ctx)
+	if err != nil {
+		return err
+	}
+	if why != "" {
+		s.Phase = restore.Canceled
+		return cmp.Or(s.SaveRestore(ctx, s.Restore), condition.Wait(condition.Of(condition.RestoreExpired, "why", why)))
+	}
+	if !s.findSubnets() {
+		return condition.Wait(condition.Of(condition.RestoreStopping, "what", "the subnets in the new zones"))
+	}
+	if err := s.checkBackupsExist(ctx); err != nil {
+		return err
+	}
+	s.Phase = restore.Stopping
+	s.Started = s.Now().Truncate(time.Second)
+	return s.SaveRestore(ctx, s.Restore)
+}
+
+// findReasonToCancel checks the confirmation again, right before the first instance is terminated.
+func (s *restorer) findReasonToCancel(ctx context.Context) (string, error) {
+	action, printed, _ := restore.ParseID(s.Confirmation)
+	if s.Now().Sub(s.Started) > queuedFor || s.Now().Sub(printed) > restore.ConfirmationTTL {
+		return "it has waited for too long", nil
+	}
+	if action == confirm.Restore {
+		status, err := s.ControlPlane.Observe(ctx, s.Have)
+		if err != nil {
+			return "", err
+		}
+		if status.ClusterID("main") != "" {
+			s.recovered = &status
+			return "etcd has quorum again", nil
+		}
+	}
+	err := s.CheckPause(ctx, disruption.Start)
+	if disruption.IsPaused(err) || s.Paused.Code == condition.Paused {
+		return "the cluster is paused", nil
+	}
+	return "", err
+}
+
+// findSubnets notes the subnets of the groups that move to other zones, so that moving them needs no manifests. It reports whether
+// all of them exist.
+func (s *restorer) findSubnets() bool {
+	s.Groups = maps.Clone(s.Groups)
+	for name, group := range s.Groups {
+		have, exists := topology.Find[topology.AutoScalingGroup](s.Have, topology.AutoScalingGroup{Name: name}.Ref())
+		if !exists || slices.Equal(have.Zones, group.Zones) {
+			continue
+		}
+		group.SubnetIDs = nil
+		for _, subnet := range group.Subnets {
+			id, exists := s.Resources.IDs().ID(subnet)
+			if !exists {
+				return false
+			}
+			group.SubnetIDs = append(group.SubnetIDs, id)
+		}
+		s.Groups[name] = group
+	}
+	return true
+}
+
+// checkBackupsExist is for a restore that is resumed: etcd-manager or a lifecycle rule may have removed a backup since it was verified.
+func (s *restorer) checkBackupsExist(ctx context.Context) error {
+	for _, b := range s.Backups {
+		objects, err := s.Resources.ListObjects(ctx, b.Store, b.Name)
+		if err != nil {
+			return err
+		}
+		if len(objects) < 2 { // the data and its metadata
+			return condition.Wait(condition.Of(condition.RestoreBackupGone, "backup", b.Name, "etcd", b.Etcd))
+		}
+	}
+	return nil
+}
+
+// terminateInstances returns nil once no etcd-manager can execute a command.
+func (s *restorer) terminateInstances(ctx context.Context) error {
+	var left []string
+	for _, group := range topology.Of[topology.AutoScalingGroup](s.Have) {
+		if !group.Role.ServesAPI() {
+			continue
+		}
+		want, _ := topology.Find[topology.AutoScalingGroup](s.Want, group.Ref())
+		if err := s.Nodes.WithoutDrain().ScaleToZero(ctx, group, want.Max); err != nil {
+			return err
+		}
+		empty, err := s.Resources.Groups.IsScaledToZero(ctx, group)
+		if err != nil {
+			return err
+		}
+		if !empty { // EC2 may not list a new instance yet
+			left = append(left, group.Name)
+		}
+	}
+	instances, err := s.Resources.ListAPIServers(ctx)
+	if err != nil {
+		return err
+	}
+	running, err := s.terminateAll(ctx, instances, s.Started)
+	if left = append(left, running...); err != nil || len(left) == 0 {
+		return err
+	}
+	return s.wait(condition.Of(condition.RestoreStopping, "what", printable.Some(left, 3, ", ")), s.Started)
+}
+
+// retireVolumes snapshots and retires every etcd volume, and returns nil once AWS lists none. No volume is reused: etcd-manager
+// restores as soon as a majority is up, and never adds a member that arrives later with the old data.
+func (s *restorer) retireVolumes(ctx context.Context) error {
+	volumes := topology.EtcdVolumes(s.Have)
+	if len(volumes) == 0 {
+		return s.confirmRetired(ctx)
+	}
+	var names []string
+	for _, v := range volumes {
+		id := s.Bindings[v.Ref()]
+		if err := s.snapshot(ctx, v, id); err != nil {
+			return err
+		}
+		if err := s.Resources.RetireVolume(ctx, id, v, "replaced by the restore of "+s.Backups[0].Name, nil); err != nil {
+			return err
+		}
+		names = append(names, id)
+	}
+	return s.wait(condition.Of(condition.RestoreStopping, "what", "the retirement of "+printable.Some(names, 3, ", ")), s.Started)
+}
+
+// confirmRetired asks for each old volume by its ID, because a list can be wrongly empty.
+func (s *restorer) confirmRetired(ctx context.Context) error {
+	for _, id := range s.OldVolumes {
+		usable, err := s.Resources.IsVolumeUsable(ctx, id)
+		if err != nil {
+			return err
+		}
+		if usable {
+			return s.wait(condition.Of(condition.RestoreStopping, "what", "the retirement of "+id), s.Started)
+		}
+	}
+	return nil
+}
+
+// snapshot starts a snapshot, and does not wait for it: the volume is kept, too. For the same reason it gives up after a while.
+func (s *restorer) snapshot(ctx context.Context, v topology.Volume, id string) error {
+	taken, err := s.Resources.Snapshots.Backups(ctx, map[string]string{id: v.EtcdCluster})
+	if err == nil && (len(taken) == 0 || taken[0].Begun.Before(s.Started)) {
+		err = s.Resources.Snapshots.BackUp(ctx, controlplane.Member{Etcd: v.EtcdCluster, Name: v.Member, Volume: v.Ref()}, controlplane.Volume{ID: id, Tags: v.Tags})
+	}
+	if s.Now().Sub(s.Started) > 2*deadZoneWait {
+		return nil
+	}
+	return err
+}
+
+// startControlPlane is the phase [restore.Restoring]. A zone that is down fails some of its calls, and does not hold up the others.
+func (s *restorer) startControlPlane(ctx context.Context, out *step.Outcome) error {
+	if !s.Fence.At.IsZero() {
+		return s.finish(ctx, out) // the next plan creates the volumes that are missing now
+	}
+	missing, volumesErr := s.createVolumes(ctx)
+	startErr := errors.Join(volumesErr, s.startGroups(ctx))
+	var pending []string
+	for _, b := range s.Backups {
+		commands, err := s.Resources.ListObjects(ctx, b.Store, path.Dir(restore.CommandPath))
+		if err != nil {
+			return err
+		}
+		if len(commands) > 0 {
+			pending = append(pending, b.Etcd)
+		}
+	}
+	if len(pending) == 0 {
+		return s.finish(ctx, out)
+	}
+	if err := cmp.Or(s.checkBackupsExist(ctx), startErr); err != nil {
+		return err
+	}
+	if missing != "" {
+		return s.wait(condition.Of(condition.RestoreStarting, "what", missing), s.Stopped)
+	}
+	return s.wait(condition.Of(condition.RestoreRunning, "etcd", strings.Join(pending, " and ")), s.Stopped)
+}
+
+// createVolumes gives the first member of each etcd cluster its volume before the others. missing says what is waited for.
+//
+// Its etcd-manager then leads from the start, and is the one that restores.
+func (s *restorer) createVolumes(ctx context.Context) (missing string, err error) {
+	for _, b := range s.Backups {
+		members := s.Members(b.Etcd)
+		if len(s.missingVolumes(members[1:])) == len(members[1:]) {
+			ready, attachErr := s.isAttachedOrOverdue(ctx, members[0])
+			if err = errors.Join(err, attachErr); !ready {
+				members, missing = members[:1], "the control-plane node in "+members[0].Zone
+			}
+		}
+		for _, v := range s.missingVolumes(members) {
+			createErr := s.Resources.CreateVolume(ctx, v, s.Confirmation) // the client token must not depend on which commit resumes the restore
+			err, missing = errors.Join(err, createErr), cmp.Or(missing, "the new etcd volumes")
+		}
+	}
+	return missing, err
+}
+
+func (s *restorer) missingVolumes(volumes []topology.Volume) []topology.Volume {
+	return slices.DeleteFunc(slices.Clone(volumes), func(v topology.Volume) bool { _, exists := s.Have.Get(v.Ref()); return exists })
+}
+
+// isAttachedOrOverdue reports that an etcd-manager has attached the volume, or that other nodes have been up for long without it.
+func (s *restorer) isAttachedOrOverdue(ctx context.Context, v topology.Volume) (bool, error) {
+	if slices.ContainsFunc(s.Instances, func(m topology.Instance) bool {
+		return m.Role == topology.ControlPlane && !m.Gone() && s.Now().Sub(m.Launched) > deadZoneWait
+	}) {
+		return true, nil
+	}
+	found, err := s.Resources.Reader().Volumes(ctx, []topology.Ref{v.Ref()})
+	return len(found[v.Ref()].Attachments) > 0, err
+}
+
+// startGroups gives the groups their zones and their sizes. The plan does that too, but it may be blocked, or there may be none.
+func (s *restorer) startGroups(ctx context.Context) (err error) {
+	for _, name := range slices.Sorted(maps.Keys(s.Groups)) {
+		want := s.Groups[name]
+		group, exists := topology.Find[topology.AutoScalingGroup](s.Have, topology.AutoScalingGroup{Name: name}.Ref())
+		moves := len(want.SubnetIDs) > 0 && !slices.Equal(group.Zones, want.Zones)
+		if !exists || group.Min >= want.Min && !moves {
+			continue
+		}
+		if !moves {
+			want.SubnetIDs = nil
+		}
+		err = errors.Join(err, s.Resources.Groups.Start(s.withPermits(ctx), group, want.Min, want.SubnetIDs))
+	}
+	return err
+}
+
+// wait hands the wait to an operator once the phase is overdue.
+func (s *restorer) wait(why condition.Condition, since time.Time) error {
+	if s.Now().Sub(since) > restoreOverdue {
+		why = condition.Of(condition.RestoreOverdue, "for", restoreOverdue, "why", why)
+	}
+	return condition.Wait(why.Begun(since))
+}

@@ -1,0 +1,130 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/apply/step"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// RunEarly makes the part of a group's change that removes no capacity, without waiting for the group's turn: it raises
+// the size, attaches load balancers, and repins the group if it is empty. ready says that the steps which prepare the
+// group's network, template and files are done. complete means that nothing of the change is left.
+func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out *step.Outcome) (complete bool, err error) {
+	if !o.Proceeds() {
+		return false, nil
+	}
+	c := s.Change
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	empty, err := o.isEmpty(ctx, have)
+	if err != nil {
+		return false, err
+	}
+	next := disruption.AddCapacity(have, want, empty)
+	if ready {
+		next = disruption.Attach(next, want)
+	}
+	if o.ControlPlane.MayRoll() != nil && want.Role != topology.ControlPlane {
+		next = withHarmlessSettings(next, want, c)
+	}
+	part, whole := c.Partial(next), false
+	if empty && ready {
+		if whole, err = o.mayRepin(ctx, c); err != nil {
+			return false, err
+		}
+	}
+	// Nothing here is a disruption, so an unreadable state store does not stop it.
+	if !whole && len(part.Fields) == 0 || disruption.IsPaused(o.CheckPause(ctx, disruption.Start)) {
+		return false, nil
+	}
+	if ctx = o.withStepPermits(ctx, c); empty {
+		ctx = disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) { return o.permitIfEmpty(ctx, have) })
+	}
+	out.Acted = true
+	if whole {
+		if err = o.repin(ctx, c, want); err == nil {
+			return len(c.Old) == 0, nil
+		}
+	}
+	return false, cmp.Or(o.Resources.Update(ctx, part), err)
+}
+
+// withHarmlessSettings adds the settings that replace no instance. While a rollout is halted, the group's turn may never come.
+func withHarmlessSettings(next, want topology.AutoScalingGroup, c diff.Change) topology.AutoScalingGroup {
+	next.Min = want.Min
+	next.Metrics = want.Metrics
+	next.ProtectFromScaleIn = want.ProtectFromScaleIn
+	if !c.Has(diff.SurplusField) {
+		next.Max = want.Max
+		next.SuspendedProcesses = want.SuspendedProcesses
+	}
+	return next
+}
+
+// repin writes all settings of an empty group, and its template.
+func (o *Operation) repin(ctx context.Context, c diff.Change, group topology.AutoScalingGroup) error {
+	if c.Effect == diff.Roll {
+		if err := o.ControlPlane.Begin(ctx, group); err != nil { // records the version to roll back to
+			return err
+		}
+	}
+	return o.UpdateGroup(ctx, group)
+}
+
+// mayRepin reports whether an empty group may get its whole change ahead of its turn.
+func (o *Operation) mayRepin(ctx context.Context, c diff.Change) (bool, error) {
+	if !c.MovesPin() {
+		return c.Effect == diff.InPlace, nil
+	}
+	mayRoll := o.ControlPlane.MayRoll() == nil
+	if !mayRoll || disruption.ChangesKubernetesVersion(c) || slices.ContainsFunc(o.Plan.Changes, disruption.ChangesEtcdVersion) {
+		return false, nil
+	}
+	live, err := o.Resources.Groups.Group(ctx, c.Ref.Name)
+	if err != nil || live.Desired == 0 || live.Suspended {
+		return err == nil, err
+	}
+	// A group that is about to replace a lost instance does that from the template that is known to work.
+	launch, err := o.Resources.Groups.LastLaunch(ctx, c.Ref.Name)
+	return launch.Failure != "", err
+}
+
+// isEmpty reports whether no instance of the group runs or is starting. It makes no call if the plan saw one.
+func (o *Operation) isEmpty(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
+	if len(topology.Members(group.Ref(), o.Instances)) > 0 {
+		return false, nil
+	}
+	live, err := o.Resources.Groups.Live(ctx, group)
+	if err != nil {
+		return false, err
+	}
+	for _, instance := range resource.ActiveInstances(live) { // a group whose health checks are suspended still lists dead instances
+		state, _, err := o.Resources.Instances.StateOf(ctx, *instance.InstanceId)
+		if err != nil || !slices.Contains([]string{"shutting-down", "terminated", "stopped"}, state) {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// permitIfEmpty is for a group that Auto Scaling does not show as empty, because it still lists dead instances.
+func (o *Operation) permitIfEmpty(ctx context.Context, group topology.AutoScalingGroup) (*disruption.Permit, error) {
+	observedAt := time.Now()
+	empty, err := o.isEmpty(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	if !empty {
+		return nil, condition.Wait(condition.Of(condition.LeftToNext, "why", "the group has launched an instance"))
+	}
+	return o.Config.CheckPause.Issue(ctx, disruption.Recovery, disruption.Start, observedAt)
+}

@@ -1,0 +1,112 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// withStepPermits attaches the issuer that is responsible for a change. Steps without one cannot make a disruptive call.
+// Terminating an instance always takes a permit of its own, from the code that chose the instance.
+func (o *Operation) withStepPermits(ctx context.Context, c diff.Change) context.Context {
+	group, onGroup := o.groupChangedBy(c)
+	switch {
+	case onGroup && group.Role == topology.ControlPlane && o.Plan.Change(group.Ref()).Effect == diff.Delete:
+		return disruption.WithPermits(ctx, o.permitVacated)
+	case onGroup && group.Role == topology.ControlPlane:
+		return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+			return o.ControlPlane.PermitChange(ctx, group.Ref(), describeChange(c))
+		})
+	case c.Effect == diff.Delete, c.Effect == diff.Replace:
+		return o.WithPermits(ctx, disruption.Teardown, disruption.Start)
+	case onGroup:
+		// What would make Auto Scaling terminate workers at once is planned as a roll; see diff/surplus.go and diff/spread.go.
+		return o.Nodes.WithPermits(ctx, disruption.Start, time.Now)
+	case c.Ref.Kind == topology.KindLoadBalancer, c.Ref.Kind == topology.KindClassicELB: // they can lose a listener or a subnet
+		return o.WithPermits(ctx, disruption.Teardown, disruption.Start)
+	}
+	return awsapi.WithoutPermit(ctx)
+}
+
+// permitVacated is for the deletion of a control-plane group. Once every wanted node is ready, no member is left on it.
+func (o *Operation) permitVacated(ctx context.Context) (*disruption.Permit, error) {
+	status, err := o.ControlPlane.Check(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if missing := status.Recovering(o.Now()); len(missing) > 0 {
+		return nil, condition.Wait(missing[0])
+	}
+	return o.Config.CheckPause.Issue(ctx, disruption.Teardown, disruption.Start, time.Now())
+}
+
+// groupChangedBy returns the Auto Scaling group that the change is about, or that its resource is attached to.
+func (o *Operation) groupChangedBy(c diff.Change) (topology.AutoScalingGroup, bool) {
+	resource := cmp.Or(c.Want, c.Have)
+	if group, ok := resource.(topology.AutoScalingGroup); ok || resource == nil {
+		return group, ok
+	}
+	for _, ref := range topology.Needs(resource) {
+		for _, t := range []topology.Topology{o.Want, o.Have} {
+			if group, ok := topology.Find[topology.AutoScalingGroup](t, ref); ok {
+				return group, true
+			}
+		}
+	}
+	return topology.AutoScalingGroup{}, false
+}
+
+// describeChange names the fields of a group that change, or else the resource.
+func describeChange(c diff.Change) string {
+	if c.Ref.Kind != topology.KindAutoScalingGroup || len(c.Fields) == 0 {
+		return c.Ref.String()
+	}
+	var paths []string
+	for _, f := range c.Fields {
+		paths = append(paths, f.Path)
+	}
+	return strings.Join(paths, ", ")
+}
+
+// checkEtcdChange keeps the state store and the etcd volumes as they are while the control plane cannot take new members
+// or a new version, or an irreversible step is not confirmed. Once those are written, the commit can no longer be reverted.
+func (o *Operation) checkEtcdChange(ctx context.Context, c diff.Change) error {
+	if c.Ref.Kind != topology.KindStoreFile && c.Ref.Kind != topology.KindVolume || !o.HasControlPlane() {
+		return nil
+	}
+	o.etcdChange.Do(func() {
+		o.etcdChangeErr = o.checkVersionChange()
+		if o.etcdChangeErr == nil && slices.ContainsFunc(o.Plan.Changes, disruption.AddsEtcdMembers) {
+			o.etcdChangeErr = o.ControlPlane.CheckGrowth(ctx)
+		}
+		if o.etcdChangeErr == nil {
+			o.etcdChangeErr = o.ControlPlane.PrepareIrreversible(ctx)
+		}
+	})
+	return o.etcdChangeErr
+}
+
+// checkVersionChange waits if the plan upgrades a control plane with several empty groups. The gate stays closed for each of
+// them until the others have an instance.
+func (o *Operation) checkVersionChange() error {
+	var empty []string
+	upgrades := slices.ContainsFunc(o.Plan.Changes, disruption.ChangesEtcdVersion)
+	for _, group := range topology.ControlPlaneGroups(o.Have) {
+		if len(topology.Members(group.Ref(), o.Instances)) == 0 {
+			empty = append(empty, group.Name)
+			upgrades = upgrades || disruption.ChangesKubernetesVersion(o.Plan.Change(group.Ref()))
+		}
+	}
+	if !upgrades || len(empty) < 2 {
+		return nil
+	}
+	return &condition.WaitError{Reason: condition.Of(condition.UpgradeGated, "groups", strings.Join(empty, ", ")), Idle: true}
+}

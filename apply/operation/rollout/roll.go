@@ -1,0 +1,98 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/step"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// roll takes a group further towards its wanted template: it pins the group, does what
+// is next for its instances, and leaves the rest to later reconciles.
+func (o *Operation) roll(ctx context.Context, s order.Step, out *step.Outcome) error {
+	group, ok := s.Change.Want.(topology.AutoScalingGroup)
+	if !ok {
+		return fmt.Errorf("%s cannot roll", s.Change.Ref)
+	}
+	status, err := o.ControlPlane.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if err := o.ControlPlane.FinishReplacements(ctx, status); err != nil {
+		return err
+	}
+	if group.Role == topology.ControlPlane {
+		if err := o.Resources.AwaitVolumeGrowth(ctx, s.Change, o.Have); err != nil {
+			return err
+		}
+		result, err := o.ControlPlane.Replace(ctx, status, group)
+		out.Verdict, out.Acted = result.Verdict, result.Acted
+		if condition.IsWait(err) && !result.Acted {
+			return cmp.Or(o.checkVersionChange(), err)
+		}
+		return err
+	}
+	if err := o.ControlPlane.ReleaseAllBut(ctx, status, topology.Ref{}); err != nil {
+		return err
+	}
+	if err := status.WorkersWait(o.Now()); err != nil {
+		return err
+	}
+	if paused := o.CheckPause(ctx, disruption.Start); paused != nil && o.ControlPlane.MayRoll() == nil {
+		return cmp.Or(o.rollWorkers(ctx, group, out), paused) // only nodes that are half drained go on
+	}
+	if unhealthy := o.mayPin(s.Change); unhealthy != nil && o.ControlPlane.MayRoll() == nil {
+		return cmp.Or(o.rollWorkers(ctx, group, out), unhealthy) // likewise
+	}
+	if err := o.ControlPlane.Begin(ctx, group); err != nil {
+		return err
+	}
+	if o.Paused.Code != "" { // the group's settings wait; instances that are half drained do not
+		return cmp.Or(o.rollWorkers(ctx, group, out), o.ControlPlane.Pausing())
+	}
+	out.Acted = true
+	if err := o.UpdateGroup(ctx, group); err != nil {
+		return err
+	}
+	return o.rollWorkers(ctx, group, out)
+}
+
+// mayPin keeps a group on its template until one of its instances may be replaced. What is wrong before that is not the
+// template's fault, and must not roll it back.
+func (o *Operation) mayPin(c diff.Change) (wait error) {
+	if !c.MovesPin() || repair.Read(o.Marks[c.Ref]).From.Set() || len(c.Surplus()) > 0 {
+		return nil
+	}
+	for _, m := range c.Old {
+		if wait = condition.WaitIdle(o.Health.MayReplace(c.Ref, m.ID, false)); wait == nil {
+			break
+		}
+	}
+	return wait
+}
+
+// workersMayGo is an error while a roll is halted or the control plane has not recovered. The order is not enough: a plan has no
+// step for the last control-plane node once its old instance is gone, and its successor may yet fail and step back.
+func (o *Operation) workersMayGo(ctx context.Context) error {
+	if err := o.ControlPlane.MayRoll(); err != nil {
+		return err
+	}
+	status, err := o.ControlPlane.Check(ctx)
+	if err != nil {
+		return err
+	}
+	return status.WorkersWait(o.Now())
+}
+
+func (o *Operation) rollWorkers(ctx context.Context, group topology.AutoScalingGroup, out *step.Outcome) error {
+	acted, err := o.Nodes.Roll(ctx, group)
+	out.Acted = out.Acted || acted
+	return err
+}

@@ -1,0 +1,107 @@
+package resource_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
+)
+
+func TestAWatcherOnlyDescribesAndKnowsNoMemberThatItCannotReach(t *testing.T) {
+	w := world{resource.SimulatedWorld(t)}
+	subnet, security := w.Surroundings(t)
+	template := resource.ALaunchTemplate(security)
+	group := resource.AGroup(template, subnet)
+	w.Create(t, resource.AVolume(), template, group)
+	w.Settle(t)
+	w.Region().ResetCalls()
+
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: resource.TestRegion}) // no guard: a changing call would fail
+	if err != nil {
+		t.Fatal(err)
+	}
+	asked := 0
+	for name, etcd := range map[string]controlplane.Etcd{"unreachable": nil, "healthy": allHealthy{&asked}} {
+		watcher := apply.NewWatcher(apply.WatchConfig{Clients: clients, Cluster: resource.TestCluster, Etcd: etcd})
+		got, err := watcher.Observe(t.Context(), w.Topology(t), w.IDs())
+		if err != nil {
+			t.Fatal(err)
+		}
+		m := got.Nodes[0]
+		if m.Instance == "" || !m.Address.IsValid() || m.Launched.IsZero() {
+			t.Errorf("the instance is not known: %+v", m)
+		}
+		if !strings.Contains(condition.Join(m.Missing).String(), "volume/"+resource.AVolume().Name+" is not attached") {
+			t.Errorf("missing: %v", m.Missing)
+		}
+		want := quorum.Healthy
+		if etcd == nil {
+			want = quorum.Unknown
+		}
+		if m.Members[0].Health != want || got.Etcd[0].Members[0].Health != want {
+			t.Errorf("%s: the member is %s", name, m.Members[0].Health)
+		}
+	}
+	if asked != 1 {
+		t.Errorf("etcd was asked %d times", asked)
+	}
+	watcher := apply.NewWatcher(apply.WatchConfig{Clients: clients, Cluster: resource.TestCluster, Now: func() time.Time { return resource.Moment.Add(time.Hour) }})
+	status, advice, err := watcher.Advise(t.Context(), apply.Input{Target: apply.Target{Want: w.Topology(t)}, Observed: apply.Observed{Have: w.Topology(t), Bindings: w.IDs()}})
+	if err != nil || len(status.Nodes) != 1 || len(advice) != 1 {
+		t.Fatalf("%+v, %v, %v", status.Nodes, advice, err)
+	}
+	if a := advice[0]; a.Group != group.Ref() || a.Verb != repair.Notice || !strings.Contains(a.Reason.String(), "is not attached") {
+		t.Errorf("an instance that lacks its volume an hour after its launch: %+v", a)
+	}
+	if _, advice, err = watcher.Advise(t.Context(), apply.Input{Target: apply.Target{Want: w.Topology(t)}, Observed: apply.Observed{Bindings: w.IDs()}}); err != nil || advice != nil {
+		t.Errorf("of a cluster that is to be made: %v, %v", advice, err)
+	}
+	for _, call := range w.Region().Calls() {
+		if call.Mutating {
+			t.Errorf("a watcher called %s", call.Operation)
+		}
+	}
+}
+
+// allHealthy finds every member that has an address healthy.
+type allHealthy struct{ asked *int }
+
+func (e allHealthy) Observe(_ context.Context, clusters []health.Cluster) []health.Report {
+	*e.asked++
+	var reports []health.Report
+	for _, c := range clusters {
+		r := health.Report{Cluster: quorum.Cluster{Name: c.Name}}
+		for _, m := range c.Members {
+			member := quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Unhealthy}
+			if m.Address.IsValid() {
+				member.Health = quorum.Healthy
+			}
+			r.Members = append(r.Members, member)
+		}
+		reports = append(reports, r)
+	}
+	return reports
+}
+
+func TestAVolumeGoesOnlyInThePlanThatEndsItsCluster(t *testing.T) {
+	w := world{resource.SimulatedWorld(t)}
+	w.Create(t, resource.AVolume())
+	w.Settle(t)
+	smuggled := diff.Plan{Changes: []diff.Change{{Ref: resource.AVolume().Ref(), Effect: diff.Retire, Want: resource.AVolume(), Have: resource.AVolume()}}}
+	applier := apply.New(apply.Config{Clients: w.Clients(), Cluster: resource.TestCluster, CheckPause: apply.NeverPaused})
+	outcomes := applier.Run(t.Context(), apply.Input{Target: apply.Target{Plan: smuggled}, Observed: apply.Observed{Bindings: w.IDs()}}).Outcomes
+	if len(outcomes) != 1 || outcomes[0].State != apply.Failed {
+		t.Errorf("outcomes: %+v", outcomes)
+	}
+	resource.WantVolume(t, w.World, resource.AVolume())
+}

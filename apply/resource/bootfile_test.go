@@ -1,0 +1,190 @@
+package resource_test
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/topology"
+)
+
+const (
+	configFile = "igconfig/node/nodes/nodeupconfig.yaml"
+	otherFile  = "manifests/etcd/main-nodes.yaml"
+)
+
+// kopsNodes is a group of workers that boots as kops's do, with its template.
+func kopsNodes(subnet topology.Subnet, group topology.SecurityGroup, version string) []topology.Resource {
+	config := "KubernetesVersion: " + version + "\n"
+	sum := sha256.Sum256([]byte(config))
+	template := resource.ALaunchTemplate(group)
+	template.Name, template.Tags = "nodes."+resource.TestCluster, resource.Base("nodes."+resource.TestCluster).With(topology.RoleTags(topology.Worker))
+	template.UserData = "#!/bin/bash\nNodeupConfigHash: " + base64.StdEncoding.EncodeToString(sum[:]) + "\n"
+	nodes := resource.AGroup(template, subnet)
+	nodes.Role, nodes.TargetGroups = topology.Worker, nil
+	nodes.BootFiles = []topology.BootFile{{Path: configFile, Content: config}, {Path: otherFile, Content: "etcd of " + version}}
+	nodes.KubernetesVersion = version
+	return []topology.Resource{template, nodes}
+}
+
+type nobodysEtcd struct{}
+
+func (nobodysEtcd) Observe(context.Context, []health.Cluster) []health.Report             { return nil }
+func (nobodysEtcd) TransferLeadership(context.Context, health.Cluster, string, int) error { return nil }
+
+// reconcile observes AWS, plans for the given resources alone, and runs the plan.
+func (w world) reconcile(t *testing.T, in apply.Input, want ...topology.Resource) (diff.Plan, apply.Report) {
+	t.Helper()
+	wanted := w.Topology(t, want...)
+	clients := w.Clients()
+	state, err := actual.Observe(t.Context(), clients, actual.Scope{
+		Cluster: resource.TestCluster, Region: resource.TestRegion, Images: []string{resource.TestImage}, Named: []topology.Ref{resource.ARole().Ref(), resource.AnInstanceProfile().Ref()},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stores := kopsstore.NewBuckets(resource.TestRegion, func(context.Context, string) (awsapi.Clients, error) { return clients, nil })
+	if state, err = actual.Store(t.Context(), stores, resource.StateFolder, wanted, state); err != nil {
+		t.Fatal(err)
+	}
+	in.Plan = diff.Policy{}.Between(wanted, state.Topology, state.Instances)
+	in.Plan.Changes = slices.DeleteFunc(in.Plan.Changes, func(c diff.Change) bool {
+		return !slices.ContainsFunc(want, func(r topology.Resource) bool { return r.Ref() == c.Ref })
+	})
+	in.Want, in.Have, in.Bindings, in.Instances, in.Marks = wanted, state.Topology, state.Bindings, state.Instances, state.Facts.Marks
+	applier := apply.New(apply.Config{Clients: clients, Cluster: resource.TestCluster, CheckPause: apply.NeverPaused, Commit: "c0ffee", Etcd: nobodysEtcd{}, Now: w.Region().Now})
+	return in.Plan, applier.Run(t.Context(), in)
+}
+
+// arrive reconciles until nothing is to be changed.
+func (w world) arrive(t *testing.T, want ...topology.Resource) {
+	t.Helper()
+	var last apply.Report
+	for range 16 {
+		plan, report := w.reconcile(t, apply.Input{}, want...)
+		if plan.Empty() && report.State() == apply.Done {
+			return
+		}
+		last = report
+		w.Advance(time.Minute)
+	}
+	t.Fatalf("it does not end: %+v", last)
+}
+
+// boots asks that the next instance of the group finds the configuration that its user data ask for.
+func (w world) boots(t *testing.T, name string) {
+	t.Helper()
+	live, err := w.client().Groups.Live(t.Context(), topology.AutoScalingGroup{Name: name})
+	if err != nil {
+		t.Fatal(err)
+	}
+	spec := awsapi.TemplateOf(live)
+	kept := w.Stored(t, ".quorate/"+resource.TestCluster+"/boot/"+name+"/"+aws.ToString(spec.Version)+"/"+configFile)
+	if now := w.Stored(t, resource.TestCluster+"/"+configFile); kept == "" || now != kept {
+		t.Errorf("the group is pinned to version %s of %q, and its instances find %q", aws.ToString(spec.Version), kept, now)
+	}
+}
+
+// A process that ends anywhere in a roll leaves a group whose next instance boots after the next reconcile, even if
+// no step has its turn then.
+func TestBootFilesMoveWithTheirGroupWhereverTheProcessEnds(t *testing.T) {
+	for n := 1; ; n++ {
+		finished := false
+		t.Run(fmt.Sprintf("killed at change %d", n), func(t *testing.T) {
+			w := world{resource.SimulatedWorld(t).WithStore(t)}
+			subnet, group := w.Surroundings(t)
+			old, next := kopsNodes(subnet, group, "1.34.8"), kopsNodes(subnet, group, "1.35.5")
+			w.arrive(t, old...)
+			w.boots(t, "nodes."+resource.TestCluster)
+
+			var killed atomic.Bool
+			w.Region().ResetCalls()
+			w.Region().SetIntercept(func(c awssim.Call) awssim.Fate {
+				switch {
+				case c.Mutating && c.N == n:
+					killed.Store(true)
+					return awssim.LoseAnswer
+				case killed.Load():
+					return awssim.DropRequest
+				}
+				return awssim.Proceed
+			})
+			w.reconcile(t, apply.Input{}, next...)
+			finished = !killed.Load()
+			w.Region().SetIntercept(nil)
+
+			w.reconcile(t, apply.Input{Target: apply.Target{Steps: []order.Step{}}}, next...) // its turn has not come again
+			w.boots(t, "nodes."+resource.TestCluster)
+			w.arrive(t, next...)
+			w.boots(t, "nodes."+resource.TestCluster)
+			if text := w.Stored(t, resource.TestCluster+"/"+otherFile); text != "etcd of 1.35.5" {
+				t.Errorf("the other file is %q", text)
+			}
+		})
+		if finished || t.Failed() {
+			return
+		}
+	}
+}
+
+func TestAGroupStepsBackWithItsFiles(t *testing.T) {
+	w := world{resource.SimulatedWorld(t).WithStore(t)}
+	subnet, group := w.Surroundings(t)
+	w.arrive(t, kopsNodes(subnet, group, "1.34.8")...)
+	w.arrive(t, kopsNodes(subnet, group, "1.35.5")...)
+	if err := w.client().BootFiles.StepBack(t.Context(), "nodes."+resource.TestCluster, "1"); err != nil {
+		t.Fatal(err)
+	}
+	w.boots(t, "nodes."+resource.TestCluster)
+	if text := w.Stored(t, resource.TestCluster+"/"+configFile); !strings.Contains(text, "1.34.8") {
+		t.Errorf("instances find %q", text)
+	}
+}
+
+func TestAnEditedBootFileIsPutRightWithoutARoll(t *testing.T) {
+	w := world{resource.SimulatedWorld(t).WithStore(t)}
+	subnet, group := w.Surroundings(t)
+	want := kopsNodes(subnet, group, "1.34.8")
+	w.arrive(t, want...)
+	before := w.Region().Calls()
+	if _, err := w.Clients().S3.PutObject(t.Context(), &s3.PutObjectInput{
+		Bucket: aws.String("state"), Key: aws.String(resource.TestCluster + "/" + otherFile), Body: strings.NewReader("edited"),
+	}); err != nil {
+		t.Fatal(err)
+	}
+	w.arrive(t, want...)
+	if text := w.Stored(t, resource.TestCluster+"/"+otherFile); text != "etcd of 1.34.8" {
+		t.Errorf("the file is %q", text)
+	}
+	if ended(before) != ended(w.Region().Calls()) {
+		t.Error("an instance was replaced")
+	}
+}
+
+func ended(calls []awssim.CallCount) int {
+	n := 0
+	for _, c := range calls {
+		if strings.HasPrefix(c.Operation, "Terminate") || c.Operation == "DetachInstances" {
+			n += c.Count
+		}
+	}
+	return n
+}

@@ -1,0 +1,32 @@
+package resource
+
+import (
+	"context"
+
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+func (e env) elasticIPs() row {
+	api := e.clients.EC2
+	return handled(handler[topology.ElasticIP]{
+		find: func(ctx context.Context, t task[topology.ElasticIP]) ([]string, error) { // every address costs money
+			out, err := api.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{Filters: e.ours(t.want)})
+			if err != nil {
+				return nil, err
+			}
+			return awsapi.Texts(out.Addresses, func(a ec2types.Address) *string { return a.AllocationId }), nil
+		},
+		make: func(ctx context.Context, t task[topology.ElasticIP]) (string, error) {
+			return idFrom(ctx, api.AllocateAddress, &ec2.AllocateAddressInput{
+				Domain: ec2types.DomainTypeVpc, TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeElasticIp, t.want.Tags),
+			}, func(out *ec2.AllocateAddressOutput) *string { return out.AllocationId })
+		},
+		tag:    e.tag,
+		remove: calling(api.ReleaseAddress, func(t task[topology.ElasticIP], in *ec2.ReleaseAddressInput) { in.AllocationId = &t.id }),
+		inUse:  usedBy("a NAT gateway"),
+	})
+}

@@ -1,0 +1,59 @@
+package resource
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
+	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
+
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// elbTagger reads and writes the tags of load balancers and target groups.
+type elbTagger interface {
+	DescribeTags(context.Context, *elb.DescribeTagsInput, ...func(*elb.Options)) (*elb.DescribeTagsOutput, error)
+	AddTags(context.Context, *elb.AddTagsInput, ...func(*elb.Options)) (*elb.AddTagsOutput, error)
+	RemoveTags(context.Context, *elb.RemoveTagsInput, ...func(*elb.Options)) (*elb.RemoveTagsOutput, error)
+}
+
+func setELBTags(ctx context.Context, api elbTagger, arn string, tags tagChange) error {
+	return WaitIfBusy(retag(ctx, tags, api.AddTags, &elb.AddTagsInput{ResourceArns: []string{arn}, Tags: elbTags(tags.set)},
+		api.RemoveTags, &elb.RemoveTagsInput{ResourceArns: []string{arn}, TagKeys: tags.drop}), tagsLate)
+}
+
+func (e env) tagELB(ctx context.Context, arn string, tags tagChange) error {
+	return setELBTags(ctx, e.clients.ELB, arn, tags)
+}
+
+// takeUpELB returns the ARN of what was in the way of a creating call, if its tags
+// say that it is ours.
+func (e env) takeUpELB(ctx context.Context, ref topology.Ref, arn *string, conflict error) (string, error) {
+	owner, err := elbTag(ctx, e.clients.ELB, aws.ToString(arn), topology.OwnershipTag(e.cluster))
+	if owner != string(topology.Owned) {
+		return "", cmp.Or(err, foreignNameError(ref, conflict))
+	}
+	return aws.ToString(arn), nil
+}
+
+// elbTag reads the value of one tag; empty if there is none.
+func elbTag(ctx context.Context, api elbTagger, arn, key string) (string, error) {
+	out, err := api.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: []string{arn}})
+	if err != nil {
+		return "", WaitIfBusy(err, tagsLate)
+	}
+	for _, d := range out.TagDescriptions {
+		for _, tag := range d.Tags {
+			if aws.ToString(tag.Key) == key {
+				return aws.ToString(tag.Value), nil
+			}
+		}
+	}
+	return "", nil
+}
+
+func elbTags(tags topology.Tags) []elbtypes.Tag {
+	return awsapi.TagList(tags, func(key, value *string) elbtypes.Tag { return elbtypes.Tag{Key: key, Value: value} })
+}

@@ -1,0 +1,170 @@
+package resource_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
+	classictypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing/types"
+
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/monitor"
+	"github.com/quorate/quorate/apply/node"
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// world is for tests that take resources through the packages above this one.
+type world struct{ *resource.World }
+
+func (w world) client() *resource.Client {
+	return resource.New(resource.Config{Clients: w.Clients(), Cluster: resource.TestCluster, Now: w.Region().Now, Bindings: w.IDs()})
+}
+
+func (w world) remover(plan diff.Plan) *node.Remover {
+	return node.NewRemover(node.Config{
+		Clients: w.Clients(), Resources: w.client(), Health: &monitor.Monitor{}, CheckPause: apply.NeverPaused, Now: w.Region().Now, Plan: plan, Proceeds: true,
+	})
+}
+
+func TestAGroupIsDeletedWithItsInstances(t *testing.T) {
+	w := world{resource.SimulatedWorld(t)}
+	subnet, security := w.Surroundings(t)
+	template := resource.ALaunchTemplate(security)
+	group := resource.AGroup(template, subnet)
+	w.Create(t, template, group)
+	w.Settle(t)
+	if err := w.client().Delete(t.Context(), group); err == nil || len(w.Groups(t)) != 1 {
+		t.Errorf("apply/resource deletes a group: %v", err)
+	}
+	for _, waits := range []bool{true, true, false, false} {
+		if !waits {
+			w.Settle(t)
+		}
+		if err := w.remover(diff.Plan{}).WithoutDrain().DeleteGroup(t.Context(), group.Name); condition.IsWait(err) != waits || !waits && err != nil {
+			t.Fatalf("got %v, want a wait: %t", err, waits)
+		}
+	}
+	if left := w.Groups(t); len(left) != 0 {
+		t.Errorf("left behind: %v", left)
+	}
+}
+
+func TestTerminatedInstanceIsReplaced(t *testing.T) {
+	w := world{resource.SimulatedWorld(t)}
+	subnet, group := w.Surroundings(t)
+	template := resource.ALaunchTemplate(group)
+	w.Create(t, template, resource.AGroup(template, subnet))
+	w.Settle(t)
+	old := aws.ToString(w.Groups(t)[0].Instances[0].InstanceId)
+	for range 2 {
+		if err := w.remover(diff.Plan{}).ControlPlane().Terminate(t.Context(), old); err != nil {
+			t.Fatal(err)
+		}
+		w.Settle(t)
+	}
+	found := w.Groups(t)[0]
+	if aws.ToInt32(found.DesiredCapacity) != 1 || len(found.Instances) != 1 || aws.ToString(found.Instances[0].InstanceId) == old {
+		t.Errorf("desired %d, instances %v, old one %s", aws.ToInt32(found.DesiredCapacity), found.Instances, old)
+	}
+}
+
+// Somebody may have registered an instance by hand, which no group takes out.
+func TestAnInstanceThatNoGroupBroughtLeavesAClassicELBToo(t *testing.T) {
+	w := world{resource.SimulatedWorld(t)}
+	subnet, group := w.Surroundings(t)
+	elb, template := resource.AClassicELB(group, subnet), resource.ALaunchTemplate(group)
+	instances := resource.AGroup(template, subnet)
+	w.Create(t, resource.AnInternetGateway(), elb, template, instances)
+	w.Advance(5 * time.Minute)
+	id := w.Groups(t)[0].Instances[0].InstanceId
+	if _, err := w.Clients().ClassicELB.RegisterInstancesWithLoadBalancer(t.Context(), &classicelb.RegisterInstancesWithLoadBalancerInput{
+		LoadBalancerName: &elb.AWSName, Instances: []classictypes.Instance{{InstanceId: id}},
+	}); err != nil {
+		t.Fatal(err)
+	}
+	w.Advance(5 * time.Minute)
+	if err := w.remover(diff.Plan{}).EmptyLoadBalancer(t.Context(), elb.Ref()); err != nil {
+		t.Fatal(err)
+	}
+	if !condition.IsWait(w.client().Delete(t.Context(), elb)) {
+		t.Error("its connections have no time to end")
+	}
+	w.Advance(6 * time.Minute)
+	w.Remove(t, elb)
+}
+
+func TestInstancesOfAWarmPoolAreMadeAnewAtOnce(t *testing.T) {
+	w := world{resource.SimulatedWorld(t)}
+	subnet, group := w.Surroundings(t)
+	template := resource.ALaunchTemplate(group)
+	want := resource.AGroup(template, subnet)
+	want.Role, want.Max = topology.Worker, 3
+	want.WarmPool = topology.WarmPool{State: topology.WarmPoolStopped, MinSize: 2, MaxPrepared: topology.GroupMaximum}
+	w.Create(t, template, want)
+	w.Settle(t)
+	template.InstanceType = "t3.large"
+	w.Update(t, template)
+	if err := w.client().BootFiles.Pin(t.Context(), want); err != nil {
+		t.Fatal(err)
+	}
+	old := want.Template
+	want.Template = template.Digest()
+	serving := topology.Instance{ID: "i-serving", Group: want.Ref(), Template: old, State: "running", Lifecycle: "InService", Healthy: true}
+	instances := append(w.warm(t, want, old), serving)
+	served := topology.Instance{ID: "i-taken", Group: want.Ref(), Template: old, State: "running", Lifecycle: "Warmed:Stopped"}
+	instances = append(instances, served) // AWS took it since
+	plan := diff.Policy{}.Between(alone(t, want), alone(t, want), instances)
+	_, err := w.remover(plan).Roll(t.Context(), want)
+	if wait, _ := errors.AsType[*condition.WaitError](err); wait == nil || wait.Reason.Code != condition.WarmPoolRenewed {
+		t.Errorf("got %v", err)
+	}
+	w.Settle(t)
+	w.Settle(t)
+	for _, m := range w.pool(t, want) {
+		if aws.ToString(m.LaunchTemplate.Version) != "2" || m.LifecycleState != asgtypes.LifecycleStateWarmedStopped {
+			t.Errorf("%s is %s and of version %s", aws.ToString(m.InstanceId), m.LifecycleState, aws.ToString(m.LaunchTemplate.Version))
+		}
+	}
+}
+
+// alone is a group without what it needs.
+func alone(t *testing.T, group topology.AutoScalingGroup) topology.Topology {
+	t.Helper()
+	group.LaunchTemplate, group.Subnets, group.TargetGroups = topology.Ref{}, nil, nil
+	only, err := topology.New(group)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return only
+}
+
+func (w world) pool(t *testing.T, group topology.AutoScalingGroup) []asgtypes.Instance {
+	t.Helper()
+	out, err := w.Clients().AutoScaling.DescribeWarmPool(t.Context(), &autoscaling.DescribeWarmPoolInput{AutoScalingGroupName: &group.Name})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(out.Instances) != group.WarmPool.MinSize {
+		t.Fatalf("%d instances wait", len(out.Instances))
+	}
+	return out.Instances
+}
+
+// warm are the instances of the pool, as observed.
+func (w world) warm(t *testing.T, group topology.AutoScalingGroup, template string) []topology.Instance {
+	t.Helper()
+	var instances []topology.Instance
+	for _, i := range w.pool(t, group) {
+		instances = append(instances, topology.Instance{
+			ID: aws.ToString(i.InstanceId), Group: group.Ref(), Template: template, State: "stopped", Lifecycle: string(i.LifecycleState), Healthy: true,
+		})
+	}
+	return instances
+}

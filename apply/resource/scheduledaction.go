@@ -1,0 +1,39 @@
+package resource
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// Scheduled actions are bound to their own references' names, like lifecycle hooks.
+func (e env) scheduledActions() row {
+	api := e.clients.AutoScaling
+	return handled(putting(func(ctx context.Context, t task[topology.ScheduledAction]) error {
+		in := &autoscaling.PutScheduledUpdateGroupActionInput{
+			AutoScalingGroupName: t.idOf(t.want.Group), ScheduledActionName: &t.want.Name, Recurrence: &t.want.Recurrence,
+			TimeZone: awsapi.Present(t.want.TimeZone), MinSize: aws.Int32(int32(t.want.Min)), MaxSize: aws.Int32(int32(t.want.Max)),
+		}
+		if t.want.Desired != topology.KeepDesired {
+			in.DesiredCapacity = aws.Int32(int32(t.want.Desired))
+		}
+		if t.want.End != "" {
+			end, err := time.Parse(time.RFC3339, t.want.End)
+			if err != nil {
+				return fmt.Errorf("end of %s: %w", t.want.Ref(), err)
+			}
+			in.EndTime = &end
+		}
+		_, err := api.PutScheduledUpdateGroupAction(ctx, in)
+		return err
+	}, calling(api.DeleteScheduledAction, func(t task[topology.ScheduledAction], in *autoscaling.DeleteScheduledActionInput) {
+		// The group keeps the bounds that it has; if those are the action's, the next reconcile sees them drift from the manifest.
+		in.AutoScalingGroupName, in.ScheduledActionName = &t.have.Group.Name, &t.have.Name
+	})))
+}

@@ -1,0 +1,118 @@
+package resource
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+func (e env) securityGroupRules() row {
+	r := securityGroupRules{e}
+	return handled(handler[topology.SecurityGroupRule]{
+		make: r.make, takeUp: r.takeUp, tag: e.tag, remove: r.remove,
+		late: NotKnown("the new security group"), inUse: BusyWith("the rule"),
+	})
+}
+
+type securityGroupRules struct{ env }
+
+func (r securityGroupRules) make(ctx context.Context, t task[topology.SecurityGroupRule]) (string, error) {
+	group, permissions := t.idOf(t.want.Group), []ec2types.IpPermission{permissionOf(t)}
+	tags := awsapi.Tagged(ec2types.ResourceTypeSecurityGroupRule, t.want.Tags)
+	var made []ec2types.SecurityGroupRule
+	if t.want.Direction == topology.Egress {
+		out, err := r.clients.EC2.AuthorizeSecurityGroupEgress(ctx, &ec2.AuthorizeSecurityGroupEgressInput{GroupId: group, IpPermissions: permissions, TagSpecifications: tags})
+		if err != nil {
+			return "", err
+		}
+		made = out.SecurityGroupRules
+	} else {
+		out, err := r.clients.EC2.AuthorizeSecurityGroupIngress(ctx, &ec2.AuthorizeSecurityGroupIngressInput{GroupId: group, IpPermissions: permissions, TagSpecifications: tags})
+		if err != nil {
+			return "", err
+		}
+		made = out.SecurityGroupRules
+	}
+	if len(made) != 1 {
+		return "", fmt.Errorf("AWS made %d rules where one was asked for", len(made))
+	}
+	return aws.ToString(made[0].SecurityGroupRuleId), nil
+}
+
+// takeUp finds the rule that is there already and gives it the wanted tags: a group has each rule once, and AWS itself
+// puts the first egress rules into every new group, without our tags.
+func (r securityGroupRules) takeUp(ctx context.Context, t task[topology.SecurityGroupRule], _ error) (string, error) {
+	in := &ec2.DescribeSecurityGroupRulesInput{Filters: []ec2types.Filter{awsapi.Filter("group-id", aws.ToString(t.idOf(t.want.Group)))}}
+	rules, err := awsapi.All(ctx, ec2.NewDescribeSecurityGroupRulesPaginator(r.clients.EC2, in), func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
+		return p.SecurityGroupRules
+	})
+	if err != nil {
+		return "", err
+	}
+	for _, rule := range rules {
+		if aws.ToBool(rule.IsEgress) == (t.want.Direction == topology.Egress) && allows(rule, permissionOf(t)) {
+			id := aws.ToString(rule.SecurityGroupRuleId)
+			return id, r.tag(ctx, id, tagChange{set: t.want.Tags})
+		}
+	}
+	return "", condition.Wait(NotShown("the rule"))
+}
+
+// permissionOf writes the rule as AWS takes it.
+func permissionOf(t task[topology.SecurityGroupRule]) ec2types.IpPermission {
+	want := t.want
+	p := ec2types.IpPermission{IpProtocol: &want.Protocol, FromPort: aws.Int32(int32(want.FromPort)), ToPort: aws.Int32(int32(want.ToPort))}
+	switch {
+	case want.CIDR.IsValid() && want.CIDR.Addr().Is4():
+		p.IpRanges = []ec2types.IpRange{{CidrIp: aws.String(want.CIDR.String())}}
+	case want.CIDR.IsValid():
+		p.Ipv6Ranges = []ec2types.Ipv6Range{{CidrIpv6: aws.String(want.CIDR.String())}}
+	case want.PrefixList != "":
+		p.PrefixListIds = []ec2types.PrefixListId{{PrefixListId: &want.PrefixList}}
+	default:
+		p.UserIdGroupPairs = []ec2types.UserIdGroupPair{{GroupId: t.idOf(want.Peer)}}
+	}
+	return p
+}
+
+// allows reports whether AWS's rule is the one that the permission asks for. AWS
+// checks ports only with the protocols that have them (or types and codes).
+func allows(rule ec2types.SecurityGroupRule, p ec2types.IpPermission) bool {
+	switch protocol := aws.ToString(rule.IpProtocol); {
+	case protocol != *p.IpProtocol:
+		return false
+	case !slices.Contains([]string{"tcp", "udp", "icmp", "icmpv6"}, protocol):
+	case aws.ToInt32(rule.FromPort) != *p.FromPort || aws.ToInt32(rule.ToPort) != *p.ToPort:
+		return false
+	}
+	switch {
+	case len(p.IpRanges) > 0:
+		return aws.ToString(rule.CidrIpv4) == *p.IpRanges[0].CidrIp
+	case len(p.Ipv6Ranges) > 0:
+		return aws.ToString(rule.CidrIpv6) == *p.Ipv6Ranges[0].CidrIpv6
+	case len(p.PrefixListIds) > 0:
+		return aws.ToString(rule.PrefixListId) == *p.PrefixListIds[0].PrefixListId
+	}
+	return rule.ReferencedGroupInfo != nil && aws.ToString(rule.ReferencedGroupInfo.GroupId) == aws.ToString(p.UserIdGroupPairs[0].GroupId)
+}
+
+func (r securityGroupRules) remove(ctx context.Context, t task[topology.SecurityGroupRule]) error {
+	group, err := RequireID(t.ids, t.have.Group)
+	if err != nil {
+		return err
+	}
+	if t.have.Direction == topology.Egress {
+		_, err = r.clients.EC2.RevokeSecurityGroupEgress(ctx, &ec2.RevokeSecurityGroupEgressInput{GroupId: &group, SecurityGroupRuleIds: []string{t.id}})
+	} else {
+		_, err = r.clients.EC2.RevokeSecurityGroupIngress(ctx, &ec2.RevokeSecurityGroupIngressInput{GroupId: &group, SecurityGroupRuleIds: []string{t.id}})
+	}
+	return err
+}

@@ -1,0 +1,60 @@
+package resource
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// recordMountedSize tags the instance that has a volume before the volume grows. Afterwards only that tag says that the
+// instance must be replaced. The size of an earlier growth stays, because the file system still has it.
+func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume]) error {
+	if t.want.SizeGiB <= t.have.SizeGiB {
+		return nil
+	}
+	out, err := v.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{t.id}})
+	if err != nil || len(out.Volumes) == 0 || len(out.Volumes[0].Attachments) == 0 {
+		return WaitIfBusy(err, NotShown("the volume"))
+	}
+	holder, key := aws.ToString(out.Volumes[0].Attachments[0].InstanceId), topology.TagMountedSize+t.want.EtcdCluster+"/"+t.want.Member
+	found, err := awsapi.Instances(ctx, v.clients.EC2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{awsapi.Filter("instance-id", holder)}})
+	if err != nil || len(found) > 0 && awsapi.TagOf(found[0].Tags, key) != "" {
+		return err
+	}
+	return v.tag(ctx, holder, tagChange{set: topology.Tags{key: strconv.Itoa(t.have.SizeGiB)}})
+}
+
+// AwaitVolumeGrowth waits until a new instance would see the new size of the group's volumes. That is so from the state
+// optimizing on (EBS user guide, "Extend the file system after resizing an Amazon EBS volume").
+func (c *Client) AwaitVolumeGrowth(ctx context.Context, change diff.Change, observed topology.Topology) error {
+	for _, m := range change.Old {
+		for _, want := range m.Grown {
+			id, _ := c.IDs().ID(want.Ref())
+			out, err := c.clients.EC2.DescribeVolumesModifications(ctx, &ec2.DescribeVolumesModificationsInput{Filters: []ec2types.Filter{awsapi.Filter("volume-id", id)}})
+			if err != nil {
+				return err
+			}
+			have, _ := topology.Find[topology.Volume](observed, want.Ref())
+			forgotten := len(out.VolumesModifications) == 0 && have.SizeGiB >= want.SizeGiB
+			if !forgotten && !slices.ContainsFunc(out.VolumesModifications, func(m ec2types.VolumeModification) bool { return isUsable(m, want.SizeGiB) }) {
+				return condition.WaitIdle(condition.Of(condition.VolumeResizing, "volume", want.Ref()))
+			}
+		}
+	}
+	return nil
+}
+
+// isUsable also accepts a later modification of another setting, whatever its state.
+func isUsable(m ec2types.VolumeModification, sizeGiB int) bool {
+	applied := m.ModificationState == ec2types.VolumeModificationStateOptimizing || m.ModificationState == ec2types.VolumeModificationStateCompleted
+	return applied && int(aws.ToInt32(m.TargetSize)) >= sizeGiB || int(aws.ToInt32(m.OriginalSize)) >= sizeGiB
+}

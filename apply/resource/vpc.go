@@ -1,0 +1,107 @@
+package resource
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+var vpcNew = NotKnown("the new VPC")
+
+func (e env) vpcs() row {
+	v := vpcs{e.clients.EC2}
+	return handled(handler[topology.VPC]{
+		find: func(ctx context.Context, t task[topology.VPC]) ([]string, error) {
+			out, err := v.api.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{Filters: e.ours(t.want)})
+			if err != nil {
+				return nil, err
+			}
+			return awsapi.Texts(out.Vpcs, func(found ec2types.Vpc) *string { return found.VpcId }), nil
+		},
+		make: func(ctx context.Context, t task[topology.VPC]) (string, error) {
+			return idFrom(ctx, v.api.CreateVpc, &ec2.CreateVpcInput{
+				CidrBlock: aws.String(t.want.CIDR.String()), AmazonProvidedIpv6CidrBlock: &t.want.AmazonIPv6,
+				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeVpc, t.want.Tags),
+			}, func(out *ec2.CreateVpcOutput) *string { return out.Vpc.VpcId })
+		},
+		fresh:  topology.VPC{DNSSupport: true},
+		tag:    e.tag,
+		fields: []field[topology.VPC]{{"amazonIPv6", v.addIPv6, later}, {"dnsSupport dnsHostnames", v.setDNS, always}, {"dhcpOptions", v.setDHCPOptions, always}},
+		remove: calling(v.api.DeleteVpc, func(t task[topology.VPC], in *ec2.DeleteVpcInput) { in.VpcId = &t.id }),
+		late:   vpcNew, inUse: usedBy("something"),
+	})
+}
+
+type vpcs struct{ api *ec2.Client }
+
+// setDNS goes from the outside in, or from the inside out: AWS gives host names
+// only where there is DNS support, and takes one attribute in a call.
+func (v vpcs) setDNS(ctx context.Context, t task[topology.VPC]) error {
+	var calls []ec2.ModifyVpcAttributeInput
+	if t.want.DNSSupport != t.have.DNSSupport {
+		calls = append(calls, ec2.ModifyVpcAttributeInput{VpcId: &t.id, EnableDnsSupport: &ec2types.AttributeBooleanValue{Value: &t.want.DNSSupport}})
+	}
+	if t.want.DNSHostnames != t.have.DNSHostnames {
+		calls = append(calls, ec2.ModifyVpcAttributeInput{VpcId: &t.id, EnableDnsHostnames: &ec2types.AttributeBooleanValue{Value: &t.want.DNSHostnames}})
+	}
+	if !t.want.DNSHostnames {
+		slices.Reverse(calls)
+	}
+	for _, in := range calls {
+		if _, err := v.api.ModifyVpcAttribute(ctx, &in); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addIPv6 checks first whether a block is on its way: AWS would add another one.
+func (v vpcs) addIPv6(ctx context.Context, t task[topology.VPC]) error {
+	if !t.want.AmazonIPv6 {
+		return errors.New("the IPv6 block of a VPC is never removed, because that would disconnect everything that uses it")
+	}
+	out, err := v.api.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: []string{t.id}})
+	if err != nil {
+		return err
+	}
+	for _, vpc := range out.Vpcs {
+		if _, ok := amazonBlock(vpc); ok {
+			return nil
+		}
+	}
+	_, err = v.api.AssociateVpcCidrBlock(ctx, &ec2.AssociateVpcCidrBlockInput{VpcId: &t.id, AmazonProvidedIpv6CidrBlock: aws.Bool(true)})
+	return err
+}
+
+// amazonBlock is the association of the VPC's IPv6 block, also while AWS is still
+// associating it.
+func amazonBlock(vpc ec2types.Vpc) (ec2types.VpcIpv6CidrBlockAssociation, bool) {
+	for _, a := range vpc.Ipv6CidrBlockAssociationSet {
+		if a.Ipv6CidrBlockState == nil {
+			continue
+		}
+		switch a.Ipv6CidrBlockState.State {
+		case ec2types.VpcCidrBlockStateCodeAssociated, ec2types.VpcCidrBlockStateCodeAssociating:
+			return a, true
+		}
+	}
+	return ec2types.VpcIpv6CidrBlockAssociation{}, false
+}
+
+// setDHCPOptions associates the wanted set, or AWS's default one, which a new VPC has.
+func (v vpcs) setDHCPOptions(ctx context.Context, t task[topology.VPC]) error {
+	if t.want.DHCPOptions == t.have.DHCPOptions {
+		return nil
+	}
+	options := cmp.Or(t.idOf(t.want.DHCPOptions), aws.String("default"))
+	_, err := v.api.AssociateDhcpOptions(ctx, &ec2.AssociateDhcpOptionsInput{VpcId: &t.id, DhcpOptionsId: options})
+	return err
+}

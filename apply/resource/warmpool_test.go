@@ -1,0 +1,86 @@
+package resource
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+func TestAWarmPoolIsMadeChangedAndRemoved(t *testing.T) {
+	inEveryWorld(t, func(t *testing.T, w *world) {
+		subnet, group := w.surroundings(t)
+		template := aLaunchTemplate(group)
+		want := aGroup(template, subnet)
+		want.Role, want.Max = topology.Worker, 3
+		want.WarmPool = topology.WarmPool{State: topology.WarmPoolStopped, MinSize: 1, MaxPrepared: 2}
+		w.create(t, template, want)
+		w.settle(t)
+		wantPool(t, w, want, 1)
+
+		want.WarmPool.MinSize, want.WarmPool.MaxPrepared = 2, topology.GroupMaximum
+		w.update(t, want)
+		w.settle(t)
+		wantPool(t, w, want, 2)
+
+		want.WarmPool = topology.WarmPool{}
+		w.removePool(t, want)
+		wantPool(t, w, want, 0)
+		w.deleteGroup(t, want.Ref())
+	})
+}
+
+// removePool asks as often as AWS needs to end the pool's instances.
+func (w *world) removePool(t *testing.T, want topology.AutoScalingGroup) {
+	t.Helper()
+	c := w.change(t, want)
+	_, err := rowsFor(w.env)[topology.KindAutoScalingGroup].update(t.Context(), c, w.ids)
+	if _, waits := errors.AsType[*condition.WaitError](err); !waits {
+		t.Fatalf("the pool went at once: %v", err)
+	}
+	w.settle(t)
+	w.have[want.Ref()] = want
+}
+
+func wantPool(t *testing.T, w *world, want topology.AutoScalingGroup, instances int) {
+	t.Helper()
+	out, err := w.env.clients.AutoScaling.DescribeWarmPool(t.Context(), &autoscaling.DescribeWarmPoolInput{AutoScalingGroupName: &want.Name})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := out.WarmPoolConfiguration
+	if want.WarmPool.IsZero() {
+		if c != nil {
+			t.Errorf("the pool is still there: %+v", c)
+		}
+		return
+	}
+	if c == nil {
+		t.Fatal("there is no pool")
+	}
+	most := topology.GroupMaximum
+	if c.MaxGroupPreparedCapacity != nil {
+		most = int(*c.MaxGroupPreparedCapacity)
+	}
+	got := topology.WarmPool{State: string(c.PoolState), MinSize: int(aws.ToInt32(c.MinSize)), MaxPrepared: most}
+	if got != want.WarmPool {
+		t.Errorf("got %+v, want %+v", got, want.WarmPool)
+	}
+	if w.simulated && len(out.Instances) != instances {
+		t.Errorf("%d instances wait, want %d", len(out.Instances), instances)
+	}
+}
+
+func TestAPoolThatGoesIsWaitedFor(t *testing.T) {
+	g := Groups{} // nothing is called
+	have := topology.AutoScalingGroup{WarmPool: topology.WarmPool{State: topology.WarmPoolStopped, Removing: true}}
+	for _, want := range []topology.AutoScalingGroup{{}, {WarmPool: topology.WarmPool{State: topology.WarmPoolStopped}}} {
+		if _, waits := errors.AsType[*condition.WaitError](g.removeWarmPool(t.Context(), task[topology.AutoScalingGroup]{have: have, want: want})); !waits {
+			t.Error("nobody waits for the pool to be gone")
+		}
+	}
+}

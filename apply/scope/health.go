@@ -1,0 +1,70 @@
+package scope
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// ObserveHealth compares nodes, pods and checks with the cluster before the rollout. It is called at most once, before any step.
+func (s *Scope) ObserveHealth(ctx context.Context) {
+	if s.Config.Nodes == nil && (s.HasControlPlane() || s.Config.Records == nil) { // the keys of a new cluster give access later
+		return
+	}
+	s.Health.Observe(ctx, s.ValidationInput())
+}
+
+// ValidationInput is what AWS and the plan contribute to validation.
+func (s *Scope) ValidationInput() validation.Input {
+	in := validation.Input{
+		Cluster: validation.Cluster{At: s.Now(), Instances: s.Instances}, Old: map[string]bool{}, Digest: rolloutDigest(s.Want), Retries: len(s.EndedHalts) > 0,
+		Proceeds: s.Proceeds(), Changes: !s.Plan.Empty(), Creates: !s.HasControlPlane() || s.IsStopped(), Bake: s.Checks.Bake,
+		WantedAddons: diff.AddonHashes(s.Want), StoredAddons: diff.AddonHashes(s.Have),
+	}
+	if in.Creates {
+		in.StoredAddons = nil // none of them is installed
+	}
+	for _, c := range s.Plan.Changes {
+		for _, m := range c.Old {
+			in.Old[m.ID] = true
+		}
+	}
+	turn := map[topology.Ref]int{}
+	for i, next := range s.Steps {
+		turn[next.Change.Ref] = i
+	}
+	for _, g := range topology.Of[topology.AutoScalingGroup](s.Plan.BeforeReplacements(s.Want)) {
+		in.Groups, in.Ignore = append(in.Groups, s.validationGroup(g)), append(in.Ignore, s.Rolling[g.Ref()].IgnoreHealth...)
+	}
+	slices.SortStableFunc(in.Groups, func(a, b validation.Group) int { return cmp.Compare(turn[a.Ref], turn[b.Ref]) })
+	return in
+}
+
+// rolloutDigest stands for what a rollout puts on the cluster: the templates and the addons.
+func rolloutDigest(want topology.Topology) string {
+	sum := sha256.New()
+	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
+		fmt.Fprintln(sum, group.Name, group.Template)
+	}
+	fmt.Fprintln(sum, diff.AddonHashes(want))
+	return fmt.Sprintf("%.8x", sum.Sum(nil))
+}
+
+func (s *Scope) validationGroup(want topology.AutoScalingGroup) validation.Group {
+	ref := want.Ref()
+	have, _ := s.Have.Get(ref)
+	pinned, _ := have.(topology.AutoScalingGroup)
+	change, marks, settings := s.Plan.Change(ref), s.ControlPlane.ReadMarks(ref, s.Marks[ref]), s.Rolling[ref]
+	replaced := func(m diff.OldInstance) bool { return !m.Surplus && !m.Warm() }
+	return validation.Group{
+		Ref: ref, Role: want.Role, Template: pinned.Template, Min: s.MinSize(want), Desired: s.Desired[ref], Limit: settings.RecoveryLimit(),
+		Replaces: slices.ContainsFunc(change.Old, replaced) && !settings.SurgeOnly && want.Role != topology.Bastion,
+		Begun:    marks.From.Set(), Halted: marks.Halt.Set(), Parallel: settings.ParallelGroups,
+	}
+}

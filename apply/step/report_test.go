@@ -1,0 +1,37 @@
+package step
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// worded is a reason that only has words.
+func worded(sentence string) condition.Condition {
+	return condition.Of(condition.RequestFailed, "why", sentence)
+}
+
+func TestAReportSaysWhatItWaitsFor(t *testing.T) {
+	vpc := topology.Ref{Kind: topology.KindVPC, Name: "a"}
+	boots := condition.Of(condition.NodeNotJoined, "instance", "i-1")
+	report := Report{
+		Repairs:  []controlplane.Repair{{Advice: repair.Advice{Reason: condition.Of(condition.VolumeKept, "state", "running")}}},
+		Settling: []condition.Condition{boots},
+		Outcomes: []Outcome{
+			{State: Done}, {State: Failed, Reason: worded("denied")}, {State: Waiting, Reason: worded("it is first"), Behind: vpc},
+			{Ref: vpc, State: Waiting, Reason: condition.Of(condition.NotShownYet, "what", "it")},
+		},
+	}
+	var got []string
+	for _, wait := range report.Waits() {
+		got = append(got, string(wait.Code)+" "+wait.About)
+	}
+	if d := cmp.Diff([]string{"VolumeKept ", "NotShownYet vpc/a", "NodeNotJoined "}, got); d != "" {
+		t.Errorf("waits (-want +got):\n%s", d)
+	}
+}

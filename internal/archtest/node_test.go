@@ -1,0 +1,105 @@
+package archtest
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// removalCalls take a node out of service or terminate it: the inputs of AWS's calls, and the methods of apply/kube.
+var removalCalls = strings.Fields(`
+	TerminateInstancesInput TerminateInstanceInAutoScalingGroupInput StopInstancesInput DetachInstancesInput EnterStandbyInput
+	SetInstanceHealthInput StartInstanceRefreshInput SetDesiredCapacityInput DeleteAutoScalingGroupInput CompleteLifecycleActionInput
+	DeregisterTargetsInput DeregisterInstancesFromLoadBalancerInput Cordon Drain SetTaint`)
+
+// evictionCalls are those of client-go by which apply/kube implements its methods.
+var evictionCalls = []string{"Evictions", "Evict", "EvictV1", "Patch", "Unschedulable"}
+
+// undrainedCallers may skip the drain, each for its reason.
+var undrainedCallers = map[string]string{
+	"apply/operation/teardown": "no workload outlives the cluster",
+	"apply/operation/restore":  "there is no API to drain with",
+	"apply/operation/stop":     "it has deleted the workers' pods, and the control plane stops last",
+	"apply/operation/member":   "apply/controlplane has drained the node, or its instance is dead",
+	"apply/operation/rollout":  "a control-plane group is deleted after its members have moved",
+}
+
+// findRemovals lists what a file of the package does that it may not.
+func findRemovals(pkg string, file *ast.File) (found []string) {
+	usesKubernetes := slices.ContainsFunc(file.Imports, func(i *ast.ImportSpec) bool { return strings.HasPrefix(text(i.Path), "k8s.io/") })
+	ast.Inspect(file, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.SelectorExpr:
+			name := n.Sel.Name
+			switch {
+			case selects(n, "rollout", "Drain"): // a verb
+			case slices.Contains(removalCalls, name) && pkg != "apply/node",
+				slices.Contains(evictionCalls, name) && usesKubernetes && pkg != "apply/kube",
+				name == "WithoutDrain" && undrainedCallers[pkg] == "":
+				found = append(found, name)
+			}
+		case *ast.StarExpr:
+			return false // a pointer type, as in a type switch, makes no call
+		case *ast.CompositeLit:
+			if selects(n.Type, "autoscaling", "CreateAutoScalingGroupInput") {
+				return false
+			}
+		case *ast.KeyValueExpr:
+			if key, is := n.Key.(*ast.Ident); is && key.Name == "DesiredCapacity" && pkg != "apply/node" {
+				found = append(found, key.Name)
+			}
+		case *ast.AssignStmt:
+			for _, target := range n.Lhs {
+				if field, is := target.(*ast.SelectorExpr); is && field.Sel.Name == "DesiredCapacity" && pkg != "apply/node" {
+					found = append(found, field.Sel.Name)
+				}
+			}
+		}
+		return true
+	})
+	return found
+}
+
+func TestOnlyOnePackageRemovesNodes(t *testing.T) {
+	for pkg := range packageImports(t) {
+		if strings.HasPrefix(pkg, "sim/") {
+			continue
+		}
+		for name, file := range sources(t, pkg) {
+			if strings.HasSuffix(name, "apply/resource/scheduledaction.go") {
+				continue // it writes the user's schedule, by which AWS sets the desired capacity
+			}
+			if found := findRemovals(pkg, file); len(found) > 0 {
+				t.Errorf("%s uses %v: nodes are removed only through apply/node", strings.TrimPrefix(name, root+"/"), found)
+			}
+		}
+	}
+}
+
+func TestARemovalElsewhereWouldBeFound(t *testing.T) {
+	for statement, want := range map[string]bool{
+		"api.Cordon(ctx, node)":                                           true,
+		"api.Drain(ctx, node, pace)":                                      true,
+		"api.PolicyV1().Evictions(ns)":                                    true,
+		"_ = elb.DeregisterTargetsInput{}":                                true,
+		"_ = autoscaling.DetachInstancesInput{}":                          true,
+		"_ = ec2.TerminateInstancesInput{}":                               true,
+		"_ = autoscaling.DeleteAutoScalingGroupInput{}":                   true,
+		"_ = autoscaling.UpdateAutoScalingGroupInput{DesiredCapacity: n}": true,
+		"in.DesiredCapacity = n":                                          true,
+		"nodes.WithoutDrain()":                                            true,
+		"n = live.DesiredCapacity":                                        false,
+		"_ = autoscaling.CreateAutoScalingGroupInput{DesiredCapacity: n}": false,
+	} {
+		file, err := parser.ParseFile(token.NewFileSet(), "x.go", "package x\nimport \"k8s.io/api\"\nfunc f() {"+statement+"}", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := findRemovals("apply/operation/repair", file); len(got) > 0 != want {
+			t.Errorf("%s: found %v", statement, got)
+		}
+	}
+}
