@@ -85,7 +85,7 @@ func convertAutoScalingGroups(o *observation) {
 			ClassicLoadBalancers: o.classicsOf(g.LoadBalancerNames),
 			Metrics:              sortedTexts(g.EnabledMetrics, func(m asgtypes.EnabledMetric) *string { return m.Metric }),
 			ProtectFromScaleIn:   aws.ToBool(g.NewInstancesProtectedFromScaleIn),
-			SuspendedProcesses:   sortedTexts(g.SuspendedProcesses, func(p asgtypes.SuspendedProcess) *string { return p.ProcessName }),
+			SuspendedProcesses:   suspendedProcesses(g),
 			MaxInstanceLifetime:  int(aws.ToInt32(g.MaxInstanceLifetime)),
 			CapacityRebalance:    aws.ToBool(g.CapacityRebalance),
 			BalancerHealth:       topology.RoleOf(tags) == topology.ControlPlane && strings.Contains(aws.ToString(g.HealthCheckType), "ELB"),
@@ -94,6 +94,16 @@ func convertAutoScalingGroups(o *observation) {
 			Ownership:            topology.Owned,
 		})
 	}
+}
+
+// suspendedProcesses leaves out what Quorate itself has suspended for a while. That is neither drift nor a change to plan.
+func suspendedProcesses(g asgtypes.AutoScalingGroup) []string {
+	others := slices.DeleteFunc(slices.Clone(g.SuspendedProcesses), func(p asgtypes.SuspendedProcess) bool {
+		return slices.ContainsFunc(g.Tags, func(t asgtypes.TagDescription) bool {
+			return aws.ToString(t.Key) == topology.TagSuspended && aws.ToString(t.Value) == aws.ToString(p.ProcessName)
+		})
+	})
+	return sortedTexts(others, func(p asgtypes.SuspendedProcess) *string { return p.ProcessName })
 }
 
 func groupTags(list []asgtypes.TagDescription) topology.Tags {

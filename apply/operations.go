@@ -54,6 +54,7 @@ func runOperations(ctx context.Context, s *scope.Scope) (report Report) {
 			break
 		}
 	}
+	report.Repairs = append(report.Repairs, s.ReleaseUnused(ctx, report)...)
 	return report
 }
 

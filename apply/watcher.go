@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/apply/scope"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -60,6 +61,16 @@ func (w Watcher) newScope(in Input) *scope.Scope {
 // etcd member twice.
 func (w Watcher) Observe(ctx context.Context, want topology.Topology, ids topology.Bindings) (controlplane.Status, error) {
 	return w.newScope(Input{Observed: Observed{Bindings: ids}, Target: Target{Rolling: w.rolling}}).ControlPlane.Observe(ctx, want)
+}
+
+// HaltedRemoval returns the confirmation that lets a halted removal of nodes go on. halted is false if there is none.
+func (w Watcher) HaltedRemoval(ctx context.Context, confirmations confirm.Scope) (request confirm.Request, halted bool, err error) {
+	if w.cfg.Records == nil {
+		return request, false, nil
+	}
+	record, err := w.cfg.Records.Load(ctx)
+	request, halted = record.Removal.Request(confirmations)
+	return request, halted, err
 }
 
 // LastLaunch is the newest attempt of a group to launch an instance.

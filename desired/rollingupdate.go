@@ -51,6 +51,7 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 		ReadyWithin: cmp.Or(duration(g.Metadata.Annotations, readyWithin), duration(m.Metadata.Annotations, readyWithin), topology.DefaultReadyWithin),
 
 		AllowDowntime:  m.allowsDowntime(g),
+		CloudOnly:      m.Metadata.Annotations[annotationPrefix+cloudOnly] == "true",
 		SnapshotMaxAge: m.snapshotMaxAge(g),
 		ParallelGroups: parallel,
 		IgnoreHealth:   splitList(m.Metadata.Annotations[annotationPrefix+ignoreHealth]),
@@ -86,6 +87,7 @@ const (
 	snapshotMaxAge  = "snapshot-max-age"
 	parallelGroups  = "parallel-groups"
 	ignoreHealth    = "ignore-health"
+	cloudOnly       = "cloud-only"
 	drainUnmanaged  = "drain-unmanaged"
 	drainForceAfter = "drain-force-after"
 )

@@ -21,11 +21,9 @@ type Settings struct {
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
 	// KopsVersion is the kops that the manifests were applied with. It comes from a plan, so [Cluster.Settings] has none.
 	KopsVersion string `json:"kopsVersion,omitempty"`
-	// API is the public name of the API servers. LoadBalancerClass is empty if they have no load balancer, and
-	// SSLCertificate is the ARN of its certificate, if any.
-	API               string `json:"api,omitempty"`
-	LoadBalancerClass string `json:"loadBalancerClass,omitempty"`
-	SSLCertificate    string `json:"sslCertificate,omitempty"`
+	APIEndpoint
+	// PreviousAPI is how the API was reached before a change that is still in progress; nil if there is none. It comes from a plan.
+	PreviousAPI *APIEndpoint `json:"previousAPI,omitempty"`
 	// BackupStores has a URL for each etcd cluster, by name.
 	BackupStores map[string]string `json:"backupStores,omitempty"`
 	// VerifyBackups is [Policy.VerifyBackups], in nanoseconds.
@@ -57,12 +55,21 @@ type Settings struct {
 	Inventory []string `json:"inventory,omitempty"`
 }
 
+// An APIEndpoint is how the Kubernetes API is reached.
+type APIEndpoint struct {
+	// API is the public name of the API servers. LoadBalancerClass is empty if they have no load balancer, and
+	// SSLCertificate is the ARN of its certificate, if any.
+	API               string `json:"api,omitempty"`
+	LoadBalancerClass string `json:"loadBalancerClass,omitempty"`
+	SSLCertificate    string `json:"sslCertificate,omitempty"`
+}
+
 // Settings extracts them from the manifests.
 func (c Cluster) Settings() Settings {
 	spec := c.manifest.Spec
 	s := Settings{
 		Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase, KeyStore: spec.KeyStore, SecretStore: spec.SecretStore,
-		KubernetesVersion: c.KubernetesVersion, API: c.API, BackupStores: map[string]string{}, Paused: c.Policy.Paused, Stopped: c.Policy.Stopped, Digest: c.Digest, Rolling: c.Rolling,
+		KubernetesVersion: c.KubernetesVersion, APIEndpoint: APIEndpoint{API: c.API}, BackupStores: map[string]string{}, Paused: c.Policy.Paused, Stopped: c.Policy.Stopped, Digest: c.Digest, Rolling: c.Rolling,
 		Etcd: c.Policy.Etcd,
 	}
 	s.VerifyBackups = c.Policy.VerifyBackups

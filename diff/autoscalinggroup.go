@@ -26,6 +26,18 @@ var autoScalingGroupFields = []field{
 	exactTags,
 }
 
+// OldTemplateCannotJoin reports that no worker of the group's present template can join once the control plane has rolled.
+// kops-controller refuses a node that expects another primary key pair of the cluster's CA.
+func (c Change) OldTemplateCannotJoin() bool {
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	if want.Role != topology.Worker || !c.MovesPin() {
+		return false
+	}
+	before, after := topology.BootKeypairID(have.BootFiles, "kubernetes-ca"), topology.BootKeypairID(want.BootFiles, "kubernetes-ca")
+	return before != "" && after != "" && before != after
+}
+
 // classifyDetachments gives a reason to a change that takes a group's instances out of a load balancer.
 func classifyDetachments(want, have []topology.Ref) (Effect, condition.Condition) {
 	var names []string

@@ -53,6 +53,7 @@ func (p Policy) compare(have topology.Topology, instances []topology.Instance) P
 	if p.Stopped {
 		plan.planStop(want, have, instances, overridden)
 	}
+	plan.markRevocations(want, instances)
 	plan.explainTakenBack(have)
 	plan.tellUserData(want, have)
 	slices.SortFunc(plan.Changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })

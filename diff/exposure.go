@@ -14,11 +14,13 @@ type sensitivePorts struct {
 	groups   []string
 }
 
+const kubernetesAPI = "the Kubernetes API"
+
 // sensitive has the numbers of kops's package wellknownports.
 var sensitive = []sensitivePorts{
 	{"SSH", 22, 22, nil},
-	{"the Kubernetes API", 443, 443, []string{"masters", "api-elb"}},
-	{"the Kubernetes API", 8443, 8443, []string{"masters", "api-elb"}},
+	{kubernetesAPI, 443, 443, []string{"masters", "api-elb"}},
+	{kubernetesAPI, 8443, 8443, []string{"masters", "api-elb"}},
 	{"etcd", 2379, 2383, []string{"masters"}}, // peers
 	{"etcd", 3991, 3997, []string{"masters"}}, // etcd-manager and quarantined members
 	{"etcd", 4001, 4005, []string{"masters"}}, // clients

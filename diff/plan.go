@@ -21,7 +21,7 @@ type Plan struct {
 	Unmanaged []Unmanaged
 	// Security lists the security-sensitive changes of the manifests. A plan that has any has [RiskSecurity] among its risks.
 	Security []SecurityFinding
-	// Warnings are about resources that differ and have a lifecycle override.
+	// Warnings are about resources that differ and have a lifecycle override, and about access that Quorate may lose.
 	Warnings []string
 	// Instances end with the cluster; only a plan of [Teardown] has them.
 	Instances []topology.Instance
@@ -64,6 +64,8 @@ type Change struct {
 	// Old are the instances of a group that are to be replaced, the oldest first; those in a warm pool too. Which ones
 	// these are is decided only here.
 	Old []OldInstance
+	// Revokes is set for the deletion of a security group rule that no node and no moving client needs.
+	Revokes bool
 	// Member is set for an etcd volume that is replaced.
 	Member *MemberReplacement
 	// Want is nil for Delete, and Have is nil for Create.

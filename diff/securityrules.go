@@ -58,7 +58,7 @@ var securityRules = []securityRule{
 	{kindCluster, "metadata.annotations[quorate.dev/restore]", authentication, unlessOneOf(nil)},             // revoked tokens and roles return
 	{kopsKinds, "metadata.annotations[quorate.dev/drift]", enforcement, unlessOneOf(nil, "fix")},
 	{kopsKinds, "metadata.annotations[quorate.dev/{lifecycle-overrides,share}]", enforcement, addsEntries},
-	{kopsKinds, `metadata.annotations[quorate.dev/{alarms-topic,allow-downtime,confirm,deletion,drain-force-after,drain-unmanaged}]
+	{kopsKinds, `metadata.annotations[quorate.dev/{alarms-topic,allow-downtime,cloud-only,confirm,deletion,drain-force-after,drain-unmanaged}]
 		metadata.annotations[quorate.dev/{drift-schedule,ignore-health,kops-version,max-instance-age,parallel-groups,paused,prune}]
 		metadata.annotations[quorate.dev/{etcd-defrag-schedule,etcd-defrag-threshold,replace-volume}]
 		metadata.annotations[quorate.dev/{ready-within,refresh-image,remove-unmanaged,roll-at,scaling-cpu-target,scaling-schedule}]

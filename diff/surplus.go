@@ -19,7 +19,7 @@ func (c Change) Surplus() []OldInstance {
 }
 
 // shrink names the instances that a lower maxSize has no room for. AWS would end them all at once, and with what
-// runs on them. Until they are gone the group launches none: an autoscaler would bring back what leaves.
+// runs on them.
 func (c *Change) shrink(instances []topology.Instance) {
 	group, ok := c.Want.(topology.AutoScalingGroup)
 	if !ok || !c.Has("max") || group.Role == topology.ControlPlane {
@@ -35,9 +35,6 @@ func (c *Change) shrink(instances []topology.Instance) {
 		c.Old = slices.DeleteFunc(c.Old, func(old OldInstance) bool { return old.ID == m.ID })
 	}
 	c.Old = append(c.Old, surplus...)
-	c.Want = suspending(group, "Launch")
-	c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool { return f.Path == "suspendedProcesses" })
-	c.Fields = append(c.Fields, on(InPlace, "suspendedProcesses")(c.Want, c.Have)...)
 	c.Fields = append(c.Fields, FieldChange{
 		Path: SurplusField, Effect: Roll, Have: strings.Join(ids, ", "), Reason: condition.Of(condition.SurplusDrained),
 	})

@@ -52,6 +52,23 @@ func BootVersion(files []BootFile) string {
 	return ""
 }
 
+// BootKeypairID is the ID of the primary key pair of a keyset, such as kubernetes-ca, that instances expect which boot from
+// these files; empty if they do not say.
+func BootKeypairID(files []BootFile, keyset string) string {
+	for _, f := range files {
+		_, section, _ := strings.Cut("\n"+f.Content, "\nKeypairIDs:\n")
+		for line := range strings.Lines(section) {
+			if !f.Configures() || !strings.HasPrefix(line, " ") {
+				break
+			}
+			if id, found := strings.CutPrefix(strings.TrimSpace(line), keyset+":"); found {
+				return strings.Trim(id, " \"'")
+			}
+		}
+	}
+	return ""
+}
+
 // EtcdManagerReplacesMembers is the first release of etcd-manager that takes in a member with an empty volume under an
 // existing name (pkg/controller/replacement.go in its source).
 const EtcdManagerReplacesMembers = "v3.0.20260531"

@@ -3,7 +3,7 @@ package topology
 import "slices"
 
 // Tags by which the service remembers what it did. They are no part of a topology: no manifest wants them, and no plan misses
-// them. All but the last are on Auto Scaling groups while a roll or a repair is in progress, and are not passed on to
+// them. The first four are on Auto Scaling groups while a roll or a repair is in progress, and are not passed on to
 // instances; apply/controlplane/repair writes and reads their values.
 const (
 	// TagHalted is on a group whose roll halted that of the whole cluster.
@@ -14,6 +14,8 @@ const (
 	TagEnded = "quorate.dev/ended"
 	// TagUnhealthy is on a group whose instance is away although it had been back before.
 	TagUnhealthy = "quorate.dev/unhealthy"
+	// TagSuspended is on a group whose Launch process Quorate has suspended for a scale-down; apply/node writes it.
+	TagSuspended = "quorate.dev/suspended"
 	// TagApplied is on the cluster's security groups once a service has fully applied the cluster. It proves that when the state
 	// store is lost. kops minds tags of others on Auto Scaling groups, but not on these.
 	TagApplied = "quorate.dev/applied"
@@ -23,4 +25,6 @@ const (
 var MarkTags = []string{TagEnded, TagHalted, TagRolledFrom, TagUnhealthy}
 
 // IsMark reports whether a tag is one by which the service remembers something.
-func IsMark(key string) bool { return key == TagApplied || slices.Contains(MarkTags, key) }
+func IsMark(key string) bool {
+	return key == TagApplied || key == TagSuspended || slices.Contains(MarkTags, key)
+}

@@ -18,8 +18,10 @@ type RollingUpdate struct {
 	SurgeOnly bool `json:"surgeOnly,omitzero"`
 	// Unmanaged lets pods go that no controller would make again elsewhere.
 	Unmanaged bool `json:"unmanaged,omitzero"`
+	// CloudOnly lets workers be terminated undrained if there is no access to Kubernetes.
+	CloudOnly bool `json:"cloudOnly,omitzero"`
 	// ForceAfter is how long an instance may be drained before the pods that are left on it are deleted
-	// without asking their budgets. Zero is never.
+	// without asking their budgets, and nothing more is waited for. Zero is never.
 	ForceAfter time.Duration `json:"forceAfter,omitzero"`
 	// RollAt are moments, sorted: once one has come, the instances launched before it are replaced.
 	RollAt []time.Time `json:"rollAt,omitzero"`
@@ -51,7 +53,7 @@ func (u RollingUpdate) Relaxes(earlier RollingUpdate, size int) bool {
 	_, missing := u.Pace(size)
 	_, missed := earlier.Pace(size)
 	return u.AllowDowntime && !earlier.AllowDowntime || u.Unmanaged && !earlier.Unmanaged || earlier.SurgeOnly && !u.SurgeOnly ||
-		missing > missed || sooner(u.ForceAfter, earlier.ForceAfter) || sooner(u.MaxAge, earlier.MaxAge) ||
+		u.CloudOnly && !earlier.CloudOnly || missing > missed || sooner(u.ForceAfter, earlier.ForceAfter) || sooner(u.MaxAge, earlier.MaxAge) ||
 		u.RecoveryLimit() != earlier.RecoveryLimit() || u.ParallelGroups > max(1, earlier.ParallelGroups) ||
 		slices.ContainsFunc(u.IgnoreHealth, func(id string) bool { return !slices.Contains(earlier.IgnoreHealth, id) }) ||
 		cmp.Or(u.SnapshotMaxAge, DefaultSnapshotMaxAge) > cmp.Or(earlier.SnapshotMaxAge, DefaultSnapshotMaxAge) ||

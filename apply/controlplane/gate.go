@@ -64,7 +64,8 @@ func (s Status) upgrading() condition.Condition {
 // onlyUnjoined reports that another node lacks nothing but its being ready in Kubernetes, while mine is unhealthy: etcd and
 // the load balancers do not need that, and my instance may be why Kubernetes does not answer.
 func (s Status) onlyUnjoined(other, mine Node) bool {
-	return len(other.Missing)+len(s.membersMissing(other)) == 0 && len(mine.Faults) > 0
+	unhealthy := len(mine.Faults) > 0 || mine.isNotReadyInKubernetes()
+	return len(other.Missing)+len(s.membersMissing(other)) == 0 && unhealthy
 }
 
 // alone reports that the node carries all there is of every etcd cluster: it is the only one.

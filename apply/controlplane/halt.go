@@ -38,6 +38,11 @@ func (r *Run) Begin(ctx context.Context, group topology.AutoScalingGroup) error 
 	if err := r.MayRoll(); err != nil {
 		return err
 	}
+	return r.BeginDespiteHalt(ctx, group)
+}
+
+// BeginDespiteHalt is [Run.Begin] for a group that only gets its template now.
+func (r *Run) BeginDespiteHalt(ctx context.Context, group topology.AutoScalingGroup) error {
 	if !r.Plan.Change(group.Ref()).MovesPin() && group.Role != topology.ControlPlane {
 		return nil
 	}
@@ -177,7 +182,8 @@ func (p *replacement) haltedOrPaused() error {
 	if err := p.MayRoll(); err != nil || p.mine.Group.IsZero() {
 		return err
 	}
-	if p.waitsForPause(p.group, repair.Read(p.status.facts.Groups[p.group.Name].Marks)) {
+	setAside := p.Paused.Code != "" && p.mine.joined.SetAside && !p.facts.Leaving
+	if setAside || p.waitsForPause(p.group, repair.Read(p.status.facts.Groups[p.group.Name].Marks)) {
 		return p.Pausing()
 	}
 	return nil

@@ -50,7 +50,8 @@ func (r *Run) initialStatus(ctx context.Context) (Status, error) {
 
 // isIrreversible reports whether the rollout of a group cannot be undone once it has launched an instance.
 func (r *Run) isIrreversible(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
-	if irreversible := disruption.IsIrreversible(r.Plan.Change(group.Ref())); irreversible || group.Role != topology.ControlPlane {
+	c := r.Plan.Change(group.Ref())
+	if irreversible := disruption.IsIrreversible(c) || c.OldTemplateCannotJoin(); irreversible || group.Role != topology.ControlPlane {
 		return irreversible, nil
 	}
 	if slices.ContainsFunc(r.Plan.Changes, disruption.ChangesEtcdVersion) {

@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -27,6 +28,8 @@ type Remover interface {
 	// DrainNode takes one step in draining a node, and says what is left. Release gives one back for good.
 	DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error)
 	Release(ctx context.Context, node kube.Node) error
+	// SetAside is Release for a node that could not be drained, and notes that on the node.
+	SetAside(ctx context.Context, node kube.Node) error
 	// Terminate terminates an instance; its group launches another.
 	Terminate(ctx context.Context, instance string) error
 	// CompleteHooks releases the drained instances of a group that wait at its termination hook.
@@ -128,8 +131,22 @@ func (p *replacement) drain(ctx context.Context) (err error) {
 		_ = p.Validator.RecordDrain(ctx, p.mine.joined)
 	}
 	p.blocked, err = p.Remover.DrainNode(ctx, p.group.Ref(), p.mine.joined)
-	p.facts.Node.Drained, p.facts.Node.Left = true, p.blocked.Sentence()
-	return err
+	if err != nil {
+		return err
+	}
+	p.facts.Node.Drained = true
+	if !p.blocked.Empty() {
+		p.facts.Node.Left = p.blocked.Wait(p.facts.ID, p.facts.Zone)
+	}
+	if p.Paused.Code == "" || p.broken != nil || !p.blocked.IsStuck() {
+		return nil
+	}
+	// The node must not stay out of service for as long as the pause lasts.
+	p.result.Acted = true
+	if err := p.release(ctx, p.mine); err != nil {
+		return err
+	}
+	return cmp.Or(p.Remover.SetAside(ctx, p.mine.joined), condition.Wait(p.Paused))
 }
 
 func (p *replacement) terminate(ctx context.Context) error {

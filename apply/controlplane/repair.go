@@ -49,6 +49,8 @@ func (done Repair) With(err error) Repair {
 	case err == nil:
 	case waits && done.Reason.Code == "":
 		done.Reason = wait.Reason
+	case waits && needsOperator(wait.Reason):
+		done.Reason = wait.Reason.On(done.Group).Prefix(done.Reason.String() + "; ")
 	case waits:
 		done.Reason = done.Reason.Suffix("; " + wait.Reason.String())
 	case awsapi.Postponed(err):
@@ -58,6 +60,11 @@ func (done Repair) With(err error) Repair {
 		done.Reason = done.Reason.Suffix("; AWS refuses: " + awsapi.Explain(err))
 	}
 	return done
+}
+
+// needsOperator reports that apply/node has handed a removal to an operator.
+func needsOperator(c condition.Condition) bool {
+	return c.Code == condition.DrainOverdue || c.Code == condition.RemovalHalted || c.Code == condition.DrainNeedsKubernetes
 }
 
 // Repair checks the control plane, and does the next thing about each node that is broken. It costs no call more than a

@@ -106,6 +106,11 @@ func (n Node) Unseen() bool {
 	return !n.Ready() && !slices.ContainsFunc(n.NotReady, func(c condition.Condition) bool { return !c.Unseen() })
 }
 
+// isNotReadyInKubernetes is false if Kubernetes does not answer.
+func (n Node) isNotReadyInKubernetes() bool {
+	return n.unjoined.Code == condition.NodeNotReady || n.unjoined.Code == condition.NodeNotJoined
+}
+
 // Leads lists the etcd clusters whose leader is on this node.
 func (n Node) Leads() []string {
 	var led []string
@@ -140,6 +145,8 @@ func (s Status) Order() order.Status {
 		place := order.Node{Begun: !n.Leaving.IsZero(), Leads: n.Leads()}
 		if len(n.Faults) > 0 {
 			place.Unhealthy = n.Faults[0].String()
+		} else if n.isNotReadyInKubernetes() { // it keeps the gate closed for all others, and its replacement may be the cure
+			place.Unhealthy = n.unjoined.String()
 		}
 		now[n.Group] = place
 	}

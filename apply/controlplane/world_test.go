@@ -273,6 +273,8 @@ func (w *world) DrainNode(_ context.Context, _ topology.Ref, node kube.Node) (ku
 	return kube.Progress{}, w.do(func() { w.sites[letterOf(node.Name)].drained = true })
 }
 
+func (w *world) SetAside(ctx context.Context, node kube.Node) error { return w.Release(ctx, node) }
+
 func (w *world) Release(_ context.Context, node kube.Node) error {
 	return w.do(func() { w.sites[letterOf(node.Name)].drained = false })
 }

@@ -2,6 +2,7 @@ package kube
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -15,8 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
 )
 
 // Progress is how far a node is.
@@ -27,7 +28,49 @@ type Progress struct {
 	Blocked []Blocked
 	// Balancer names a load balancer that the instance must leave before any pod is evicted. The caller of Drain sets it.
 	Balancer string
+	// Overdue is set by the caller once the drain has outlasted its limit.
+	Overdue bool
 }
+
+// Wait says what the drain of an instance waits for. An overdue one is handed to an operator.
+func (p Progress) Wait(instance, zone string) condition.Condition {
+	if p.Overdue {
+		return condition.Of(condition.DrainOverdue, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", p.remedy())
+	}
+	return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Sentence())
+}
+
+func (p Progress) remedy() string {
+	deletePod := func(pod string) string {
+		namespace, name, _ := strings.Cut(pod, "/")
+		return "kubectl -n " + namespace + " delete pod " + name
+	}
+	switch {
+	case p.Balancer != "":
+		return "shorten the deregistration delay of " + p.Balancer
+	case len(p.Blocked) > 0:
+		return "make the pod evictable, or run " + deletePod(p.Blocked[0].Pod)
+	case len(p.Leaving) > 0:
+		return "remove the pod's finalizers, if any, and run " + deletePod(p.Leaving[0]) + " --force"
+	}
+	return ""
+}
+
+// IsStuck reports that the drain may not end by itself.
+func (p Progress) IsStuck() bool { return p.Overdue || len(p.Blocked) > 0 }
+
+// DrainOptions say what a drain may override. The zero value overrides nothing.
+type DrainOptions struct {
+	// Unmanaged evicts pods that have no controller.
+	Unmanaged bool
+	// DisableEviction deletes pods without asking their budgets, and waits for them as usual.
+	DisableEviction bool
+	// ForceAfter is how long after its start the drain implies both, and waits only [forceGrace] for a pod. Zero is never.
+	ForceAfter time.Duration
+}
+
+// forceGrace is twice the default terminationGracePeriodSeconds.
+const forceGrace = time.Minute
 
 // Empty reports that nothing is left that has to go.
 func (p Progress) Empty() bool { return len(p.Leaving)+len(p.Blocked) == 0 && p.Balancer == "" }
@@ -63,11 +106,12 @@ func (b Blocked) String() string {
 	return "pod " + b.Pod + owner + ": " + b.Reason
 }
 
-// Drain takes one step in draining a node: it marks the node, so that neither the scheduler nor a load
-// balancer nor the cluster autoscaler counts on it, asks every pod to go that may, and says what is
-// left. Pods of DaemonSets and static pods stay; what is in emptyDir volumes is lost, as with kops. It
-// is called again until [Progress.Empty]. On a node that is not ready or is stale, a pod is waited for only until its grace period ends.
-func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpdate) (Progress, error) {
+// Drain takes one step in draining a node. It marks the node, so that neither the scheduler nor a load balancer nor the
+// cluster autoscaler counts on it, evicts the pods that may go, and says what is left. It is called again until [Progress.Empty].
+//
+// As with kubectl drain, only the pods that the first call found are evicted: one that tolerates the cordon may return for
+// ever. Pods of DaemonSets and static pods stay, and what is in emptyDir volumes is lost.
+func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Progress, error) {
 	if err := c.mark(ctx, &node); err != nil {
 		return Progress{}, err
 	}
@@ -75,11 +119,19 @@ func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpda
 	if err != nil {
 		return Progress{}, fmt.Errorf("list the pods of node %s: %w", node.Name, err)
 	}
+	if pods, err = c.keepFirstListed(ctx, node, pods); err != nil {
+		return Progress{}, err
+	}
 	var progress Progress
-	force := pace.ForceAfter > 0 && c.now().Sub(node.Draining) >= pace.ForceAfter
+	var forcedAt time.Time
+	if at := node.Draining.Add(options.ForceAfter); options.ForceAfter > 0 && !c.now().Before(at) {
+		forcedAt = at
+		options.Unmanaged = true
+		options.DisableEviction = true
+	}
 	for _, pod := range pods {
-		if end := pod.DeletionTimestamp; end != nil && (!node.Ready || node.Stale) && c.now().After(end.Time) {
-			continue // a dead kubelet never confirms the end, so the pod stays until the instance is gone
+		if pod.DeletionTimestamp != nil && c.isAbandoned(pod, node, forcedAt) {
+			continue
 		}
 		if pod.DeletionTimestamp != nil {
 			progress.Leaving = append(progress.Leaving, nameOf(pod))
@@ -87,7 +139,7 @@ func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpda
 		}
 		var blocked *Blocked
 		err := c.change(ctx, "the eviction of pod "+nameOf(pod), func(ctx context.Context) (err error) {
-			blocked, err = c.evictPod(ctx, pod, pace, force)
+			blocked, err = c.evictPod(ctx, pod, options)
 			return err
 		})
 		switch {
@@ -103,6 +155,40 @@ func (c Cluster) Drain(ctx context.Context, node Node, pace topology.RollingUpda
 	slices.Sort(progress.Leaving)
 	slices.SortFunc(progress.Blocked, func(a, b Blocked) int { return strings.Compare(a.Pod, b.Pod) })
 	return progress, nil
+}
+
+// isAbandoned reports that a terminating pod is no longer waited for. forcedAt is zero unless the drain is forced.
+func (c Cluster) isAbandoned(pod corev1.Pod, node Node, forcedAt time.Time) bool {
+	graceIsOver := c.now().After(pod.DeletionTimestamp.Time)
+	if forcedAt.IsZero() {
+		return graceIsOver && (!node.Ready || node.Stale) // a dead kubelet never confirms the end
+	}
+	since := forcedAt
+	if grace := pod.DeletionGracePeriodSeconds; grace != nil {
+		deleted := pod.DeletionTimestamp.Add(-time.Duration(*grace) * time.Second)
+		since = slices.MaxFunc([]time.Time{since, deleted}, time.Time.Compare)
+	}
+	return graceIsOver || c.now().Sub(since) > forceGrace
+}
+
+// keepFirstListed drops the pods that came after the first listing of this drain, which it records on the node.
+func (c Cluster) keepFirstListed(ctx context.Context, node Node, pods []corev1.Pod) ([]corev1.Pod, error) {
+	if node.listed != nil {
+		return slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return !slices.Contains(node.listed, hashPod(pod)) }), nil
+	}
+	var hashes []string
+	for _, pod := range pods {
+		hashes = append(hashes, hashPod(pod))
+	}
+	if err := c.patch(ctx, node, map[string]any{drainingPods: strings.Join(hashes, ",")}, "", true); err != nil {
+		return nil, fmt.Errorf("record the pods of node %s: %w", node.Name, err)
+	}
+	return pods, nil
+}
+
+// hashPod tells a pod from a successor of the same name, in few enough bytes for an annotation.
+func hashPod(pod corev1.Pod) string {
+	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(nameOf(pod)+" "+string(pod.UID))))
 }
 
 // listPodsToEvict selects the pods that kubectl drain does. Its library is not used: it would link kustomize and its
@@ -160,7 +246,8 @@ func (c Cluster) mark(ctx context.Context, node *Node) error {
 	if node.Draining.IsZero() {
 		node.Draining = c.now().UTC().Truncate(time.Second)
 	}
-	annotations := map[string]any{drainingSince: node.Draining.Format(time.RFC3339), scaleDownDisabled: "true"}
+	annotations := map[string]any{drainingSince: node.Draining.Format(time.RFC3339), scaleDownDisabled: "true", drainingPods: nil}
+	node.listed = nil // any pod may have come while it was schedulable
 	if node.preset != "" {
 		annotations[drainingPreset] = node.preset
 	}
@@ -186,7 +273,7 @@ func (c Cluster) Release(ctx context.Context, node Node) error {
 }
 
 func (c Cluster) giveBack(ctx context.Context, node Node, setAside any) error {
-	annotations := map[string]any{drainingSince: nil, drainingPreset: nil, drainingSetAside: setAside}
+	annotations := map[string]any{drainingSince: nil, drainingPreset: nil, drainingPods: nil, drainingSetAside: setAside}
 	if !node.hadBeforeDrain(scaleDownDisabled) {
 		annotations[scaleDownDisabled] = nil
 	}
@@ -215,12 +302,12 @@ func (c Cluster) patch(ctx context.Context, node Node, annotations map[string]an
 }
 
 // evictPod asks one pod to go, and says what keeps it if it may not.
-func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, pace topology.RollingUpdate, force bool) (*Blocked, error) {
+func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, options DrainOptions) (*Blocked, error) {
 	name := nameOf(pod)
 	switch {
-	case metav1.GetControllerOf(&pod) == nil && !pace.Unmanaged && !finished(pod):
+	case metav1.GetControllerOf(&pod) == nil && !options.Unmanaged && !finished(pod):
 		return &Blocked{Pod: name, Reason: "no controller would recreate it elsewhere; delete it, or allow it with quorate.dev/drain-unmanaged: \"true\" on the instance group"}, nil
-	case force:
+	case options.DisableEviction:
 		return nil, gone(c.api.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{}), "delete pod "+name)
 	}
 	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}}

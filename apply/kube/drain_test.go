@@ -2,6 +2,7 @@ package kube_test
 
 import (
 	"testing"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -11,7 +12,6 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/quorate/quorate/apply/kube"
-	"github.com/quorate/quorate/topology"
 )
 
 // TestKubernetesNodesAreDrained has the answers of a real API server.
@@ -48,10 +48,77 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 				evicted = action.GetSubresource() == "eviction"
 				return true, nil, nil
 			})
-			progress, err := kube.New(api, nil).Drain(t.Context(), kube.Node{Name: "node", Ready: true}, topology.RollingUpdate{})
+			progress, err := kube.New(api, nil).Drain(t.Context(), kube.Node{Name: "node", Ready: true}, kube.DrainOptions{})
 			if blocked := len(progress.Blocked) > 0; err != nil || evicted != tc.evicted || blocked != tc.blocked {
 				t.Errorf("evicted: %t, blocked: %t, error: %v; want %t, %t and none", evicted, blocked, err, tc.evicted, tc.blocked)
 			}
 		})
+	}
+}
+
+// drainTwice drains a node with one pod, lets between change the pod and the time, and drains again.
+func drainTwice(t *testing.T, options kube.DrainOptions, ready bool, between func(*corev1.Pod, *time.Time)) kube.Progress {
+	t.Helper()
+	now := time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC)
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db-0", UID: "1", OwnerReferences: []metav1.OwnerReference{{Kind: "StatefulSet", Controller: new(true)}}}}
+	api := fake.NewClientset(pod, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}, Spec: corev1.NodeSpec{ProviderID: "aws:///a/i-1"}})
+	api.PrependReactor("create", "pods", func(clienttesting.Action) (bool, runtime.Object, error) { return true, nil, nil })
+	cluster := kube.New(api, func() time.Time { return now })
+	drain := func() kube.Progress {
+		nodes, err := cluster.Nodes(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		node := nodes["i-1"]
+		node.Ready = ready
+		progress, err := cluster.Drain(t.Context(), node, options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return progress
+	}
+	drain()
+	between(pod, &now)
+	if err := api.Tracker().Update(corev1.SchemeGroupVersion.WithResource("pods"), pod, "shop"); err != nil {
+		t.Fatal(err)
+	}
+	return drain()
+}
+
+func TestWhatADrainWaitsFor(t *testing.T) {
+	terminating := func(grace, since time.Duration) func(*corev1.Pod, *time.Time) {
+		return func(pod *corev1.Pod, now *time.Time) {
+			pod.DeletionTimestamp, pod.DeletionGracePeriodSeconds = new(metav1.NewTime(now.Add(grace))), new(int64(grace.Seconds()))
+			*now = now.Add(since)
+		}
+	}
+	force := kube.DrainOptions{ForceAfter: 10 * time.Minute}
+	for name, c := range map[string]struct {
+		options  kube.DrainOptions
+		notReady bool
+		between  func(*corev1.Pod, *time.Time)
+		waits    bool
+	}{
+		"a pod that is still there":            {between: func(*corev1.Pod, *time.Time) {}, waits: true},
+		"its successor of the same name":       {between: func(pod *corev1.Pod, _ *time.Time) { pod.UID = "2" }},
+		"a pod that never terminates":          {between: terminating(time.Minute, time.Hour), waits: true},
+		"the same on a node that is not ready": {between: terminating(time.Minute, time.Hour), notReady: true},
+		"the same before the drain is forced":  {between: terminating(time.Minute, 9*time.Minute), options: force, waits: true},
+		"the same once it is":                  {between: terminating(time.Minute, 10*time.Minute), options: force},
+		"a long grace period, just forced":     {between: terminating(time.Hour, 10*time.Minute), options: force, waits: true},
+		"the same two minutes later":           {between: terminating(time.Hour, 12*time.Minute), options: force},
+	} {
+		if progress := drainTwice(t, c.options, !c.notReady, c.between); progress.Empty() == c.waits {
+			t.Errorf("%s: %+v", name, progress)
+		}
+	}
+}
+
+func TestAForcedDrainDeletesAPodWithoutAController(t *testing.T) {
+	progress := drainTwice(t, kube.DrainOptions{ForceAfter: time.Hour}, true, func(pod *corev1.Pod, now *time.Time) {
+		pod.OwnerReferences, *now = nil, now.Add(time.Hour)
+	})
+	if len(progress.Blocked) > 0 || len(progress.Leaving) != 1 {
+		t.Errorf("%+v", progress)
 	}
 }

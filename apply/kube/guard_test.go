@@ -14,7 +14,6 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/apply/kube"
-	"github.com/quorate/quorate/topology"
 )
 
 const onePod = `{"kind": "PodList", "apiVersion": "v1", "items": [{"metadata": {"name": "web", "namespace": "shop"}}]}`
@@ -55,7 +54,7 @@ func TestNoChangeReachesKubernetesAfterTheLease(t *testing.T) {
 					return nil
 				}
 				guarded := kube.New(api, nil).Guarded(guard, func() time.Time { return time.Now().Add(c.left) })
-				_, err = guarded.Drain(t.Context(), c.node, topology.RollingUpdate{Unmanaged: true})
+				_, err = guarded.Drain(t.Context(), c.node, kube.DrainOptions{Unmanaged: true})
 				if server.Close(); arrived.Load() != c.arrive || (err == nil) != (c.arrive > 0) {
 					t.Errorf("%d changes arrived, want %d; error: %v", arrived.Load(), c.arrive, err)
 				}

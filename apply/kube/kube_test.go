@@ -20,7 +20,6 @@ import (
 
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/sim/kubetest"
-	"github.com/quorate/quorate/topology"
 )
 
 // scene is a namespace with nodes that only its own pods run on.
@@ -117,7 +116,7 @@ func (s *scene) rehearse(nodes ...kube.Node) []kube.Obstacle {
 }
 
 // emptyAll goes on until the node is empty.
-func (s *scene) emptyAll(letter string, pace topology.RollingUpdate) {
+func (s *scene) emptyAll(letter string, pace kube.DrainOptions) {
 	s.Helper()
 	s.k8s.Await(s, "node "+letter+" is empty", func(ctx context.Context) (bool, error) {
 		progress, err := s.cluster.Drain(ctx, s.node(letter), pace)
@@ -165,7 +164,7 @@ func podsMove(t *testing.T, k8s *kubetest.ControlPlane) {
 	ctx, stop := context.WithCancel(t.Context())
 	least := make(chan int)
 	go func() { least <- k8s.FewestRunning(ctx, s.namespace, "web", 6) }()
-	s.emptyAll("a", topology.RollingUpdate{})
+	s.emptyAll("a", kube.DrainOptions{})
 	if left := s.podsOn("a"); len(left) > 0 {
 		t.Errorf("node a still runs %v", left)
 	}
@@ -201,7 +200,7 @@ func budgetIsNamed(t *testing.T, k8s *kubetest.ControlPlane) {
 	if d := cmp.Diff([]string{"Deployment/db"}, owners); d != "" {
 		t.Error(d)
 	}
-	progress, err := s.cluster.Drain(t.Context(), s.node(letter), topology.RollingUpdate{})
+	progress, err := s.cluster.Drain(t.Context(), s.node(letter), kube.DrainOptions{})
 	s.must(err)
 	if len(progress.Blocked) != 1 {
 		t.Fatalf("blocked: %v", progress.Blocked)
@@ -217,7 +216,7 @@ func budgetIsNamed(t *testing.T, k8s *kubetest.ControlPlane) {
 func force(t *testing.T, k8s *kubetest.ControlPlane) {
 	s := newScene(t, k8s, 2)
 	s.deploy("db", 2, 2)
-	pace := topology.RollingUpdate{ForceAfter: time.Hour}
+	pace := kube.DrainOptions{ForceAfter: time.Hour}
 	progress, err := s.cluster.Drain(t.Context(), s.node("a"), pace)
 	s.must(err)
 	if len(progress.Blocked) == 0 {
@@ -235,12 +234,12 @@ func unmanaged(t *testing.T, k8s *kubetest.ControlPlane) {
 	s := newScene(t, k8s, 1)
 	s.pod("lonely", false)
 	s.pod("kept", true)
-	progress, err := s.cluster.Drain(t.Context(), s.node("a"), topology.RollingUpdate{})
+	progress, err := s.cluster.Drain(t.Context(), s.node("a"), kube.DrainOptions{})
 	s.must(err)
 	if len(progress.Blocked) != 1 || progress.Blocked[0].Pod != s.namespace+"/lonely" || !strings.Contains(progress.Blocked[0].Reason, "quorate.dev/drain-unmanaged") {
 		t.Errorf("blocked: %v", progress.Blocked)
 	}
-	s.emptyAll("a", topology.RollingUpdate{Unmanaged: true})
+	s.emptyAll("a", kube.DrainOptions{Unmanaged: true})
 }
 
 func daemonSets(t *testing.T, k8s *kubetest.ControlPlane) {
@@ -257,7 +256,7 @@ func daemonSets(t *testing.T, k8s *kubetest.ControlPlane) {
 	}, metav1.CreateOptions{})
 	s.must(err)
 	k8s.Await(t, "the agent runs", func(context.Context) (bool, error) { return len(s.podsOn("a")) == 1, nil })
-	s.emptyAll("a", topology.RollingUpdate{})
+	s.emptyAll("a", kube.DrainOptions{})
 	if len(s.podsOn("a")) != 1 {
 		t.Error("the agent is gone")
 	}
@@ -276,7 +275,7 @@ func staticPods(t *testing.T, k8s *kubetest.ControlPlane) {
 		_, err := k8s.Client.CoreV1().Pods(s.namespace).Create(t.Context(), mirror, metav1.CreateOptions{})
 		s.must(err)
 	}
-	s.emptyAll("a", topology.RollingUpdate{})
+	s.emptyAll("a", kube.DrainOptions{})
 	if left := s.podsOn("a"); !slices.Equal(left, components) {
 		t.Errorf("the control-plane node runs %v, want %v", left, components)
 	}
@@ -284,7 +283,7 @@ func staticPods(t *testing.T, k8s *kubetest.ControlPlane) {
 
 func release(t *testing.T, k8s *kubetest.ControlPlane) {
 	s := newScene(t, k8s, 2)
-	s.emptyAll("a", topology.RollingUpdate{})
+	s.emptyAll("a", kube.DrainOptions{})
 	s.must(s.cluster.SetAside(t.Context(), s.node("a")))
 	if n := s.node("a"); !n.Schedulable || !n.Draining.IsZero() || !n.SetAside {
 		t.Errorf("node a was set aside and is %+v", n)
@@ -314,7 +313,7 @@ func leaseLost(t *testing.T, k8s *kubetest.ControlPlane) {
 		}
 		return lost
 	}, func() time.Time { return time.Now().Add(time.Hour) })
-	if progress, err := guarded.Drain(t.Context(), s.node("a"), topology.RollingUpdate{}); !errors.Is(err, lost) || len(progress.Leaving) > 0 {
+	if progress, err := guarded.Drain(t.Context(), s.node("a"), kube.DrainOptions{}); !errors.Is(err, lost) || len(progress.Leaving) > 0 {
 		t.Errorf("%v, and these pods leave: %v", err, progress.Leaving)
 	}
 }
@@ -332,7 +331,7 @@ func twoBudgets(t *testing.T, k8s *kubetest.ControlPlane) {
 	if len(obstacles) != 2 || !obstacles[0].Never || !strings.Contains(obstacles[0].Reason, "several budgets") {
 		t.Errorf("obstacles: %v", obstacles)
 	}
-	progress, err := s.cluster.Drain(t.Context(), s.node("a"), topology.RollingUpdate{})
+	progress, err := s.cluster.Drain(t.Context(), s.node("a"), kube.DrainOptions{})
 	s.must(err)
 	if len(progress.Blocked) != 2 || !strings.Contains(progress.Blocked[0].Reason, "more than one PodDisruptionBudget") {
 		t.Errorf("blocked: %v", progress.Blocked)
@@ -359,7 +358,7 @@ func deadKubelet(t *testing.T, k8s *kubetest.ControlPlane) {
 	drained := func(after time.Duration, status corev1.ConditionStatus) bool {
 		s.now = time.Now().Add(after) // the API server writes the end of the grace period by the computer's clock
 		kubelet.SetReady(t, status)
-		progress, err := s.cluster.Drain(t.Context(), s.node("a"), topology.RollingUpdate{})
+		progress, err := s.cluster.Drain(t.Context(), s.node("a"), kube.DrainOptions{})
 		s.must(err)
 		return progress.Empty()
 	}

@@ -97,13 +97,16 @@ type Node struct {
 
 	// preset lists the parts of a cordon that others had set before the drain, separated by commas.
 	preset string
+	// listed are the hashes of the pods that the drain evicts; nil until it has listed them.
+	listed []string
 }
 
-// annotations of nodes. The first three are ours; the next is the cluster autoscaler's; the last is kops's.
+// annotations of nodes. The first four are ours; the next is the cluster autoscaler's; the last is kops's.
 const (
 	drainingSince     = "quorate.dev/draining-since"
 	drainingSetAside  = "quorate.dev/drain-set-aside"
 	drainingPreset    = "quorate.dev/set-before-drain"
+	drainingPods      = "quorate.dev/draining-pods"
 	scaleDownDisabled = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
 	needsUpdate       = "kops.k8s.io/needs-update"
 )
@@ -174,6 +177,9 @@ func nodeOf(n corev1.Node) Node {
 	}
 	node.Tainted = slices.ContainsFunc(n.Spec.Taints, isUpdateTaint)
 	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSince])
+	if hashes, has := n.Annotations[drainingPods]; has {
+		node.listed = strings.Split(hashes, ",")
+	}
 	node.SetAside = n.Annotations[drainingSetAside] != ""
 	_, node.Marked = n.Annotations[needsUpdate]
 	if node.preset = n.Annotations[drainingPreset]; node.Draining.IsZero() {

@@ -159,6 +159,22 @@ func (m *Monitor) RecordDrain(ctx context.Context, node kube.Node) error {
 	return condition.WaitIdle(m.storeError())
 }
 
+// Update calls a method of the tracker, and stores what it has changed in the record. It returns a [*condition.WaitError]
+// if the method returns a condition, or the record cannot be stored. Without access to Kubernetes it does nothing.
+func (m *Monitor) Update(ctx context.Context, method func(*validation.Tracker) condition.Condition) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var wait condition.Condition
+	if m.tracker != nil {
+		wait = method(m.tracker)
+		m.save(ctx)
+	}
+	if m.err != nil {
+		wait = m.storeError()
+	}
+	return condition.WaitIdle(wait)
+}
+
 // Health is what repairs need to know of a group.
 func (m *Monitor) Health(group topology.Ref) repair.Health {
 	m.mu.Lock()

@@ -40,6 +40,12 @@ func (c cloud) detach(ctx context.Context, group, instance string) error {
 	return resource.WaitIfBusy(err, resource.GroupBusy)
 }
 
+// attach raises the group's desired capacity by one.
+func (c cloud) attach(ctx context.Context, group, instance string) error {
+	_, err := c.clients.AutoScaling.AttachInstances(ctx, &autoscaling.AttachInstancesInput{AutoScalingGroupName: &group, InstanceIds: []string{instance}})
+	return err
+}
+
 // terminateInEC2 waits for no lifecycle hook and no load balancer.
 func (c cloud) terminateInEC2(ctx context.Context, instance string) error {
 	_, err := c.clients.EC2.TerminateInstances(ctx, &ec2.TerminateInstancesInput{InstanceIds: []string{instance}})

@@ -27,11 +27,15 @@ func (c controlPlane) Register(ctx context.Context, balancer topology.Ref, insta
 }
 
 func (c controlPlane) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
-	return c.r.cfg.Kubernetes.Drain(ctx, node, c.r.cfg.Rolling[group])
+	return c.r.drainNode(ctx, group, node)
 }
 
 func (c controlPlane) Release(ctx context.Context, node kube.Node) error {
 	return c.r.cfg.Kubernetes.Release(ctx, node)
+}
+
+func (c controlPlane) SetAside(ctx context.Context, node kube.Node) error {
+	return c.r.cfg.Kubernetes.SetAside(ctx, node)
 }
 
 func (c controlPlane) Terminate(ctx context.Context, instance string) error {

@@ -12,22 +12,57 @@ import (
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
-// drainWorker takes one step in draining a node. As in kops, no pod is evicted before the instance has left the load
+// drainWorker takes one step in draining a worker. As in kops, no pod is evicted before the instance has left the load
 // balancers of its group.
 func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker) (kube.Progress, error) {
+	r.inUse.add(w.ID)
 	if len(w.balancers) > 0 {
 		if err := r.cfg.Kubernetes.Cordon(ctx, w.node); err != nil { // first, so that a restart finds the node and puts it back
 			return kube.Progress{}, err
 		}
-		if left, err := r.deregisterWorker(ctx, w); err != nil || left != "" {
-			return kube.Progress{Balancer: left}, err
+		left, err := r.deregisterWorker(ctx, w)
+		if err != nil || left != "" && !r.hasDrainedFor(w.node, r.cfg.Rolling[group].ForceAfter) {
+			return r.checkOverdue(group, w.node, kube.Progress{Balancer: left}), err
 		}
 	}
-	return r.cfg.Kubernetes.Drain(ctx, w.node, r.cfg.Rolling[group])
+	progress, err := r.drainNode(ctx, group, w.node)
+	if err != nil || len(progress.Leaving) == 0 {
+		return progress, err
+	}
+	// If that is not saved, no node is terminated or drained in this reconcile.
+	_ = r.cfg.Health.Update(ctx, func(t *validation.Tracker) condition.Condition {
+		t.RecordEviction(w.ID)
+		return condition.Condition{}
+	})
+	return progress, nil
+}
+
+// drainNode takes one step in draining a node of any role.
+func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
+	r.inUse.add(node.Instance)
+	settings := r.cfg.Rolling[group]
+	progress, err := r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{Unmanaged: settings.Unmanaged, ForceAfter: settings.ForceAfter})
+	return r.checkOverdue(group, node, progress), err
+}
+
+// checkOverdue leaves out a drain that will be forced: it needs no operator.
+func (r *Remover) checkOverdue(group topology.Ref, node kube.Node, progress kube.Progress) kube.Progress {
+	if settings := r.cfg.Rolling[group]; !progress.Empty() && r.hasDrainedFor(node, settings.RecoveryLimit()) {
+		r.overdue.add(group.Name)
+		progress.Overdue = settings.ForceAfter == 0
+	}
+	return progress
+}
+
+// hasDrainedFor is false for a zero duration.
+func (r *Remover) hasDrainedFor(node kube.Node, d time.Duration) bool {
+	return d > 0 && !node.Draining.IsZero() && r.cfg.Now().Sub(node.Draining) >= d
 }
 
 // deregisterWorker returns a load balancer that still has connections to the instance, if any. One that Quorate may not

@@ -18,7 +18,7 @@ func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live co
 		if i.Lifecycle != "Terminating:Wait" || !joined || node.Draining.IsZero() {
 			continue
 		}
-		left, err := r.cfg.Kubernetes.Drain(ctx, node, r.cfg.Rolling[group])
+		left, err := r.drainNode(ctx, group, node)
 		if err != nil {
 			return err
 		}

@@ -24,7 +24,7 @@ type drainer struct {
 	err  error
 }
 
-func (d drainer) Drain(context.Context, kube.Node, topology.RollingUpdate) (kube.Progress, error) {
+func (d drainer) Drain(context.Context, kube.Node, kube.DrainOptions) (kube.Progress, error) {
 	return d.left, d.err
 }
 

@@ -3,26 +3,84 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/pace"
+	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/topology"
 )
 
-// Release returns the nodes to service that Quorate began to drain and that stay: the commit was reverted, or the rollout
-// halted. goes says which instances are still to be removed, and inRepair which ones a repair may be draining.
-func (r *Remover) Release(ctx context.Context, halted bool, goes, inRepair func(topology.Instance) bool) (released bool, errs []error) {
-	nodes, _ := r.cfg.Health.Nodes()
-	for _, m := range r.cfg.Instances {
-		node, serves := nodes[m.ID], m.InService() || !m.Detached.IsZero() && !m.Gone()
-		if node.Draining.IsZero() && !node.SetAside || !serves || goes(m) && (!halted || m.Role == topology.ControlPlane) || inRepair(m) {
+// launch is the scaling process that a scale-down suspends: an autoscaler would bring back what leaves.
+const launch = "Launch"
+
+// suspendLaunches writes [topology.TagSuspended] first, so that the suspension is never forgotten. It leaves alone one that
+// is not Quorate's.
+func (r *Remover) suspendLaunches(ctx context.Context, live asgtypes.AutoScalingGroup) error {
+	if !r.cfg.Proceeds || resource.GroupOf(live).Suspended {
+		return nil
+	}
+	name := aws.ToString(live.AutoScalingGroupName)
+	if err := r.groups.SetMark(ctx, name, topology.TagSuspended, launch); err != nil {
+		return err
+	}
+	return r.groups.Suspend(ctx, name, []string{launch})
+}
+
+// ResumeLaunches ends the suspensions that this reconcile has not used. It is called after the last step.
+func (r *Remover) ResumeLaunches(ctx context.Context) (errs error) {
+	for group, marks := range r.cfg.Marks {
+		if marks[topology.TagSuspended] == "" || r.inUse.has(group.Name) {
 			continue
 		}
-		released = true
-		errs = append(errs, r.releaseWorker(ctx, m, node))
+		err := r.groups.Resume(ctx, group.Name, []string{launch})
+		if err == nil {
+			err = r.groups.Unmark(ctx, group.Name, []string{topology.TagSuspended})
+		}
+		errs = errors.Join(errs, err)
 	}
-	return released, append(errs, cmp.Or(r.untaint(ctx, nodes, halted, goes), r.taintStale(ctx, nodes, halted, goes)))
+	return errs
+}
+
+// ReleaseNodes uncordons, registers and untaints the nodes that this reconcile has not used. It is called after the last step.
+// stalled says that no rollout will go on soon, as after a halt. The control-plane nodes for which busy is true are left alone.
+func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topology.Instance) bool) (errs error) {
+	nodes, _ := r.cfg.Health.Nodes()
+	untainted := 0
+	for _, m := range r.cfg.Instances {
+		node, group := nodes[m.ID], cmp.Or(m.Group, m.Detached)
+		serves := m.InService() || !m.Detached.IsZero() && !m.Gone()
+		if !serves || m.Role == topology.ControlPlane && busy(m) {
+			continue
+		}
+		goesSoon := r.cfg.Proceeds && !stalled && r.IsOld(m)
+		if r.isUnused(m, node, goesSoon) {
+			errs = errors.Join(errs, r.releaseWorker(ctx, m, node))
+		}
+		keepsTaint := goesSoon && !r.overdue.has(group.Name) || r.isStale(m) // a pod might never start on a stale node
+		if node.Tainted && !keepsTaint && untainted < taintsPerRun {
+			errs = errors.Join(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
+			untainted++
+		}
+	}
+	return errs
+}
+
+// isUnused reports that a node has the marks of a drain that is not going on.
+func (r *Remover) isUnused(m topology.Instance, node kube.Node, goesSoon bool) bool {
+	switch {
+	case r.inUse.has(m.ID):
+		return false
+	case node.Draining.IsZero():
+		return node.SetAside && !r.IsOld(m)
+	case goesSoon: // a short wait for something else does not undo a drain
+		return r.hasDrainedFor(node, r.cfg.Rolling[cmp.Or(m.Group, m.Detached)].RecoveryLimit())
+	}
+	return true
 }
 
 // releaseWorker returns a node to service that was being drained.
@@ -53,26 +111,12 @@ func (r *Remover) taintOld(ctx context.Context, workers []worker) error {
 	return nil
 }
 
-// untaint removes that taint from the nodes that stay: the commit was reverted, or the rollout has halted.
-func (r *Remover) untaint(ctx context.Context, nodes map[string]kube.Node, halted bool, goes func(topology.Instance) bool) error {
-	done := 0
-	for _, m := range r.cfg.Instances {
-		if node := nodes[m.ID]; node.Tainted && !m.Gone() && (halted || !goes(m)) && done < taintsPerRun {
-			if err := r.cfg.Kubernetes.SetTaint(ctx, node, false); err != nil {
-				return err
-			}
-			done++
-		}
-	}
-	return nil
-}
-
-// taintStale taints the stale workers of all groups at once, and not only of the one whose turn it is: a pod that is evicted
-// must not land on any of them.
-func (r *Remover) taintStale(ctx context.Context, nodes map[string]kube.Node, halted bool, goes func(topology.Instance) bool) error {
+// TaintStale taints the workers from before a restore, of all groups at once: a pod that is evicted must not land on any of them.
+func (r *Remover) TaintStale(ctx context.Context) error {
+	nodes, _ := r.cfg.Health.Nodes()
 	var workers []worker
 	for _, m := range r.cfg.Instances {
-		if node, known := nodes[m.ID]; r.isStale(m) && goes(m) && r.cfg.Proceeds && !halted {
+		if node, known := nodes[m.ID]; r.isStale(m) && r.IsOld(m) {
 			node.Stale = true
 			workers = append(workers, worker{Instance: pace.Instance{Old: true}, node: node, known: known})
 		}

@@ -3,13 +3,22 @@
 // It is the only package that cordons, deregisters, drains, detaches or terminates a node, lowers a desired capacity, or
 // deletes a group. internal/archtest enforces that. Start with [Remover].
 //
-// Workers go at the pace that apply/pace allows. apply/controlplane decides when a control-plane node may go, and makes
+// Every reason to remove a worker leads to one procedure (removal.go), with these rules:
+//
+//   - It goes at the pace that apply/pace allows, and only Ready nodes count as capacity.
+//   - After each batch, every evicted workload has as many ready pods as before; see apply/validation.
+//   - A drain that outlasts its limit goes on, and is handed to an operator.
+//   - Without access to Kubernetes no running worker goes, unless the manifests allow that.
+//   - What is suspended, cordoned, tainted or deregistered is given back once it is not in use (release.go).
+//
+// apply/controlplane decides when a control-plane node may go, and makes
 // its moves through [Remover.ControlPlane]. An operation that must skip the drain says so with [Remover.WithoutDrain].
 package node
 
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/apply/disruption"
@@ -28,7 +37,7 @@ type Kubernetes interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
 	// Cordon begins a drain without evicting anything. Drain takes one step in it, and says what is left.
 	Cordon(ctx context.Context, node kube.Node) error
-	Drain(ctx context.Context, node kube.Node, pace topology.RollingUpdate) (kube.Progress, error)
+	Drain(ctx context.Context, node kube.Node, options kube.DrainOptions) (kube.Progress, error)
 	// SetAside gives a node that cannot be drained now back to the scheduler, and Release one that stays.
 	SetAside(ctx context.Context, node kube.Node) error
 	Release(ctx context.Context, node kube.Node) error
@@ -46,9 +55,10 @@ type Config struct {
 	CheckPause disruption.PauseCheck
 	Now        func() time.Time
 
-	// Have and Instances are as observed when the plan was made.
+	// Have, Instances and Marks are as observed when the plan was made.
 	Have      topology.Topology
 	Instances []topology.Instance
+	Marks     map[topology.Ref]topology.Tags
 	// RestoredAt is when etcd was last restored; see [kube.Node.Stale].
 	RestoredAt time.Time
 	// Plan says which instances go, and Rolling at which pace.
@@ -65,6 +75,20 @@ type Remover struct {
 	cfg    Config
 	aws    cloud
 	groups resource.Groups
+
+	// inUse has the instances whose cordon, and the groups whose suspension, this reconcile still needs, by ID and name.
+	// overdue has the groups with an overdue drain, by name.
+	inUse, overdue set
+}
+
+// A set is safe for concurrent use.
+type set struct{ members sync.Map }
+
+func (s *set) add(name string) { s.members.Store(name, true) }
+
+func (s *set) has(name string) bool {
+	_, found := s.members.Load(name)
+	return found
 }
 
 // NewRemover makes no call.
@@ -88,4 +112,12 @@ func (r *Remover) WithPermits(ctx context.Context, phase disruption.Phase, obser
 	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 		return r.cfg.CheckPause.Issue(ctx, disruption.WorkerBudget, phase, observedAt())
 	})
+}
+
+// requireKubernetes waits if running workers of the group could not be drained, and the manifests do not allow that.
+func (r *Remover) requireKubernetes(group topology.AutoScalingGroup) error {
+	if r.cfg.Kubernetes != nil || group.Role == topology.Bastion || r.cfg.Rolling[group.Ref()].CloudOnly {
+		return nil
+	}
+	return condition.WaitIdle(condition.Of(condition.DrainNeedsKubernetes, "group", group.Ref()))
 }

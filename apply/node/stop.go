@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
@@ -51,10 +50,13 @@ func (s *Stop) cordonWorkers(ctx context.Context) (map[string]kube.Node, error) 
 
 // DrainGroup deletes pods with their grace period, and does not evict them: with no node left to go to, no
 // PodDisruptionBudget could ever be met. A pod that does not end is waited for until quorate.dev/ready-within.
-func (s *Stop) DrainGroup(ctx context.Context, group topology.Ref) error {
-	workers := s.workersOf(group)
-	if s.r.cfg.Kubernetes == nil || len(workers) == 0 {
+func (s *Stop) DrainGroup(ctx context.Context, group topology.AutoScalingGroup) error {
+	workers := s.workersOf(group.Ref())
+	if len(workers) == 0 {
 		return nil
+	}
+	if s.r.cfg.Kubernetes == nil {
+		return s.r.requireKubernetes(group)
 	}
 	nodes, err := s.cordon()
 	if err != nil {
@@ -63,15 +65,15 @@ func (s *Stop) DrainGroup(ctx context.Context, group topology.Ref) error {
 	var waits []condition.Condition
 	for _, m := range workers {
 		node, known := nodes[m.ID]
-		if overdue := !node.Draining.IsZero() && s.r.cfg.Now().Sub(node.Draining) > s.r.cfg.Rolling[group].RecoveryLimit(); !known || overdue {
+		if !known || s.r.hasDrainedFor(node, s.r.cfg.Rolling[group.Ref()].RecoveryLimit()) {
 			continue
 		}
-		progress, err := s.r.cfg.Kubernetes.Drain(ctx, node, topology.RollingUpdate{Unmanaged: true, ForceAfter: time.Nanosecond})
+		progress, err := s.r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{Unmanaged: true, DisableEviction: true})
 		if err != nil {
 			return err
 		}
 		if !progress.Empty() {
-			waits = append(waits, condition.Of(condition.InstanceDraining, "instance", m.ID, "zone", m.Zone, "left", progress.Sentence()))
+			waits = append(waits, progress.Wait(m.ID, m.Zone))
 		}
 	}
 	if len(waits) > 0 {

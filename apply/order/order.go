@@ -8,7 +8,7 @@
 //   - Control-plane zones stand one behind the other. So a reviewer sees on the pull request what the gate asks again
 //     at run time. Worker groups follow, one at a time unless the cluster allows more, and with them the files from which Karpenter makes its nodes.
 //   - Added worker capacity and empty groups do not wait for the control plane; see [Step.Early].
-//   - Removals come last, in the opposite order.
+//   - Removals come last, in the opposite order. Revoking an address range only waits for the rules that are added.
 //
 // All else may happen in parallel. The end of a cluster has an order of its own (ending.go): first the instances, then
 // what is around them, and last the volumes of etcd.
@@ -88,6 +88,7 @@ func Steps(plan diff.Plan, now Status) []Step {
 			steps[i].Early, steps[i].Prerequisites = !plan.ReplacesMembersOf(c.Ref), prerequisites
 		}
 	}
+	steps = append(steps, revoking(in.revocations, steps)...)
 	return append(steps, clearing(in.removals, steps)...)
 }
 
@@ -105,6 +106,7 @@ type parts struct {
 	rolls        []diff.Change
 	late         []diff.Change // hooks of which the new instances know
 	checks       []diff.Change // health checks that the new instances answer
+	revocations  []diff.Change // address ranges that lose their access
 	removals     []diff.Change
 }
 
@@ -129,6 +131,8 @@ func sorted(changes []diff.Change) parts {
 			part = &in.etcd
 		case checksMore(c):
 			part = &in.checks
+		case c.Revokes:
+			part = &in.revocations
 		case c.Effect == diff.Delete:
 			part = &in.removals
 		case c.Effect == diff.Roll || c.MovesKarpenter() || disruption.NeedsGate(c):
@@ -149,6 +153,24 @@ func moving(moves []diff.Change, earlier []Step) []Step {
 	steps := behind(moves, earlier, "a name moves only when the instances are behind the load balancer that it moves to")
 	for i := range steps {
 		steps[i].Takeover = aliasOf(steps[i].Change)
+	}
+	return steps
+}
+
+// revoking puts each revocation behind the rules that are added, so that a range which stays never loses its access.
+func revoking(revocations []diff.Change, earlier []Step) (steps []Step) {
+	var added []topology.Ref
+	for _, s := range earlier {
+		if s.Change.Ref.Kind == topology.KindSecurityGroupRule && s.Change.Effect == diff.Create {
+			added = append(added, s.Change.Ref)
+		}
+	}
+	why := "access is revoked at once"
+	if len(added) > 0 {
+		why = "access is revoked as soon as the new rules are in place"
+	}
+	for _, c := range revocations {
+		steps = append(steps, Step{Change: c, After: topology.SortRefs(added), Why: why})
 	}
 	return steps
 }

@@ -143,7 +143,12 @@ func (g Groups) Group(ctx context.Context, name string) (controlplane.Group, err
 
 // Mark writes one tag on a group; its instances do not get it.
 func (g Groups) Mark(ctx context.Context, group, key string, value repair.Mark) error {
-	return g.tag(ctx, group, tagChange{set: topology.Tags{key: value.String()}}, false)
+	return g.SetMark(ctx, group, key, value.String())
+}
+
+// SetMark is [Groups.Mark] for a value of any form.
+func (g Groups) SetMark(ctx context.Context, group, key, value string) error {
+	return g.tag(ctx, group, tagChange{set: topology.Tags{key: value}}, false)
 }
 
 // Unmark takes marks away.

@@ -1,8 +1,8 @@
 package scope
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/quorate/quorate/apply/controlplane"
@@ -55,24 +55,33 @@ func (s *Scope) PrepareGroups(ctx context.Context) (repairs []controlplane.Repai
 	return repairs
 }
 
-// ReleaseNodes returns the nodes to service that stay, and reports failures. goes says which are still to be removed.
-func (s *Scope) ReleaseNodes(ctx context.Context, goes func(topology.Instance) bool, repairs []controlplane.Repair) (failed []controlplane.Repair) {
-	released, errs := s.Nodes.Release(ctx, s.ControlPlane.Halted(), goes, func(m topology.Instance) bool {
-		return slices.ContainsFunc(repairs, func(done controlplane.Repair) bool { return s.mayDrain(done, m) })
-	})
-	if released {
-		s.ControlPlane.Changed()
+// ReleaseUnused gives back whatever Quorate has suspended, cordoned, tainted or deregistered, and this reconcile has not used.
+// It is called after the last operation, and reports only failures.
+func (s *Scope) ReleaseUnused(ctx context.Context, report step.Report) []controlplane.Repair {
+	if ctx.Err() != nil || s.Plan.EndsCluster() && s.Proceeds() {
+		return nil
 	}
-	for _, err := range errs {
-		failed = append(failed, controlplane.NotReleased(err)...)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), step.Timeout)
+	defer cancel()
+	err := s.Nodes.ResumeLaunches(ctx)
+	if seen := s.ControlPlane.Seen(); seen != nil && !seen.ReadOnly() {
+		stranded := s.isBehindFailure(report)
+		if stranded {
+			s.ControlPlane.Plan = diff.Plan{}
+			err = errors.Join(err, s.ControlPlane.ReleaseAllBut(ctx, *seen, topology.Ref{}))
+		}
+		err = errors.Join(err, s.Nodes.ReleaseNodes(ctx, stranded || report.Halted, func(m topology.Instance) bool {
+			return !stranded && s.Nodes.IsOld(m) || slices.ContainsFunc(report.Repairs, func(r controlplane.Repair) bool { return r.Group == m.Group })
+		}))
 	}
-	return failed
+	return controlplane.NotReleased(err)
 }
 
-// mayDrain reports whether a repair may be why the instance is being drained. A rollback does not touch the instances of the
-// template that it returns to.
-func (s *Scope) mayDrain(done controlplane.Repair, m topology.Instance) bool {
-	group, _ := topology.Find[topology.AutoScalingGroup](s.Have, m.Group)
-	stays := s.ControlPlane.Halted() && m.Role != topology.ControlPlane && done.Verb != repair.StepBack && m.Template == group.Template
-	return done.Group == cmp.Or(m.Detached, m.Group) && !stays
+// isBehindFailure reports that the first step which removes nodes waits behind one that failed. That may last for days.
+func (s *Scope) isBehindFailure(report step.Report) bool {
+	first := slices.IndexFunc(report.Outcomes, func(out step.Outcome) bool {
+		c := s.Plan.Change(out.Ref)
+		return out.Effect == diff.Roll || c.Member != nil || len(c.Old) > 0
+	})
+	return report.Has(step.Failed) && first >= 0 && !report.Outcomes[first].Behind.IsZero()
 }

@@ -23,8 +23,9 @@ func (s *Scope) ObserveHealth(ctx context.Context) {
 // ValidationInput is what AWS and the plan contribute to validation.
 func (s *Scope) ValidationInput() validation.Input {
 	in := validation.Input{
-		Cluster: validation.Cluster{At: s.Now(), Instances: s.Instances}, Old: map[string]bool{}, Digest: rolloutDigest(s.Want), Retries: len(s.EndedHalts) > 0,
+		Cluster: validation.Cluster{At: s.Now(), Instances: s.Instances}, Old: map[string]bool{}, Surplus: map[string]bool{}, Digest: rolloutDigest(s.Want), Retries: len(s.EndedHalts) > 0,
 		Proceeds: s.Proceeds(), Changes: !s.Plan.Empty(), Creates: !s.HasControlPlane() || s.IsStopped(), Bake: s.Checks.Bake,
+		Capacity: capacityDigest(s.Want), Confirmations: s.Confirmations,
 		WantedAddons: diff.AddonHashes(s.Want), StoredAddons: diff.AddonHashes(s.Have),
 	}
 	if in.Creates {
@@ -33,6 +34,7 @@ func (s *Scope) ValidationInput() validation.Input {
 	for _, c := range s.Plan.Changes {
 		for _, m := range c.Old {
 			in.Old[m.ID] = true
+			in.Surplus[m.ID] = m.Surplus
 		}
 	}
 	turn := map[topology.Ref]int{}
@@ -53,6 +55,16 @@ func rolloutDigest(want topology.Topology) string {
 		fmt.Fprintln(sum, group.Name, group.Template)
 	}
 	fmt.Fprintln(sum, diff.AddonHashes(want))
+	return fmt.Sprintf("%.8x", sum.Sum(nil))
+}
+
+// capacityDigest stands for all that can give pods a place to run.
+func capacityDigest(want topology.Topology) string {
+	sum := sha256.New()
+	fmt.Fprintln(sum, rolloutDigest(want))
+	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
+		fmt.Fprintln(sum, group.Min, group.Max, group.Zones)
+	}
 	return fmt.Sprintf("%.8x", sum.Sum(nil))
 }
 

@@ -108,6 +108,7 @@ func (in Input) inFlightPace(group topology.Ref) topology.RollingUpdate {
 		pace.MaxSurge.N = 1
 	}
 	pace.AllowDowntime = pace.AllowDowntime && proposed.AllowDowntime
+	pace.CloudOnly = pace.CloudOnly && proposed.CloudOnly
 	pace.SurgeOnly = pace.SurgeOnly || proposed.SurgeOnly
 	pace.ForceAfter = 0
 	pace.Unmanaged = false

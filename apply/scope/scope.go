@@ -121,7 +121,7 @@ func New(cfg Config, in Input, mode Mode) *Scope {
 	s.Health = &monitor.Monitor{Kubernetes: cfg.Nodes, Records: cfg.Records, Checks: s.Checks, ReadOnly: mode == Advise}
 	s.Nodes = node.NewRemover(node.Config{
 		Clients: cfg.Clients, Resources: s.Resources, Kubernetes: cfg.Nodes, Health: s.Health, CheckPause: cfg.CheckPause, Now: cfg.Now,
-		Have: s.Have, Instances: s.Instances, RestoredAt: s.Restore.Started, Plan: s.Plan, Rolling: s.Rolling, Proceeds: s.Proceeds(), Paused: s.Paused,
+		Have: s.Have, Instances: s.Instances, Marks: s.Marks, RestoredAt: s.Restore.Started, Plan: s.Plan, Rolling: s.Rolling, Proceeds: s.Proceeds(), Paused: s.Paused,
 	})
 	s.ControlPlane = s.newControlPlane()
 	s.Runner = step.Runner{Changed: s.ControlPlane.Changed, Progress: s.Progress, Now: cfg.Now}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -16,6 +17,11 @@ type Input struct {
 	Groups []Group
 	// Old are the ids of the instances that the plan replaces or removes.
 	Old map[string]bool
+	// Surplus are those of them that get no successor in their group.
+	Surplus map[string]bool
+	// Capacity stands for Digest and the wanted sizes of the groups.
+	Capacity      string
+	Confirmations confirm.Scope
 	// Digest stands for the wanted templates and addons. Retries is set if a halt has just ended.
 	Digest  string
 	Retries bool

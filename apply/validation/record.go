@@ -31,6 +31,8 @@ type Record struct {
 	Canaries map[topology.Role]*Canary `json:"canaries,omitempty"`
 	// Bake is [Checks.Bake] of the last reconcile that had the repository's rules.
 	Bake time.Duration `json:"bake,omitempty"`
+	// Removal follows the nodes that are removed outside a rollout of their group.
+	Removal Removal `json:"removal,omitzero"`
 	// Causes say why groups roll back.
 	Causes map[topology.Ref]Cause `json:"causes,omitempty"`
 }

@@ -22,6 +22,8 @@ type Tracker struct {
 	problems map[string]Problem
 	warnings []string
 	overdue  map[topology.Ref]Cause
+	// stranded has, by instance in [Removal.Drains], one evicted pod that is not running again.
+	stranded map[string]kube.Pod
 }
 
 // NeedsAddons reports whether [Input.InstalledAddons] must be read for this input.
@@ -32,7 +34,7 @@ func (r Record) NeedsAddons(in Input) bool {
 // Observe takes over the record, which the caller must not use again. It counts one success for everything that is healthy,
 // so it is called once in a reconcile.
 func Observe(r Record, in Input) *Tracker {
-	t := &Tracker{Record: r, in: in, instances: map[string]topology.Instance{}, problems: map[string]Problem{}, overdue: map[topology.Ref]Cause{}}
+	t := &Tracker{Record: r, in: in, instances: map[string]topology.Instance{}, problems: map[string]Problem{}, overdue: map[topology.Ref]Cause{}, stranded: map[string]kube.Pod{}}
 	for _, m := range in.members() {
 		t.instances[m.ID] = m
 	}
@@ -52,6 +54,7 @@ func Observe(r Record, in Input) *Tracker {
 	t.findProblems()
 	if t.Record.Active {
 		t.updateWatches()
+		t.updateRemoval()
 		t.updateCanaries()
 		t.findCauses()
 	}
@@ -105,6 +108,9 @@ func (t *Tracker) restartTimers(of func(id string) bool) {
 		if of(id) {
 			w.Since, w.Successes = t.in.At, 0
 		}
+	}
+	for _, d := range t.Record.Removal.Drains {
+		d.FailingSince = time.Time{}
 	}
 }
 

@@ -28,6 +28,7 @@ const (
 	GiveUpLost    Action = "lost"      // create an empty etcd volume or a new VPC in place of a lost one
 	CorrectDrift  Action = "drift"     // overwrite drift that is only reported
 	Retry         Action = "retry"     // continue a rollout that has halted
+	AcceptPending Action = "pending"   // remove nodes although their pods have nowhere to go
 	AcceptData    Action = "data"      // continue after etcd's data has changed unexpectedly
 	Restore       Action = "restore"   // restore etcd after it has lost quorum
 	Overwrite     Action = "overwrite" // restore etcd although it has quorum

@@ -144,7 +144,8 @@ var changing = []grant{
 	{id: "TagRules", on: within("ec2", fixed("security-group-rule/*")), when: tagged("aws:RequestTag"), actions: "ec2:CreateTags"},
 	{id: "TagBalancers", on: within("elasticloadbalancing", fixed("*")), when: onCreation("elasticloadbalancing:CreateAction"), actions: "elasticloadbalancing:AddTags"},
 	{id: "Change", on: regional, when: tagged("aws:ResourceTag"), actions: `
-		autoscaling:AttachLoadBalancerTargetGroups autoscaling:AttachLoadBalancers autoscaling:CompleteLifecycleAction autoscaling:CreateAutoScalingGroup
+		autoscaling:AttachInstances autoscaling:AttachLoadBalancerTargetGroups autoscaling:AttachLoadBalancers
+		autoscaling:CompleteLifecycleAction autoscaling:CreateAutoScalingGroup
 		autoscaling:CreateOrUpdateTags autoscaling:DeleteAutoScalingGroup autoscaling:DeleteLifecycleHook autoscaling:DeletePolicy
 		autoscaling:DeleteScheduledAction autoscaling:DeleteTags autoscaling:DeleteWarmPool autoscaling:DetachInstances
 		autoscaling:DetachLoadBalancerTargetGroups autoscaling:DetachLoadBalancers autoscaling:DisableMetricsCollection

@@ -32,6 +32,7 @@ var autoScalingOperations = map[string]operation{
 	"DescribeAutoScalingInstances":        reads((*world).describeScalingInstances),
 	"DescribeScalingActivities":           reads((*world).describeScalingActivities),
 	"TerminateInstanceInAutoScalingGroup": mutates((*world).terminateScalingInstance),
+	"AttachInstances":                     mutates((*world).attachScalingInstances),
 	"DetachInstances":                     mutates((*world).detachScalingInstances),
 	"EnterStandby":                        mutates((*world).enterStandby),
 	"ExitStandby":                         mutates((*world).exitStandby),

@@ -197,6 +197,41 @@ func (w *world) detachScalingInstances(in moveInstancesInput) (activitiesOutput,
 	})
 }
 
+type attachInstancesInput struct {
+	AutoScalingGroupName string
+	InstanceIds          []string
+}
+
+// attachScalingInstances takes running instances into a group, which raises its desired capacity.
+func (w *world) attachScalingInstances(in attachInstancesInput) (none, error) {
+	g, err := w.scalingGroup(in.AutoScalingGroupName)
+	if err != nil {
+		return none{}, err
+	}
+	if g.Desired+len(in.InstanceIds) > g.Max {
+		return none{}, invalidScaling("AutoScalingGroup %s has min-size=%d, max-size=%d, and desired-size=%d. To attach %d instance, please update the AutoScalingGroup sizes appropriately.", g.Name, g.Min, g.Max, g.Desired, len(in.InstanceIds))
+	}
+	for _, id := range in.InstanceIds {
+		if instance := w.Instances[id]; instance == nil || instance.State != "running" {
+			return none{}, invalidScaling("Instance %s is not in correct state. Instance(s) must be in 'running' state.", id)
+		}
+		if other, _, err := w.managed(id); err == nil {
+			return none{}, invalidScaling("The Instance: %s is already part of AutoScalingGroup:%s", id, other.Name)
+		}
+	}
+	for _, id := range in.InstanceIds {
+		instance := w.Instances[id]
+		i := &groupInstance{
+			ID: id, Zone: instance.Zone, SubnetID: instance.SubnetID, Type: instance.Type, Launched: w.now(), State: "Pending", Health: "Healthy", Protected: g.Protected,
+			Template: templateChoice{ID: w.Tags[id]["aws:ec2launchtemplate:id"], Version: w.Tags[id]["aws:ec2launchtemplate:version"]},
+		}
+		g.Desired++
+		g.Instances = append(g.Instances, i)
+		w.recordMove(g, i, "Attaching an existing EC2 instance: "+id)
+	}
+	return none{}, nil
+}
+
 // enterStandby takes instances out of service for a while.
 func (w *world) enterStandby(in moveInstancesInput) (activitiesOutput, error) {
 	return w.moveOut(in, "Moving to Standby", func(_ *scalingGroup, i *groupInstance) { i.State = "Standby" })

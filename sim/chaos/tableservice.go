@@ -198,7 +198,7 @@ func (t *table) Nodes(context.Context) (map[string]kube.Node, error) {
 func (t *table) Readiness(context.Context, string) kube.Readiness { return kube.Readiness{} }
 
 // Empty finds no pods.
-func (t *table) Drain(_ context.Context, node kube.Node, _ topology.RollingUpdate) (kube.Progress, error) {
+func (t *table) Drain(_ context.Context, node kube.Node, _ kube.DrainOptions) (kube.Progress, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.drained[node.Instance].IsZero() {

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -24,6 +25,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
+	"github.com/quorate/quorate/sync/reconcile"
 )
 
 // kubernetes opens the API of a cluster: through a kubeconfig, or with a certificate signed for us by the
@@ -115,21 +117,74 @@ type administrator struct {
 	// pem returns the trusted certificates, a client certificate and its key.
 	pem    func() (trusted, certificate, key []byte, err error)
 	config rest.Config
+	// servers are the URLs of the API: the running one first, and the wanted one last. There are several only during a change.
+	servers []string
 }
 
 func (p *Provider) administrator(ctx context.Context, cluster desired.Cluster) (administrator, error) {
-	return cached(ctx, p, fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer()), func() (administrator, error) {
+	a, err := cached(ctx, p, fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer()), func() (administrator, error) {
 		authority, err := p.openCA(ctx, cluster, kopskeys.Kubernetes)
 		if err != nil {
 			return administrator{}, err
 		}
-		server, err := p.apiServer(ctx, cluster)
+		servers, err := p.apiServers(ctx, cluster)
 		if err != nil {
 			return administrator{}, err
 		}
 		dial, err := p.dialer()
-		return administrator{authority.PEM(time.Now), rest.Config{Host: server, Transport: authority.Transport(dial, time.Now)}}, err
+		return administrator{authority.PEM(time.Now), rest.Config{Transport: authority.Transport(dial, time.Now)}, servers}, err
 	})
+	if err == nil {
+		a.config.Host = firstThatAnswers(ctx, a.config.Transport, a.servers)
+	}
+	return a, err
+}
+
+// apiServers is [administrator.servers]. A new name or port works only when the change that brings it is applied, and that
+// may need the API.
+func (p *Provider) apiServers(ctx context.Context, cluster desired.Cluster) (servers []string, err error) {
+	var accepted desired.Settings
+	if store, err := p.ClusterStore(ctx, cluster); err == nil {
+		accepted, _, _ = reconcile.AcceptedSettings(awsapi.WithConfiguration(ctx), store) // the planner reports an error
+	}
+	for _, endpoint := range []*desired.APIEndpoint{accepted.PreviousAPI, &accepted.APIEndpoint} {
+		if endpoint == nil || accepted.Name == "" || *endpoint == cluster.Settings().APIEndpoint {
+			continue
+		}
+		running := desired.Settings{Name: cluster.Name, Region: cluster.Region, APIEndpoint: *endpoint}.Cluster()
+		if server, err := p.apiServer(ctx, running); err == nil { // its load balancer may be gone by now
+			servers = append(servers, server)
+		}
+	}
+	wanted, err := p.apiServer(ctx, cluster)
+	if err == nil {
+		servers = append(servers, wanted)
+	}
+	if len(servers) == 0 {
+		return nil, err
+	}
+	return slices.Compact(servers), nil
+}
+
+// answerTimeout is far above the time of a TLS handshake, and below that in which a reconcile gives up on Kubernetes.
+const answerTimeout = 5 * time.Second
+
+// firstThatAnswers returns the last server, without a request, if no other answers.
+func firstThatAnswers(ctx context.Context, transport http.RoundTripper, servers []string) string {
+	client, last := http.Client{Transport: transport, Timeout: answerTimeout}, len(servers)-1
+	for _, server := range servers[:last] {
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/version", nil)
+		if err != nil {
+			continue
+		}
+		if response, err := client.Do(request); err == nil {
+			_ = response.Body.Close() // nothing was read
+			if response.StatusCode == http.StatusOK {
+				return server
+			}
+		}
+	}
+	return servers[last]
 }
 
 // streamConfig is for connections that carry streams, to which the library takes no transport of ours.

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"context"
 	"maps"
 	"slices"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval/promotion"
@@ -112,5 +114,16 @@ func (p *Planned) listLeadershipRetries() {
 		if request, stuck := n.RetryTransfer(p.confirmations.Scope); stuck {
 			p.confirmations.Add(request)
 		}
+	}
+}
+
+// listHaltedRemoval adds the request that the applier checks before it removes more nodes.
+func (p Planner) listHaltedRemoval(ctx context.Context, planned *Planned) {
+	removes := slices.ContainsFunc(planned.Plan.Changes, func(c diff.Change) bool { return len(c.Surplus()) > 0 })
+	if !removes && !planned.Halted() {
+		return
+	}
+	if request, halted, err := p.Watcher.HaltedRemoval(ctx, planned.confirmations.Scope); err == nil && halted { // the applier reports an error
+		planned.confirmations.Add(request)
 	}
 }

@@ -62,6 +62,8 @@ type life struct {
 	newPatches atomic.Bool
 	region     *awssim.Region
 	killed     atomic.Bool
+	// drainsOnly keeps a service without access to Kubernetes from getting quorate.dev/cloud-only.
+	drainsOnly bool
 	// latency is added to every request, as a network does.
 	latency time.Duration
 	// kops, if set, is asked in place of the one that knows no instances; see plainKops.
@@ -276,6 +278,13 @@ func (l *life) run(t testing.TB, w world, c desired.Cluster, commit string, sour
 	t.Helper()
 	w.Kops = l.asked(t)
 	l.world = w
+	if w.nodes == nil && !l.drainsOnly {
+		c.Rolling = maps.Clone(c.Rolling)
+		for group, pace := range c.Rolling {
+			pace.CloudOnly = true
+			c.Rolling[group] = pace
+		}
+	}
 	l.pauseReads.Store(0)
 	if l.session == nil {
 		l.leases = awssim.New(awssim.Config{Region: c.Region})

@@ -229,6 +229,7 @@ func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned
 	}
 	p.order(ctx, planned, known)
 	planned.listLeadershipRetries()
+	p.listHaltedRemoval(ctx, planned)
 	planned.Rollout = rollout(*planned)
 	planned.warnOfZoneLoss()
 	if len(p.Prices.Regions) > 0 {

@@ -293,7 +293,7 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 			Created: p.Identity.Identity.Created, Restore: p.LastRestore(), Stopped: c.Policy.Stopped || p.accepted.Stopped,
 		},
 		Target: apply.Target{
-			Want: p.Cluster.Topology, Plan: p.Plan, Steps: p.Steps, Status: p.Status, Rolling: p.Cluster.Rolling,
+			Want: p.Cluster.Topology, Plan: p.Plan, Steps: p.Steps, Status: p.Status, Rolling: p.rolling(),
 			Maintenance: controlplane.MaintenancePolicy{Quotas: c.Policy.Etcd.Quotas},
 			Digest:      c.Digest, EndedHalts: p.endedHalts, Confirmations: c.Confirmations(),
 		},

@@ -71,12 +71,16 @@ func (p Planner) rehearse(ctx context.Context, planned *Planned, n nodes) {
 		case p.Kubernetes == nil:
 			undrained = append(undrained, group.Name)
 		case len(going) > 0:
-			names, groups = append(names, change.Ref.Name), append(groups, kube.NodeGroup{Nodes: going, Settings: planned.Cluster.Rolling[group.Ref()]})
+			names, groups = append(names, change.Ref.Name), append(groups, kube.NodeGroup{Nodes: going, Settings: planned.rolling()[group.Ref()]})
 		}
 	}
 	if len(undrained) > 0 {
+		fate := "they are not terminated without it, unless the Cluster has quorate.dev/cloud-only"
+		if isCloudOnly(planned.Cluster) {
+			fate = "without it they are terminated undrained"
+		}
 		planned.Warnings = append(planned.Warnings, "no access to Kubernetes: whether the instances of "+strings.Join(undrained, ", ")+
-			" can be drained is unknown, and without it they are terminated undrained; give --keys-from-state or --kubeconfig")
+			" can be drained is unknown, and "+fate+"; give --keys-from-state or --kubeconfig")
 	}
 	planned.rehearseGroups(ctx, p.Kubernetes, names, groups)
 }

@@ -39,6 +39,8 @@ type scenario struct {
 	failing bool
 	// outside is set for a service that has no access to Kubernetes.
 	outside bool
+	// workloads, if set, is the Kubernetes API in place of the sim.
+	workloads *workloads
 	// unapproved makes the rules block every plan.
 	unapproved bool
 	// adopts is [repository.adopts].
@@ -93,6 +95,10 @@ func (n *scenario) reconcile() {
 		n.executeRestoreCommands()
 	}
 	w := world{Etcd: n.sim, nodes: n.sim}
+	if n.workloads != nil {
+		n.workloads.runControllers()
+		w.nodes = n.workloads
+	}
 	if n.outside {
 		w.nodes = nil
 	}
@@ -254,7 +260,7 @@ func (g *sim) Nodes(context.Context) (map[string]kube.Node, error) {
 func (g *sim) Readiness(context.Context, string) kube.Readiness { return kube.Readiness{} }
 
 // Drain finds no pods, unless a budget protects one.
-func (g *sim) Drain(_ context.Context, node kube.Node, pace topology.RollingUpdate) (kube.Progress, error) {
+func (g *sim) Drain(_ context.Context, node kube.Node, pace kube.DrainOptions) (kube.Progress, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.lostInDrain != "" {
@@ -263,14 +269,14 @@ func (g *sim) Drain(_ context.Context, node kube.Node, pace topology.RollingUpda
 	if g.draining[node.Instance].IsZero() {
 		g.draining[node.Instance] = time.Now()
 	}
-	if g.budget && pace.ForceAfter == 0 && !pace.Unmanaged {
+	if g.budget && pace.ForceAfter == 0 && !pace.Unmanaged && !pace.DisableEviction {
 		return kube.Progress{Blocked: []kube.Blocked{{}}}, nil
 	}
 	return kube.Progress{}, nil
 }
 
 func (g *sim) Cordon(ctx context.Context, node kube.Node) error {
-	_, err := g.Drain(ctx, node, topology.RollingUpdate{})
+	_, err := g.Drain(ctx, node, kube.DrainOptions{})
 	return err
 }
 

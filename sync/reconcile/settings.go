@@ -2,15 +2,19 @@ package reconcile
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/topology"
 )
 
 // settingsDocument holds the last accepted settings, in the cluster's folder of the state store.
@@ -80,6 +84,8 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 	switch {
 	case mode == Apply:
 		next = c.Settings()
+		next.Rolling = planned.rolling()
+		next.PreviousAPI = planned.previousAPI(next)
 		next.Inventory = planned.nextInventory()
 		next.Annotations = c.Annotations()
 		next.Images, next.VolumeSizes = planned.imagePins(), planned.nextVolumeSizes()
@@ -109,4 +115,33 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 		*s = next
 		return nil
 	})
+}
+
+// rolling has the pace of each group. One that the manifests no longer have keeps its last, for as long as it exists.
+func (p Planned) rolling() map[topology.Ref]topology.RollingUpdate {
+	paces := map[topology.Ref]topology.RollingUpdate{}
+	for _, group := range topology.Of[topology.AutoScalingGroup](p.State.Topology) {
+		if pace := p.accepted.Rolling[group.Ref()]; p.Plan.Change(group.Ref()).Effect == diff.Delete {
+			pace.SurgeOnly = false // the deletion asks for its instances to go
+			pace.CloudOnly = isCloudOnly(p.Cluster)
+			paces[group.Ref()] = pace
+		}
+	}
+	maps.Copy(paces, p.Cluster.Rolling)
+	return paces
+}
+
+func isCloudOnly(c desired.Cluster) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(c.Rolling)), func(pace topology.RollingUpdate) bool { return pace.CloudOnly })
+}
+
+// previousAPI is [desired.Settings.PreviousAPI] for the settings that are about to be accepted.
+func (p Planned) previousAPI(next desired.Settings) *desired.APIEndpoint {
+	switch {
+	case p.Plan.Empty():
+		return nil
+	case p.accepted.PreviousAPI == nil && p.accepted.Name != "" && p.accepted.APIEndpoint != next.APIEndpoint:
+		return &p.accepted.APIEndpoint
+	}
+	return p.accepted.PreviousAPI
 }

@@ -105,7 +105,7 @@ func (p *plane) reconcile(i int) error {
 		case Drain:
 			m.cordoned, f.Node.Drained = true, true
 			if m.pods = max(0, m.pods-1-p.rng.IntN(2)); m.pods > 0 {
-				f.Node.Left = "a pod"
+				f.Node.Left = draining("a pod")
 			}
 		case TransferLeadership:
 			f.HandedOver = true

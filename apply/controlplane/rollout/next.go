@@ -88,7 +88,7 @@ type Node struct {
 	Ready bool
 	// Drained is set when this reconcile has taken a step in moving pods away; Left is what remains.
 	Drained bool
-	Left    string
+	Left    condition.Condition
 }
 
 // A Verb is what is done with a control-plane node.
@@ -275,8 +275,10 @@ func (r Replacement) unfinished() condition.Condition {
 		waits = append(waits, condition.Of(condition.ConnectionsDraining, "what", fmt.Sprintf("instance %s in %s at %s", r.ID, r.Zone, name)))
 	}
 	switch {
-	case r.Node.Left != "":
-		waits = append(waits, condition.Of(condition.InstanceDraining, "instance", r.ID, "zone", r.Zone, "left", r.Node.Left))
+	case r.Node.Left.Code == condition.DrainOverdue:
+		return r.Node.Left
+	case r.Node.Left.Code != "":
+		waits = append(waits, r.Node.Left)
 	case r.Node.Error != "" && !r.Unhealthy && !(r.Downtime && r.at(Out) != ""): // the instance itself may be why there is no answer
 		waits = append(waits, condition.Of(condition.DrainUnknown, "instance", r.ID, "zone", r.Zone, "why", r.Node.Error))
 	}

@@ -52,8 +52,8 @@ func TestWhatIsNextForAControlPlaneNode(t *testing.T) {
 		"but not those that are witnesses of a repair":    {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Unhealthy, m.Repair = Registered, true, true }), TransferLeadership, ""},
 		"while they drain its pods are moved":             {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Node.Drained = Draining, false }), Drain, ""},
 		"open connections are waited for":                 {with(out(), func(m *Replacement) { m.Balancers[0].State = Draining }), "", "connections are being drained from instance i-a in 1a at api"},
-		"blocked pods are waited for":                     {with(out(), func(m *Replacement) { m.Node.Left = "pod a/b of Deployment/b: budget" }), "", "being drained: pod a/b of Deployment/b: budget"},
-		"both are said":                                   {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Node.Left = Draining, "pod a/b" }), "", "at api; instance i-a in 1a is being drained: pod a/b"},
+		"blocked pods are waited for":                     {with(out(), func(m *Replacement) { m.Node.Left = draining("pod a/b of Deployment/b: budget") }), "", "being drained: pod a/b of Deployment/b: budget"},
+		"both are said":                                   {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Node.Left = Draining, draining("pod a/b") }), "", "at api; instance i-a in 1a is being drained: pod a/b"},
 		"a silent Kubernetes is waited for":               {with(out(), func(m *Replacement) { m.Node.Error = "Kubernetes does not answer" }), "", "Kubernetes does not answer"},
 		"but not by an unhealthy instance":                {with(out(), func(m *Replacement) { m.Node.Error, m.Unhealthy = "Kubernetes does not answer", true }), TransferLeadership, ""},
 		"nor by an only one that no client is sent to":    {with(out(), func(m *Replacement) { m.Node.Error, m.Downtime = "Kubernetes does not answer", true }), TransferLeadership, ""},
@@ -81,4 +81,8 @@ func TestWhatIsNextForAControlPlaneNode(t *testing.T) {
 			}
 		})
 	}
+}
+
+func draining(left string) condition.Condition {
+	return condition.Of(condition.InstanceDraining, "instance", "i-1", "zone", "a", "left", left)
 }

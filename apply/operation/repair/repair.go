@@ -47,7 +47,10 @@ func (o Operation) repair(ctx context.Context) []controlplane.Repair {
 		return repairs // no worker can join, be drained or be uncordoned
 	}
 	repairs = append(repairs, o.ControlPlane.Follow(ctx, o.JudgeWorkers(ctx, seen.Ready()), o.repairWorkers)...)
-	return append(repairs, o.ReleaseNodes(ctx, o.Nodes.IsOld, repairs)...)
+	if o.Proceeds() && !o.ControlPlane.Halted() {
+		repairs = append(repairs, controlplane.NotReleased(o.Nodes.TaintStale(ctx))...)
+	}
+	return repairs
 }
 
 // repairWorkers does what was advised about a group of workers.

@@ -25,6 +25,11 @@ func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out 
 	c := s.Change
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	have, _ := c.Have.(topology.AutoScalingGroup)
+	if ready && o.needsTemplateNow(c) {
+		if err := o.pinEarly(ctx, c, want); err != nil {
+			return false, err
+		}
+	}
 	empty, err := o.isEmpty(ctx, have)
 	if err != nil {
 		return false, err
@@ -56,6 +61,27 @@ func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out 
 		}
 	}
 	return false, cmp.Or(o.Resources.Update(ctx, part), err)
+}
+
+// needsTemplateNow reports that a group could add no node until its turn, because the control plane has rolled.
+func (o *Operation) needsTemplateNow(c diff.Change) bool {
+	controlPlaneRolls := slices.ContainsFunc(o.Plan.Changes, func(other diff.Change) bool {
+		group, _ := other.Want.(topology.AutoScalingGroup)
+		return group.Role == topology.ControlPlane && other.Effect == diff.Roll
+	})
+	halted := o.ControlPlane.ReadMarks(c.Ref, o.Marks[c.Ref]).Halt.Set()
+	return c.OldTemplateCannotJoin() && !controlPlaneRolls && !halted
+}
+
+// pinEarly gives a group its new template. Its instances are replaced at its turn.
+func (o *Operation) pinEarly(ctx context.Context, c diff.Change, group topology.AutoScalingGroup) error {
+	if err := o.CheckPause(ctx, disruption.Start); err != nil {
+		return err
+	}
+	if err := o.ControlPlane.BeginDespiteHalt(ctx, group); err != nil {
+		return err
+	}
+	return o.Resources.BootFiles.Pin(o.withStepPermits(ctx, c), group)
 }
 
 // withHarmlessSettings adds the settings that replace no instance. While a rollout is halted, the group's turn may never come.

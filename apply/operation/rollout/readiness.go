@@ -44,30 +44,36 @@ func (o *Operation) shortGroups() []condition.Condition {
 	return short
 }
 
-// awaitSuccessors lets a group of workers go, and what hangs on it, only when the groups
-// that stay are up: a group that was given another name is two, and its work has to go
-// somewhere.
-func (o *Operation) awaitSuccessors(c diff.Change) error {
-	if c.Effect != diff.Delete || !o.removesWorkerGroup(c) {
+// awaitSuccessors keeps a worker group, and what is attached to it, until the groups that stay are up: a group that was
+// renamed is two, and its pods have to go somewhere.
+func (o *Operation) awaitSuccessors(ctx context.Context, c diff.Change) error {
+	group, deleted := o.deletedWorkerGroup(c)
+	switch {
+	case !deleted:
 		return nil
+	case o.Config.Nodes != nil && group == c.Ref:
+		return nil // apply/node asks before each batch
+	case o.Config.Nodes != nil:
+		return o.Nodes.AwaitCapacity(ctx, group)
 	}
-	if short := o.shortGroups(); len(short) > 0 {
-		return &condition.WaitError{Reason: condition.Of(condition.WorkersStayFirst, "why", short[0]), Idle: true}
+	if short := o.shortGroups(); len(short) > 0 { // without Kubernetes, only AWS can tell
+		return condition.WaitIdle(condition.Of(condition.WorkersStayFirst, "why", short[0]))
 	}
 	return nil
 }
 
-// removesWorkerGroup reports whether a change takes away a group of workers, or something of such a
-// group that goes.
-func (o *Operation) removesWorkerGroup(c diff.Change) bool {
-	worker := func(have topology.Resource) bool {
-		group, ok := have.(topology.AutoScalingGroup)
-		return ok && group.Role != topology.ControlPlane
+// deletedWorkerGroup returns the worker group that a change deletes, or deletes something of.
+func (o *Operation) deletedWorkerGroup(c diff.Change) (topology.Ref, bool) {
+	if c.Effect != diff.Delete {
+		return topology.Ref{}, false
 	}
-	return worker(c.Have) || slices.ContainsFunc(topology.Needs(c.Have), func(ref topology.Ref) bool {
-		parent := o.Plan.Change(ref)
-		return parent.Effect == diff.Delete && worker(parent.Have)
-	})
+	for _, ref := range append(topology.Needs(c.Have), c.Ref) {
+		change := o.Plan.Change(ref)
+		if group, is := change.Have.(topology.AutoScalingGroup); is && change.Effect == diff.Delete && group.Role != topology.ControlPlane {
+			return ref, true
+		}
+	}
+	return topology.Ref{}, false
 }
 
 // rolloutStarted reports that a group has the mark of a rollout or a repair, or that a node is half drained. A rollout of
@@ -94,7 +100,8 @@ func (o *Operation) finishValidation(ctx context.Context, report *step.Report) {
 		}
 		report.Settling = append(report.Settling, slices.DeleteFunc(o.Health.Waits(), told)...)
 	}
-	report.Halted = report.Halted || report.Why().Code == condition.HealthRegressed
+	removalHalted := slices.ContainsFunc(report.Waits(), func(c condition.Condition) bool { return c.Code == condition.RemovalHalted })
+	report.Halted = report.Halted || removalHalted || report.Why().Code == condition.HealthRegressed
 	report.Health = o.Health.Summarize()
 	if applied && o.Plan.UpgradeStep.Last() && report.State() == step.Done {
 		report.Settling = o.Health.FinishRollout(ctx)

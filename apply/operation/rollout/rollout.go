@@ -9,10 +9,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 
-	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/resource"
@@ -41,7 +39,6 @@ func (o *Operation) Run(ctx context.Context, report *step.Report) (exclusive boo
 		report.Paused = o.Paused
 	}
 	report.Outcomes = o.RunSteps(ctx, o.Steps)
-	report.Repairs = append(report.Repairs, o.releaseStranded(ctx, *report)...)
 	if done := report.State() == step.Done; ctx.Err() == nil && (done || o.Paused.Code != "" && o.HasControlPlane()) {
 		// A paused plan that has begun nothing waits for no instance: it would keep the lease from an operator.
 		if waits := o.pendingInstances(ctx); done || o.rolloutStarted(ctx) {
@@ -52,19 +49,6 @@ func (o *Operation) Run(ctx context.Context, report *step.Report) (exclusive boo
 		o.finishValidation(ctx, report)
 	}
 	return true
-}
-
-// releaseStranded returns nodes to service if their rollout waits behind a step that failed: it may fail for days.
-func (o *Operation) releaseStranded(ctx context.Context, report step.Report) []controlplane.Repair {
-	first := slices.IndexFunc(report.Outcomes, func(out step.Outcome) bool {
-		return out.Effect == diff.Roll || o.Plan.Change(out.Ref).Member != nil
-	})
-	if ctx.Err() != nil || report.Status == nil || !report.Has(step.Failed) || first < 0 || report.Outcomes[first].Behind.IsZero() {
-		return nil
-	}
-	o.ControlPlane.Plan = diff.Plan{}
-	failed := controlplane.NotReleased(o.ControlPlane.ReleaseAllBut(ctx, *report.Status, topology.Ref{}))
-	return append(failed, o.ReleaseNodes(ctx, func(topology.Instance) bool { return false }, report.Repairs)...)
 }
 
 // RunStep carries out one change.
@@ -81,7 +65,7 @@ func (o *Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome
 	if err := o.Resources.Takeovers.Await(ctx, takeover); err != nil {
 		return err
 	}
-	if err := o.awaitSuccessors(c); err != nil {
+	if err := o.awaitSuccessors(ctx, c); err != nil {
 		return err
 	}
 	ctx = o.withStepPermits(ctx, c)

@@ -112,7 +112,7 @@ func (o *Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome
 	case !group.Role.RunsWorkloads():
 		err = o.snapshot()
 	case o.hasAPI():
-		err = o.workers.DrainGroup(ctx, group.Ref())
+		err = o.workers.DrainGroup(ctx, group)
 	}
 	if err != nil {
 		return err

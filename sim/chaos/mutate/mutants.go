@@ -84,7 +84,7 @@ func ofRolls() []mutant {
 			{"apply/controlplane/status.go", "\treturn append(s.lacks(n), n.withheld...)\n", "\tif MISSING {\n\t\treturn s.lacks(n)\n\t}\n\treturn append(s.lacks(n), n.withheld...)\n"},
 		}},
 		{"a healthy control-plane node waits for another node", scene("a kubelet is silent"), []edit{
-			{"apply/controlplane/gate.go", "== 0 && len(mine.Faults) > 0", "== 0 && (MISSING || len(mine.Faults) > 0)"},
+			{"apply/controlplane/gate.go", "== 0 && unhealthy", "== 0 && (MISSING || unhealthy)"},
 		}},
 	}
 }

@@ -1,0 +1,220 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/pace"
+	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// A removal is what one reconcile does to the workers of one group, whatever the reason.
+type removal struct {
+	*Remover
+	group    topology.AutoScalingGroup
+	workers  []worker
+	decision pace.Decision
+
+	// These apply to a worker whose drain has not begun. admit returns nil or a wait, phase says how a pause affects it, and
+	// beforeDrain is called last.
+	admit       func(w worker, verb pace.Verb) error
+	phase       disruption.Phase
+	beforeDrain func(w worker) error
+	// spares are detached instances that return to the group in place of those that are replaced.
+	spares []string
+
+	waits []condition.Condition
+}
+
+// inBatches admits Ready nodes together, once the pods of the last batch run again and the gate is open. Other nodes run
+// nothing that could be lost.
+func (m *removal) inBatches(ctx context.Context, gate func() error) {
+	admitBatch := sync.OnceValue(func() error {
+		if err := m.cfg.Health.Update(ctx, (*validation.Tracker).AwaitLastBatch); err != nil {
+			return err
+		}
+		return gate()
+	})
+	m.admit = func(w worker, _ pace.Verb) error {
+		if !w.node.Ready {
+			return nil
+		}
+		return admitBatch()
+	}
+	m.beforeDrain = func(w worker) error {
+		if !w.node.Ready {
+			return nil
+		}
+		return m.cfg.Health.Update(ctx, func(t *validation.Tracker) condition.Condition {
+			t.RecordRemoval(w.ID, m.cfg.Rolling[m.group.Ref()].RecoveryLimit())
+			return condition.Condition{}
+		})
+	}
+}
+
+// run carries out the decision, and waits for the rest.
+func (m *removal) run(ctx context.Context) (acted bool, err error) {
+	for _, action := range m.decision.Actions {
+		w := m.workers[slices.IndexFunc(m.workers, func(w worker) bool { return w.ID == action.Instance })]
+		verb, err := m.begin(ctx, w, action.Verb)
+		if wait, waits := errors.AsType[*condition.WaitError](err); waits {
+			m.decision.Wait = wait.Reason
+			continue
+		}
+		var reason condition.Condition
+		if err == nil {
+			reason, err = m.act(ctx, w, verb)
+		}
+		if err != nil {
+			return acted, fmt.Errorf("%s %s: %w", action.Verb, action.Instance, err)
+		}
+		acted = true
+		m.waits = append(m.waits, reason)
+	}
+	if m.decision.Wait.Code != "" {
+		m.waits = append(m.waits, m.decision.Wait)
+	}
+	if len(m.waits) == 0 {
+		return acted, nil
+	}
+	if i := slices.IndexFunc(m.waits, func(c condition.Condition) bool { return c.Code == condition.DrainOverdue }); i >= 0 {
+		return acted, condition.Wait(m.waits[i]) // alone, so that no status cuts off the remedy
+	}
+	return acted, condition.Wait(condition.Join(m.waits))
+}
+
+// begin returns what may be done to the worker now, or a wait.
+func (m *removal) begin(ctx context.Context, w worker, verb pace.Verb) (pace.Verb, error) {
+	switch paused := m.cfg.Paused.Code != ""; {
+	case paused && w.Draining && m.isStuck(ctx, w):
+		return pace.SetAside, nil
+	case w.Draining:
+		return verb, nil
+	case paused && w.Blocked:
+		return verb, condition.WaitIdle(m.cfg.Paused)
+	}
+	if w.Ready { // AWS has not put any other into service, or has found it dead
+		if err := m.requireKubernetes(m.group); err != nil {
+			return verb, err
+		}
+	}
+	if err := m.admit(w, verb); err != nil {
+		return verb, err
+	}
+	if err := m.cfg.CheckPause.Allow(ctx, m.phase); err != nil || verb == pace.Detach {
+		return verb, err
+	}
+	return verb, m.beforeDrain(w)
+}
+
+// isStuck reports that the removal of a worker may not end by itself.
+func (m *removal) isStuck(ctx context.Context, w worker) bool {
+	wait, _ := errors.AsType[*condition.WaitError](m.awaitEvictedPods(ctx, w))
+	return w.progress.IsStuck() || wait != nil && wait.Reason.Code == condition.HealthPending
+}
+
+func (m *removal) awaitEvictedPods(ctx context.Context, w worker) error {
+	return m.cfg.Health.Update(ctx, func(t *validation.Tracker) condition.Condition { return t.AwaitEvictedPods(w.ID) })
+}
+
+// act carries out one action, and says what is waited for.
+func (m *removal) act(ctx context.Context, w worker, verb pace.Verb) (reason condition.Condition, err error) {
+	ctx = m.WithPermits(ctx, disruption.Finish, func() time.Time { return w.observed })
+	switch verb {
+	case pace.Detach:
+		return condition.Of(condition.InstanceDetached, "instance", w.ID, "group", m.group.Ref()), m.aws.detachForSurge(ctx, m.group.Name, w.ID)
+	case pace.SetAside:
+		if err := m.registerWorker(ctx, w.ID, w.balancers); err != nil {
+			return reason, err
+		}
+		left := cmp.Or(w.progress.Sentence(), "it is back in service")
+		return condition.Of(condition.InstancePostponed, "instance", w.ID, "left", left), m.cfg.Kubernetes.SetAside(ctx, w.node)
+	case pace.Replace, pace.End:
+	}
+	if w.known && !w.asked {
+		if w.progress, err = m.drainWorker(ctx, m.group.Ref(), w); err != nil {
+			return reason, err
+		}
+	}
+	switch {
+	case !w.progress.Empty():
+		return w.progress.Wait(w.ID, w.Zone), nil
+	case verb == pace.End:
+		return m.terminateSurplus(ctx, w)
+	}
+	reason = condition.Of(condition.InstanceReplaced, "instance", w.ID, "zone", w.Zone)
+	switch {
+	case w.Detached:
+		return reason, m.aws.terminateInEC2(ctx, w.ID)
+	case len(m.spares) > 0:
+		return reason, m.swapForSpare(ctx, w)
+	}
+	return reason, m.aws.terminateInGroup(ctx, w.ID, false)
+}
+
+// terminateSurplus keeps the drained node until its pods run elsewhere. If they never do, it is their way back.
+func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Condition, error) {
+	if wait, waits := errors.AsType[*condition.WaitError](m.awaitEvictedPods(ctx, w)); waits {
+		return wait.Reason, nil
+	}
+	reason := condition.Of(condition.InstanceRetired, "instance", w.ID, "zone", w.Zone, "group", m.group.Ref())
+	if w.Detached {
+		return reason, m.aws.terminateInEC2(ctx, w.ID)
+	}
+	live, err := m.groups.Live(ctx, m.group)
+	if err != nil {
+		return reason, err
+	}
+	if err := m.suspendLaunches(ctx, live); err != nil {
+		return reason, err
+	}
+	if left := aws.ToInt32(live.DesiredCapacity) - 1; left >= 0 && left < aws.ToInt32(live.MinSize) {
+		if err := m.aws.resize(ctx, m.group.Name, &left, nil, nil); err != nil {
+			return reason, err
+		}
+	}
+	return reason, m.aws.terminateInGroup(ctx, w.ID, true)
+}
+
+// swapForSpare attaches a spare, which raises the desired capacity, and terminates the worker, which lowers it again. After a
+// crash in between, the group has one instance more, and the next plan scales it down.
+func (m *removal) swapForSpare(ctx context.Context, w worker) error {
+	spare := m.spares[0]
+	m.spares = m.spares[1:]
+	live, err := m.groups.Live(ctx, m.group)
+	if err != nil {
+		return err
+	}
+	full := aws.ToInt32(live.DesiredCapacity) >= aws.ToInt32(live.MaxSize)
+	if full {
+		if err := m.aws.resize(ctx, m.group.Name, nil, new(aws.ToInt32(live.MaxSize)+1), nil); err != nil {
+			return err
+		}
+	}
+	attachErr := m.aws.attach(ctx, m.group.Name, spare)
+	if awsapi.Postponed(attachErr) {
+		return attachErr // it may have been attached
+	}
+	// If AWS has refused, the group launches a successor, and the spare is replaced later.
+	if err := m.aws.terminateInGroup(ctx, w.ID, attachErr == nil); err != nil {
+		return err
+	}
+	if full {
+		err = m.aws.resize(m.WithPermits(ctx, disruption.Finish, time.Now), m.group.Name, nil, live.MaxSize, nil)
+	}
+	if attachErr == nil {
+		err = errors.Join(err, m.groups.UntagInstance(ctx, spare, topology.TagDetachedFrom))
+	}
+	return err
+}

@@ -1,0 +1,225 @@
+package validation
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Removal follows a scale-down, the deletion of a group, or a rollback. These may go on while the cluster is unhealthy,
+// because they can be the cure. They only must not take a workload's last place to run.
+type Removal struct {
+	// Capacity is [Input.Capacity] of the present attempt.
+	Capacity string `json:"capacity,omitempty"`
+	// Drains are by instance ID. One stays until the pods of its instance have run elsewhere.
+	Drains map[string]*Drain `json:"drains,omitempty"`
+	// ShortSince is when the removal began to wait for the remaining groups.
+	ShortSince time.Time   `json:"shortSince,omitzero"`
+	Halt       RemovalHalt `json:"halt,omitzero"`
+}
+
+// A Drain is what ran on one node.
+type Drain struct {
+	// Ready has the number of ready pods that each of its controllers had before.
+	Ready map[string]int `json:"ready"`
+	// Limit is quorate.dev/ready-within of its group.
+	Limit time.Duration `json:"limit"`
+	// Successes counts the observations in a row, since the last pod left, in which none of them was missing.
+	Successes    int       `json:"successes,omitempty"`
+	FailingSince time.Time `json:"failingSince,omitzero"`
+}
+
+// A RemovalHalt is zero unless the removal has halted.
+type RemovalHalt struct {
+	At  time.Time `json:"at,omitzero"`
+	Why string    `json:"why,omitempty"`
+	// Controller is that of the pod which had nowhere to go. It is empty if a remaining group has too few nodes.
+	Controller string `json:"controller,omitempty"`
+}
+
+// Request returns the confirmation that ends the halt. halted is false if there is none.
+func (r Removal) Request(scope confirm.Scope) (request confirm.Request, halted bool) {
+	if r.Halt.At.IsZero() {
+		return confirm.Request{}, false
+	}
+	return scope.Request(confirm.AcceptPending, "remove nodes although pods may stay pending", r.Capacity, r.Halt.At.Unix()), true
+}
+
+func (t *Tracker) acceptsPendingPods() bool {
+	request, _ := t.Record.Removal.Request(t.in.Confirmations)
+	return request.Confirmed
+}
+
+func (t *Tracker) updateRemoval() {
+	r := &t.Record.Removal
+	if t.in.Proceeds && r.Capacity != t.in.Capacity {
+		*r = Removal{Capacity: t.in.Capacity, Drains: r.Drains}
+	}
+	if t.findShortGroup().Code == "" {
+		r.ShortSince = time.Time{}
+	}
+	if !r.Halt.At.IsZero() && t.isHaltCauseGone() {
+		r.Halt = RemovalHalt{}
+	}
+	for _, id := range slices.Sorted(maps.Keys(r.Drains)) {
+		t.updateDrain(id, r.Drains[id])
+	}
+	if r.Halt.Controller != "" {
+		clear(r.Drains) // their nodes return to service
+		clear(t.stranded)
+	}
+}
+
+func (t *Tracker) updateDrain(id string, d *Drain) {
+	r := &t.Record.Removal
+	_, exists := t.instances[id]
+	pod, stranded := t.findMissingPod(d.Ready)
+	switch {
+	case exists && t.in.Nodes[id].Draining.IsZero(): // it was returned to service
+		delete(r.Drains, id)
+	case stranded:
+		t.stranded[id] = pod
+		d.Successes = 0
+		d.FailingSince = cmp.Or(d.FailingSince, t.in.At)
+		if t.in.At.Sub(d.FailingSince) > d.Limit {
+			r.Halt = RemovalHalt{At: t.in.At, Why: describeStranded(pod), Controller: pod.Controller}
+		}
+	case !exists && d.Successes+1 >= requiredSuccesses:
+		delete(r.Drains, id)
+	default:
+		d.Successes = min(d.Successes+1, requiredSuccesses)
+		d.FailingSince = time.Time{}
+	}
+}
+
+// findMissingPod finds a pod that does not work, of a controller with fewer ready pods than before.
+func (t *Tracker) findMissingPod(before map[string]int) (kube.Pod, bool) {
+	ready := t.countReadyPods()
+	for _, pod := range t.in.Pods {
+		if ready[pod.Controller] < before[pod.Controller] && pod.Problem != "" && !t.ignores(pod.Workload) {
+			return pod, true
+		}
+	}
+	return kube.Pod{}, false
+}
+
+func describeStranded(pod kube.Pod) string { return "evicted pod " + pod.Name + " " + pod.Problem }
+
+// isHaltCauseGone is false for a workload that only runs again because its node was returned to service.
+func (t *Tracker) isHaltCauseGone() bool {
+	controller := t.Record.Removal.Halt.Controller
+	switch {
+	case !t.in.Proceeds, t.acceptsPendingPods(): // the surplus is unknown; the confirmation lasts to the end
+		return false
+	case controller == "":
+		return t.findShortGroup().Code == ""
+	}
+	failing := slices.ContainsFunc(t.in.Pods, func(p kube.Pod) bool { return p.Controller == controller && p.Problem != "" && !t.ignores(p.Workload) })
+	return !failing && !t.controllersOn(func(n kube.Node) bool { return t.in.Surplus[n.Instance] })[controller]
+}
+
+// findShortGroup finds a group that stays, and has fewer Ready nodes than its minimum. An instance that only runs is no capacity.
+func (t *Tracker) findShortGroup() condition.Condition {
+	ready := map[topology.Ref]int{}
+	for id, m := range t.instances {
+		if t.in.Nodes[id].Ready && t.IsValidated(id) && !t.in.Surplus[id] {
+			ready[cmp.Or(m.Group, m.Detached)]++
+		}
+	}
+	for _, g := range t.in.Groups {
+		if g.Role != topology.ControlPlane && g.Role != topology.Bastion && ready[g.Ref] < g.Min {
+			why := fmt.Sprintf("%s has %d of at least %d Ready nodes", g.Ref, ready[g.Ref], g.Min)
+			since := t.Record.Removal.ShortSince
+			return condition.Of(condition.WorkersStayFirst, "why", why).Lasting(since, since.Add(g.Limit))
+		}
+	}
+	return condition.Condition{}
+}
+
+// RemovalHalt is zero unless the removal has halted, and no confirmation ends that.
+func (t *Tracker) RemovalHalt() condition.Condition {
+	r := t.Record.Removal
+	request, halted := r.Request(t.in.Confirmations)
+	if !halted || request.Confirmed {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.RemovalHalted, "why", r.Halt.Why, "confirm", request.ID).Begun(r.Halt.At)
+}
+
+// AwaitCapacity returns the zero condition if the remaining groups can take over from surplus nodes. It changes the
+// record: the time limit begins with the first call that has to wait.
+func (t *Tracker) AwaitCapacity() condition.Condition {
+	r := &t.Record.Removal
+	switch {
+	case t.in.Err != nil:
+		return t.unknown()
+	case !r.Halt.At.IsZero():
+		return t.RemovalHalt()
+	case t.findShortGroup().Code == "":
+		return condition.Condition{}
+	}
+	r.ShortSince = cmp.Or(r.ShortSince, t.in.At)
+	short := t.findShortGroup()
+	if !t.in.At.After(short.Until) {
+		return short
+	}
+	r.Halt = RemovalHalt{At: t.in.At, Why: short.String()}
+	return t.RemovalHalt()
+}
+
+// AwaitLastBatch returns the zero condition if the pods of all nodes that were drained so far run again.
+func (t *Tracker) AwaitLastBatch() condition.Condition {
+	if t.in.Err != nil {
+		return t.unknown()
+	}
+	wait := t.RemovalHalt()
+	for _, id := range slices.Sorted(maps.Keys(t.Record.Removal.Drains)) {
+		if wait.Code == "" {
+			wait = t.AwaitEvictedPods(id)
+		}
+	}
+	return wait
+}
+
+// AwaitEvictedPods returns the zero condition if the pods of one drained node run again.
+func (t *Tracker) AwaitEvictedPods(id string) condition.Condition {
+	d := t.Record.Removal.Drains[id]
+	pod, stranded := t.stranded[id]
+	switch {
+	case d == nil, t.acceptsPendingPods():
+		return condition.Condition{}
+	case t.in.Err != nil:
+		return t.unknown()
+	case stranded:
+		return condition.Of(condition.HealthPending, "why", describeStranded(pod)).Lasting(d.FailingSince, d.FailingSince.Add(d.Limit))
+	case d.Successes < requiredSuccesses:
+		return condition.Of(condition.Validating, "what", "what ran on instance "+id, "count", d.Successes, "needed", requiredSuccesses)
+	}
+	return condition.Condition{}
+}
+
+// RecordRemoval notes what runs on an instance that is about to be drained.
+func (t *Tracker) RecordRemoval(id string, limit time.Duration) {
+	controllers := t.controllersOn(func(n kube.Node) bool { return n.Instance == id })
+	if !t.Record.Active || len(controllers) == 0 || t.acceptsPendingPods() {
+		return
+	}
+	ready := t.countReadyPods()
+	maps.DeleteFunc(ready, func(controller string, _ int) bool { return !controllers[controller] })
+	ensure(&t.Record.Removal.Drains)
+	t.Record.Removal.Drains[id] = &Drain{Ready: ready, Limit: limit}
+}
+
+// RecordEviction notes that pods are still leaving an instance. Their successors may not exist yet, so the successes start over.
+func (t *Tracker) RecordEviction(id string) {
+	if d := t.Record.Removal.Drains[id]; d != nil {
+		d.Successes = 0
+	}
+}

@@ -1,0 +1,147 @@
+//go:build integration
+
+package reconcile_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/topology"
+)
+
+// A removalReason makes workers go.
+type removalReason struct {
+	name, before string
+	// begin calls inject right before the first node could go.
+	begin func(n *scenario, inject func())
+	// stopsAt are the faults that it cannot finish with.
+	stopsAt []string
+}
+
+func byCommit(manifest string) func(*scenario, func()) {
+	return func(n *scenario, inject func()) {
+		inject()
+		n.commits(manifest, "second")
+	}
+}
+
+func removalReasons() []removalReason {
+	others := withSize(renamedWorkers[len(controlPlaneOnly):], 1)
+	all := []string{"never join", "no room", "budget", "pod hangs"}
+	return []removalReason{
+		{"rollout", small, byCommit(largerWorkers), all},
+		{"scale-down", small, byCommit(oneWorker), all[1:]},
+		{"removed group", small + others, byCommit(controlPlaneOnly + others), all[1:]},
+		{"renamed group", small, byCommit(renamedWorkers), all},
+		{"Karpenter", small, func(n *scenario, inject func()) { // its pool is no Auto Scaling group, so none is left with a node
+			n.workloads.karpenter = true
+			byCommit(controlPlaneOnly+withSize(others, 0))(n, inject)
+		}, all},
+		{"repair", small, func(n *scenario, inject func()) {
+			inject()
+			n.workloads.notReady, n.life.answer = n.instanceOf(workers), checksFail
+			advance(20 * time.Minute)
+		}, []string{"never join", "budget"}},
+		{"rollback", small, func(n *scenario, inject func()) {
+			n.commits(largerWorkers, "second")
+			n.until("two workers are replaced", time.Hour, func() bool { return n.workloads.removed() == 2 })
+			n.workloads.crashOn = "m5.large"
+			n.until("the rollout halts", time.Hour, func() bool { return n.last.Report.Halted })
+			inject()
+		}, all},
+		{"stop", small, byCommit(annotateCluster(withSize(small, 0), "allow-downtime", "true")), nil},
+	}
+}
+
+type removalFault struct {
+	name string
+	workloadFaults
+	// halfway happens when the first node is cordoned.
+	halfway func(*scenario)
+}
+
+func pauseHalfway(n *scenario) {
+	n.want.Policy.Paused = "halfway"
+	n.reconciles(6)
+	if !n.last.Report.Halted { // a pause lets a rollback go on
+		n.workloads.wantNothingHeld()
+	}
+	n.want.Policy.Paused = ""
+}
+
+func killHalfway(n *scenario) {
+	victim := n.life
+	n.sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
+		if !call.Mutating || !strings.HasPrefix(call.Operation, "Terminate") && call.Operation != "UpdateAutoScalingGroup" {
+			return awssim.Proceed
+		}
+		victim.killed.Store(true)
+		return awssim.LoseAnswer
+	})
+	n.until("the service is killed", time.Hour, victim.killed.Load)
+	n.sim.region.SetIntercept(nil)
+	n.life = &life{region: n.sim.region, answer: victim.answer}
+}
+
+func TestEveryRemovalFinishesOrStopsAfterOneBatch(t *testing.T) {
+	faults := []removalFault{
+		{name: "never join", workloadFaults: workloadFaults{neverJoin: true}},
+		{name: "no room", workloadFaults: workloadFaults{noRoom: true}},
+		{name: "budget", workloadFaults: workloadFaults{budget: true}},
+		{name: "pod returns", workloadFaults: workloadFaults{podReturns: true}},
+		{name: "pod hangs", workloadFaults: workloadFaults{podHangs: true}},
+		{name: "pause", halfway: pauseHalfway},
+		{name: "kill", halfway: killHalfway},
+	}
+	for _, reason := range removalReasons() {
+		for _, fault := range faults {
+			t.Run(reason.name+"/"+fault.name, func(t *testing.T) {
+				t.Parallel()
+				simulate(t, func(t *testing.T) { playRemoval(newScenario(t, reason.before), reason, fault) })
+			})
+		}
+	}
+}
+
+func playRemoval(n *scenario, reason removalReason, fault removalFault) {
+	w := n.runWorkloads()
+	reason.begin(n, func() { w.inject(fault.workloadFaults) })
+	if fault.halfway != nil {
+		n.until("a node is cordoned", time.Hour, func() bool { return w.countNodes(isCordoned) > 0 })
+		fault.halfway(n)
+	}
+	if slices.Contains(reason.stopsAt, fault.name) {
+		n.until("it is handed to a person", 2*time.Hour, func() bool { return n.needsPerson() && !n.hasRolledBack(reason) })
+		n.reconciles(4)
+		n.wantLaunches()
+		if !n.needsPerson() || w.countNodes(func(node kube.Node) bool { return isCordoned(node) && node.Ready }) > 1 || w.readyPods() < w.replicas-1 || w.removed() > 1+w.spares(reason) {
+			n.Errorf("%d workers were removed, %d are cordoned, and %d pods are ready: %s", w.removed(), w.countNodes(isCordoned), w.readyPods(), n.last.Reason())
+		}
+		return
+	}
+	n.until("it finishes", 2*time.Hour, func() bool { return w.removed() > 0 && (n.well() || n.hasRolledBack(reason)) })
+	n.reconciles(3)
+	w.wantNothingHeld()
+	if reason.name != "stop" && fault.name != "no room" && w.readyPods() != w.replicas {
+		n.Errorf("%d of %d pods are ready", w.readyPods(), w.replicas)
+	}
+}
+
+// hasRolledBack is the end of a rollback: the halt stays, but no failed instance does.
+func (n *scenario) hasRolledBack(reason removalReason) bool {
+	return reason.name == "rollback" && n.stopped() && !slices.ContainsFunc(n.last.Planned.State.Instances, func(m topology.Instance) bool {
+		return m.InstanceType == "m5.large" && !m.Gone()
+	})
+}
+
+// spares is how many workers go without a loss of capacity: a rollback has the one that was detached.
+func (w *workloads) spares(reason removalReason) int {
+	if reason.name == "rollback" {
+		return 1
+	}
+	return 0
+}
