@@ -91,6 +91,8 @@ type Node struct {
 	// Stale is set by the caller for a node from before a restore of etcd. Revisions start over then, so its kubelet may be watching
 	// from one that lies far ahead: it reports that it is ready, and neither starts nor stops a pod.
 	Stale bool
+	// Surplus is set by the caller for a node that is removed without a successor in its group.
+	Surplus bool
 	// Labels and Taints are all that the node has. Callers must not change them.
 	Labels map[string]string
 	Taints []corev1.Taint

@@ -18,6 +18,15 @@ var updateTaint = corev1.Taint{Key: "kops.k8s.io/scheduled-for-update", Value: "
 // staleTaint comes and goes with updateTaint on a [Node.Stale] node, where a new pod might never start.
 var staleTaint = corev1.Taint{Key: "quorate.dev/restored", Effect: corev1.TaintEffectNoSchedule}
 
+// surplusTaint comes and goes with updateTaint on a [Node.Surplus] node. A pod that moved there would hide that it has no
+// place on the nodes that stay, until the last one is drained.
+var surplusTaint = corev1.Taint{Key: "quorate.dev/surplus", Effect: corev1.TaintEffectNoSchedule}
+
+// HasTaint reports that [Cluster.SetTaint] would add nothing, and remove nothing.
+func (n Node) HasTaint() bool {
+	return n.Tainted && n.Surplus == slices.ContainsFunc(n.Taints, func(t corev1.Taint) bool { return t.MatchTaint(&surplusTaint) })
+}
+
 func isUpdateTaint(t corev1.Taint) bool {
 	return t.MatchTaint(&updateTaint) && t.Value == updateTaint.Value
 }
@@ -25,19 +34,24 @@ func isUpdateTaint(t corev1.Taint) bool {
 // SetTaint adds or removes the PreferNoSchedule taint that keeps evicted pods off nodes which are replaced next. If the
 // node changes meanwhile, nothing is written and there is no error: the next reconcile tries again.
 func (c Cluster) SetTaint(ctx context.Context, node Node, tainted bool) error {
-	if node.Tainted == tainted {
+	if tainted && node.HasTaint() || !tainted && !node.Tainted {
 		return nil
 	}
 	current, err := c.api.CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})
 	if err != nil {
 		return gone(err, "get node "+node.Name)
 	}
-	taints := slices.DeleteFunc(current.Spec.Taints, func(t corev1.Taint) bool { return t.MatchTaint(&updateTaint) || t.MatchTaint(&staleTaint) })
+	taints := slices.DeleteFunc(current.Spec.Taints, func(t corev1.Taint) bool {
+		return t.MatchTaint(&updateTaint) || t.MatchTaint(&staleTaint) || t.MatchTaint(&surplusTaint)
+	})
 	if tainted {
 		taints = append(taints, updateTaint)
 	}
 	if tainted && node.Stale {
 		taints = append(taints, staleTaint)
+	}
+	if tainted && node.Surplus {
+		taints = append(taints, surplusTaint)
 	}
 	// A patch replaces the whole list, so it must be based on the version that was read.
 	body, err := json.Marshal(map[string]any{"metadata": map[string]any{"resourceVersion": current.ResourceVersion}, "spec": map[string]any{"taints": taints}})

@@ -68,7 +68,7 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.AutoScaling
 		}
 		if len(nodes) > 0 {
 			w.node, w.known = nodes[m.ID]
-			w.node.Stale = r.isStale(m)
+			w.node = r.annotate(w.node, m)
 			w.Ready = w.Ready && w.node.Ready && r.cfg.Health.IsValidated(m.ID)
 			w.Draining, w.Blocked = !w.node.Draining.IsZero(), w.node.SetAside
 		}

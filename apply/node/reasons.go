@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/apply/validation"
@@ -74,7 +75,12 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.AutoScalingGroup
 		return false, err
 	}
 	m := removal{Remover: r, group: group, workers: workers, decision: r.onlyInFlightIfPaused(pace.Retire(all), workers), phase: disruption.Start}
-	m.inBatches(ctx, func() error { return r.AwaitCapacity(ctx, group.Ref()) })
+	m.inBatches(ctx, func() error {
+		if err := r.AwaitCapacity(ctx, group.Ref()); err != nil {
+			return err
+		}
+		return r.taintInAllGroups(ctx, func(n kube.Node) bool { return n.Surplus })
+	})
 	acted, err = m.run(ctx)
 	if wait, _ := errors.AsType[*condition.WaitError](err); r.cfg.Proceeds && !r.overdue.has(group.Name) && (err == nil || wait != nil && isShortWait(wait.Reason)) {
 		r.inUse.add(group.Name)

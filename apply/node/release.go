@@ -52,7 +52,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 	nodes, _ := r.cfg.Health.Nodes()
 	untainted := 0
 	for _, m := range r.cfg.Instances {
-		node, group := nodes[m.ID], cmp.Or(m.Group, m.Detached)
+		node, group := r.annotate(nodes[m.ID], m), cmp.Or(m.Group, m.Detached)
 		serves := m.InService() || !m.Detached.IsZero() && !m.Gone()
 		if !serves || m.Role == topology.ControlPlane && busy(m) {
 			continue
@@ -61,8 +61,8 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 		if r.isUnused(m, node, goesSoon) {
 			errs = errors.Join(errs, r.releaseWorker(ctx, m, node))
 		}
-		keepsTaint := goesSoon && !r.overdue.has(group.Name) || r.isStale(m) // a pod might never start on a stale node
-		if node.Tainted && !keepsTaint && untainted < taintsPerRun {
+		keepsTaint := goesSoon && node.HasTaint() && !r.overdue.has(group.Name) || r.isStale(m) // a pod might never start on a stale node
+		if node.Tainted && !keepsTaint && !r.tainted.has(m.ID) && untainted < taintsPerRun {
 			errs = errors.Join(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
 			untainted++
 		}
@@ -102,8 +102,9 @@ const taintsPerRun = 100
 
 // taintOld makes the scheduler prefer other nodes to those that are replaced next, so that a pod moves only once.
 func (r *Remover) taintOld(ctx context.Context, workers []worker) error {
-	todo := slices.DeleteFunc(slices.Clone(workers), func(w worker) bool { return !w.Old || !w.known || w.Leaving || w.node.Tainted })
+	todo := slices.DeleteFunc(slices.Clone(workers), func(w worker) bool { return !w.Old || !w.known || w.Leaving || w.node.HasTaint() })
 	for _, w := range todo[:min(len(todo), taintsPerRun)] {
+		r.tainted.add(w.ID)
 		if err := r.cfg.Kubernetes.SetTaint(ctx, w.node, true); err != nil {
 			return err
 		}
@@ -111,14 +112,19 @@ func (r *Remover) taintOld(ctx context.Context, workers []worker) error {
 	return nil
 }
 
-// TaintStale taints the workers from before a restore, of all groups at once: a pod that is evicted must not land on any of them.
+// TaintStale taints the workers from before a restore. A pod might never start on them.
 func (r *Remover) TaintStale(ctx context.Context) error {
+	return r.taintInAllGroups(ctx, func(n kube.Node) bool { return n.Stale })
+}
+
+// taintInAllGroups does not go by the group whose turn it is: a pod that is evicted must land on none of these nodes.
+func (r *Remover) taintInAllGroups(ctx context.Context, matches func(kube.Node) bool) error {
 	nodes, _ := r.cfg.Health.Nodes()
 	var workers []worker
 	for _, m := range r.cfg.Instances {
-		if node, known := nodes[m.ID]; r.isStale(m) && r.IsOld(m) {
-			node.Stale = true
-			workers = append(workers, worker{Instance: pace.Instance{Old: true}, node: node, known: known})
+		node, known := nodes[m.ID]
+		if node = r.annotate(node, m); matches(node) && r.IsOld(m) {
+			workers = append(workers, worker{Instance: pace.Instance{ID: m.ID, Old: true}, node: node, known: known})
 		}
 	}
 	return r.taintOld(ctx, workers)

@@ -16,6 +16,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -77,8 +78,8 @@ type Remover struct {
 	groups resource.Groups
 
 	// inUse has the instances whose cordon, and the groups whose suspension, this reconcile still needs, by ID and name.
-	// overdue has the groups with an overdue drain, by name.
-	inUse, overdue set
+	// overdue has the groups with an overdue drain, by name, and tainted the instances that it has tainted.
+	inUse, overdue, tainted set
 }
 
 // A set is safe for concurrent use.
@@ -100,6 +101,13 @@ func NewRemover(cfg Config) *Remover {
 func (r *Remover) IsOld(m topology.Instance) bool {
 	plan := r.cfg.Plan
 	return plan.ReplacesMembersOf(m.Group) || slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.Among(c.Old, m) })
+}
+
+// annotate sets the fields of a node that Kubernetes cannot know.
+func (r *Remover) annotate(node kube.Node, m topology.Instance) kube.Node {
+	node.Stale = r.isStale(m)
+	node.Surplus = diff.Among(r.cfg.Plan.Change(cmp.Or(m.Group, m.Detached)).Surplus(), m)
+	return node
 }
 
 // isStale is [kube.Node.Stale].

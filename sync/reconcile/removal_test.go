@@ -50,6 +50,21 @@ func TestARenamedGroupStaysUntilItsSuccessorsAreReadyNodes(t *testing.T) {
 	})
 }
 
+func TestEvictedPodsDoNotHideOnNodesThatAreRemovedNext(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		w := n.runWorkloads()
+		w.inject(workloadFaults{wrongLabels: true})
+		n.commits(renamedWorkers, "renamed")
+		n.awaitRequest(confirm.AcceptPending)
+		n.reconciles(2)
+		if w.wantNothingHeld(); w.removed() > 0 || w.readyPods() != 3 {
+			t.Errorf("%d workers were removed, and %d pods are ready", w.removed(), w.readyPods())
+		}
+	})
+}
+
 func TestAScaleDownThatStrandsPodsGivesItsNodeBackUntilThatIsConfirmed(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {

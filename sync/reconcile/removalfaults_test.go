@@ -51,6 +51,7 @@ func removalReasons() []removalReason {
 			n.until("two workers are replaced", time.Hour, func() bool { return n.workloads.removed() == 2 })
 			n.workloads.crashOn = "m5.large"
 			n.until("the rollout halts", time.Hour, func() bool { return n.last.Report.Halted })
+			n.workloads.spreadPods()
 			inject()
 		}, all},
 		{"stop", small, byCommit(annotateCluster(withSize(small, 0), "allow-downtime", "true")), nil},
@@ -144,4 +145,14 @@ func (w *workloads) spares(reason removalReason) int {
 		return 1
 	}
 	return 0
+}
+
+// spreadPods gives each worker one pod.
+func (w *workloads) spreadPods() {
+	for _, pod := range w.pods() {
+		w.n.must(w.api.Tracker().Delete(podsResource, "shop", pod.Name))
+	}
+	w.inject(workloadFaults{})
+	w.replicas = len(w.original)
+	w.runControllers()
 }

@@ -38,8 +38,8 @@ type workloads struct {
 }
 
 type workloadFaults struct {
-	// neverJoin keeps new workers from becoming nodes. noRoom lets only the original workers run a pod, one each.
-	neverJoin, noRoom bool
+	// neverJoin keeps new workers from becoming nodes. wrongLabels lets only the original workers run the pods, and noRoom only one each.
+	neverJoin, wrongLabels, noRoom bool
 	// budget refuses evictions, podReturns puts an evicted pod on its node again, and podHangs keeps it from terminating.
 	budget, podReturns, podHangs bool
 }
@@ -177,7 +177,7 @@ func (w *workloads) schedule(workers map[string]bool) (best string) {
 		load[pod.Spec.NodeName]++
 	}
 	for _, id := range slices.Sorted(maps.Keys(nodes)) {
-		fits := nodes[id].Ready && nodes[id].Schedulable && (workers[id] || strings.HasPrefix(id, "karpenter"))
+		fits := nodes[id].Ready && nodes[id].Schedulable && kube.Placement{}.Rejects(nodes[id]) == "" && (!w.wrongLabels || w.original[id]) && (workers[id] || strings.HasPrefix(id, "karpenter"))
 		if fits && (!w.noRoom || w.original[id] && load[id] == 0) && (best == "" || load[id] < load[best]) {
 			best = id
 		}
