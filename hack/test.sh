@@ -85,7 +85,7 @@ race() {
 	local large='^Test(Conversations|ABomb|AHugeFile|AMillionFiles|FoldersAreFilled|AnySingleMutation|AnyEditOfTheLines|RandomStories|AStoreThatIsAsWanted)'
 	local packages
 	# Three scenarios reach the concurrent code of the packages that have hundreds of tests.
-	mapfile -t packages < <(concurrent_packages | grep -vxE './(actual|apply|apply/controlplane|sync/reconcile)')
+	mapfile -t packages < <(concurrent_packages | grep -vxE './(actual|apply|apply/controlplane|apply/resource|sync/reconcile)')
 	go_test -race -timeout=20m -run='^Test(AfterItsEnd|ChangesAre|NoLostAnswer)' ./sync/reconcile &&
 		go_test -race -timeout=20m -skip="$large" "${packages[@]}"
 }

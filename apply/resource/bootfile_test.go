@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/diff"
@@ -69,6 +70,7 @@ func (w world) reconcile(t *testing.T, in apply.Input, want ...topology.Resource
 	in.Plan.Changes = slices.DeleteFunc(in.Plan.Changes, func(c diff.Change) bool {
 		return !slices.ContainsFunc(want, func(r topology.Resource) bool { return r.Ref() == c.Ref })
 	})
+	in.Rolling = map[topology.Ref]topology.RollingUpdate{topology.AutoScalingGroup{Name: "nodes." + resource.TestCluster}.Ref(): {CloudOnly: true}}
 	in.Want, in.Have, in.Bindings, in.Instances, in.Marks = wanted, state.Topology, state.Bindings, state.Instances, state.Facts.Marks
 	applier := apply.New(apply.Config{Clients: clients, Cluster: resource.TestCluster, CheckPause: apply.NeverPaused, Commit: "c0ffee", Etcd: nobodysEtcd{}, Now: w.Region().Now})
 	return in.Plan, applier.Run(t.Context(), in)
@@ -187,4 +189,28 @@ func ended(calls []awssim.CallCount) int {
 		}
 	}
 	return n
+}
+
+func TestAGroupThatWaitsGetsItsTemplateAtOnceIfTheOldOneCannotJoin(t *testing.T) {
+	for keypair, pinned := range map[string]bool{"old": false, "new": true} {
+		w := world{resource.SimulatedWorld(t).WithStore(t)}
+		subnet, security := w.Surroundings(t)
+		nodes := func(version, keypair string) []topology.Resource {
+			return kopsNodes(subnet, security, version+"\nKeypairIDs:\n  kubernetes-ca: "+keypair)
+		}
+		w.arrive(t, nodes("1.34.8", "old")...)
+		next := nodes("1.35.5", keypair)
+		// The group's turn does not come: it stands behind a step that fails.
+		plan, _ := w.reconcile(t, apply.Input{Target: apply.Target{Steps: []order.Step{}}}, next...)
+		steps := order.Steps(plan, nil)
+		failing := order.Step{Change: diff.Change{Ref: resource.AVolume().Ref(), Effect: diff.Retire}}
+		steps[1].After = append(steps[1].After, failing.Change.Ref)
+		w.reconcile(t, apply.Input{Target: apply.Target{Steps: append(steps, failing)}}, next...)
+
+		live, err := w.client().Groups.Group(t.Context(), "nodes."+resource.TestCluster)
+		if from := repair.Read(live.Marks).From; err != nil || live.Pinned == "2" != pinned || from.Irreversible != pinned {
+			t.Errorf("with the %s key pair it is pinned to version %s, and marked %q (%v)", keypair, live.Pinned, from, err)
+		}
+		w.boots(t, "nodes."+resource.TestCluster)
+	}
 }

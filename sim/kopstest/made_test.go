@@ -62,7 +62,7 @@ func reconciles(t *testing.T, w *kopstest.World, manifest string) (step func() b
 	if len(clusters) != 1 {
 		t.Fatalf("%d clusters, want 1", len(clusters))
 	}
-	// In the last seconds of each quarter of an hour, a reconcile creates nothing (apply/token.go).
+	// In the last seconds of each quarter of an hour, a reconcile creates nothing (apply/resource/token.go).
 	began := time.Now().Truncate(time.Hour)
 	env := environment(furnisher(t, w))
 	env.Now = func() time.Time { return began }

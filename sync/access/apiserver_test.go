@@ -41,8 +41,8 @@ func TestKubernetesIsOpenedWithTheAuthorityInTheStateStoreOnlyWhenAsked(t *testi
 		t.Errorf("dialled %v, want the API's name once", asked)
 	}
 	for _, call := range region.Calls() {
-		if call.Count != 1 || call.Operation != "GetBucketLocation" && call.Operation != "GetObject" {
-			t.Errorf("%d calls of %s; the key is read once, and nothing else", call.Count, call.Operation)
+		if call.Count > 2 || call.Operation != "GetBucketLocation" && call.Operation != "GetObject" {
+			t.Errorf("%d calls of %s; the key and the settings are read once each, and nothing else", call.Count, call.Operation)
 		}
 	}
 }

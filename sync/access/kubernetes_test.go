@@ -2,6 +2,8 @@ package access
 
 import (
 	"context"
+	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,6 +18,8 @@ import (
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // exampleCluster is the cluster of the examples.
@@ -147,5 +151,52 @@ func TestAKubeconfigIsAFileWithAContextOrAFolderWithAFileForEachCluster(t *testi
 	}
 	if _, err := r.loadKubeconfig("d.example.com"); err == nil {
 		t.Error("a broken file counts as no file")
+	}
+}
+
+// oneHost answers only for one host and port.
+type oneHost string
+
+func (h oneHost) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Host != string(h) {
+		return nil, errors.New("no such host")
+	}
+	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+}
+
+func TestDuringAChangeTheAPIIsReachedWhereItRuns(t *testing.T) {
+	cluster := exampleCluster(t)
+	wanted, old := cluster.Settings().APIEndpoint, desired.APIEndpoint{API: "old.example.com", LoadBalancerClass: "Network", SSLCertificate: "arn"}
+	for name, c := range map[string]struct {
+		accepted      desired.APIEndpoint
+		previous      *desired.APIEndpoint
+		answers, want string
+	}{
+		"no change":                  {wanted, nil, "old.example.com:8443", "api.ha.example.com"},
+		"the change is not approved": {old, nil, "old.example.com:8443", "old.example.com:8443"},
+		"it is being applied":        {wanted, &old, "old.example.com:8443", "old.example.com:8443"},
+		"the old endpoint is gone":   {wanted, &old, "api.ha.example.com", "api.ha.example.com"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			stateBucket(t, nil)
+			p := New(Config{})
+			store, err := p.ClusterStore(t.Context(), cluster)
+			if err == nil {
+				err = state.Update(t.Context(), store, identity.SettingsDocument, func(s *desired.Settings) error {
+					s.Name, s.APIEndpoint, s.PreviousAPI = cluster.Name, c.accepted, c.previous
+					return nil
+				})
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			servers, err := p.apiServers(t.Context(), cluster)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := firstThatAnswers(t.Context(), oneHost(c.answers), servers); got != "https://"+c.want {
+				t.Errorf("of %v it takes %s", servers, got)
+			}
+		})
 	}
 }

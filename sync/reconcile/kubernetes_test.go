@@ -99,7 +99,7 @@ func TestKubernetesWorkersAreDrainedBeforeTheyGo(t *testing.T) {
 func rehearse(t *testing.T, k8s *kubetest.ControlPlane, planner reconcile.Planner, want desired.Cluster) {
 	t.Helper()
 	without, err := planner.Plan(t.Context(), want)
-	if err != nil || len(without.Warnings) != 1 || !strings.Contains(without.Warnings[0], "they are terminated undrained; give --keys-from-state") {
+	if err != nil || len(without.Warnings) != 1 || !strings.Contains(without.Warnings[0], "unless the Cluster has quorate.dev/cloud-only; give --keys-from-state") {
 		t.Errorf("without Kubernetes the plan notes %q (%v)", without.Warnings, err)
 	}
 	if _, err := k8s.Client.AppsV1().Deployments("default").Create(t.Context(), kubetest.Deployment("db", 1), metav1.CreateOptions{}); err != nil {

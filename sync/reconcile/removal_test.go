@@ -9,7 +9,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -209,6 +212,28 @@ func TestAccessIsRevokedWhileARolloutIsBlocked(t *testing.T) {
 		n.want.Policy.Paused = ""
 		if n.reconciles(2); open() > 0 {
 			t.Errorf("%d rules are still open: %s", open(), n.last.Reason())
+		}
+	})
+}
+
+func TestTheOldAPIEndpointIsRememberedUntilTheChangeIsComplete(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		previous := func() *desired.APIEndpoint {
+			store, err := access.New(n.life.access(&n.life.world)).ClusterStore(t.Context(), n.want)
+			n.must(err)
+			settings, _, err := reconcile.AcceptedSettings(t.Context(), store)
+			n.must(err)
+			return settings.PreviousAPI
+		}
+		n.commits(largerWorkers, "renamed")
+		n.want.API = "kubernetes.example.com"
+		if n.reconciles(2); previous() == nil || previous().API != "api.ha.example.com" {
+			t.Errorf("during the change it is %+v", previous())
+		}
+		if n.until("the change is complete", time.Hour, n.well); previous() != nil {
+			t.Errorf("afterwards it is %+v", previous())
 		}
 	})
 }
