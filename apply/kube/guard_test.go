@@ -26,10 +26,11 @@ func TestNoChangeReachesKubernetesAfterTheLease(t *testing.T) {
 		left    time.Duration
 		arrive  int32
 	}{
-		"the lease holds":              {cordoned, 100, time.Hour, 1},
-		"stopped before an eviction":   {cordoned, 1, time.Hour, 0},
-		"stopped before a cordon":      {kube.Node{Name: "a"}, 1, time.Hour, 0},
-		"no time of the lease is left": {cordoned, 100, 0, 0},
+		"the lease holds":                  {cordoned, 100, time.Hour, 2}, // the list of pods, and an eviction
+		"stopped before the list is saved": {cordoned, 1, time.Hour, 0},
+		"stopped before an eviction":       {cordoned, 2, time.Hour, 1},
+		"stopped before a cordon":          {kube.Node{Name: "a"}, 1, time.Hour, 0},
+		"no time of the lease is left":     {cordoned, 100, 0, 0},
 	} {
 		for protocol, http2 := range map[string]bool{"HTTP 1.1": false, "HTTP 2": true} {
 			t.Run(name+", "+protocol, func(t *testing.T) {
@@ -55,7 +56,7 @@ func TestNoChangeReachesKubernetesAfterTheLease(t *testing.T) {
 				}
 				guarded := kube.New(api, nil).Guarded(guard, func() time.Time { return time.Now().Add(c.left) })
 				_, err = guarded.Drain(t.Context(), c.node, kube.DrainOptions{Unmanaged: true})
-				if server.Close(); arrived.Load() != c.arrive || (err == nil) != (c.arrive > 0) {
+				if server.Close(); arrived.Load() != c.arrive || (err == nil) != (c.arrive == 2) {
 					t.Errorf("%d changes arrived, want %d; error: %v", arrived.Load(), c.arrive, err)
 				}
 			})

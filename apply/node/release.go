@@ -34,16 +34,25 @@ func (r *Remover) suspendLaunches(ctx context.Context, live asgtypes.AutoScaling
 // ResumeLaunches ends the suspensions that this reconcile has not used. It is called after the last step.
 func (r *Remover) ResumeLaunches(ctx context.Context) (errs error) {
 	for group, marks := range r.cfg.Marks {
-		if marks[topology.TagSuspended] == "" || r.inUse.has(group.Name) {
-			continue
+		if marks[topology.TagSuspended] != "" && !r.inUse.has(group.Name) {
+			errs = errors.Join(errs, r.resumeLaunches(ctx, group.Name))
 		}
-		err := r.groups.Resume(ctx, group.Name, []string{launch})
-		if err == nil {
-			err = r.groups.Unmark(ctx, group.Name, []string{topology.TagSuspended})
-		}
-		errs = errors.Join(errs, err)
 	}
 	return errs
+}
+
+func (r *Remover) resumeLaunches(ctx context.Context, group string) error {
+	found, err := r.groups.Find(ctx, group)
+	if err != nil {
+		return err
+	}
+	if isDeleted := len(found) == 0 || aws.ToString(found[0].Status) != ""; isDeleted {
+		return nil
+	}
+	if err := r.groups.Resume(ctx, group, []string{launch}); err != nil {
+		return err
+	}
+	return r.groups.Unmark(ctx, group, []string{topology.TagSuspended})
 }
 
 // ReleaseNodes uncordons, registers and untaints the nodes that this reconcile has not used. It is called after the last step.

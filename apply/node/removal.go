@@ -138,7 +138,7 @@ func (m *removal) act(ctx context.Context, w worker, verb pace.Verb) (reason con
 		if err := m.registerWorker(ctx, w.ID, w.balancers); err != nil {
 			return reason, err
 		}
-		left := cmp.Or(w.progress.Sentence(), "it is back in service")
+		left := cmp.Or(w.progress.Sentence(), "it is schedulable again")
 		return condition.Of(condition.InstancePostponed, "instance", w.ID, "left", left), m.cfg.Kubernetes.SetAside(ctx, w.node)
 	case pace.Replace, pace.End:
 	}

@@ -84,5 +84,5 @@ func TestWhatIsNextForAControlPlaneNode(t *testing.T) {
 }
 
 func draining(left string) condition.Condition {
-	return condition.Of(condition.InstanceDraining, "instance", "i-1", "zone", "a", "left", left)
+	return condition.Of(condition.InstanceDraining, "instance", "i-a", "zone", "1a", "left", left)
 }
