@@ -180,14 +180,15 @@ func (v view) slots() int {
 	return max(0, v.working-(v.Desired-v.unavailable))
 }
 
-// goOn continues what was begun. A blocked instance makes room while there are others to replace.
+// goOn continues what was begun. A blocked instance makes room while there are others to replace. One that is not ready
+// frees no slot: it would be drained again at once, and its drain would never reach the time limit.
 func (v view) goOn() []Action {
 	var actions []Action
 	others := slices.ContainsFunc(v.old, func(m Instance) bool { return !m.Blocked && !m.Draining })
 	for _, m := range v.old {
 		switch {
 		case !m.Draining:
-		case v.Settings.SurgeOnly, m.Blocked && others:
+		case v.Settings.SurgeOnly, m.Blocked && m.Ready && others:
 			actions = append(actions, Action{SetAside, m.ID})
 		default:
 			actions = append(actions, Action{Replace, m.ID})

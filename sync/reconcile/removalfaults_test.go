@@ -119,8 +119,9 @@ func playRemoval(n *scenario, reason removalReason, fault removalFault) {
 		n.until("it is handed to a person", 2*time.Hour, func() bool { return n.needsPerson() && !n.hasRolledBack(reason) })
 		n.reconciles(4)
 		n.wantLaunches()
-		if !n.needsPerson() || w.countNodes(func(node kube.Node) bool { return isCordoned(node) && node.Ready }) > 1 || w.readyPods() < w.replicas-1 || w.removed() > 1+w.spares(reason) {
-			n.Errorf("%d workers were removed, %d are cordoned, and %d pods are ready: %s", w.removed(), w.countNodes(isCordoned), w.readyPods(), n.last.Reason())
+		cordoned := w.countNodes(func(node kube.Node) bool { return isCordoned(node) && node.Ready })
+		if lost := max(cordoned, w.removed(), w.replicas-w.readyPods()); !n.needsPerson() || lost > reason.batchSize() {
+			n.Errorf("%d workers were removed, %d are cordoned, and %d of %d pods are ready: %s", w.removed(), cordoned, w.readyPods(), w.replicas, n.last.Reason())
 		}
 		return
 	}
@@ -139,12 +140,12 @@ func (n *scenario) hasRolledBack(reason removalReason) bool {
 	})
 }
 
-// spares is how many workers go without a loss of capacity: a rollback has the one that was detached.
-func (w *workloads) spares(reason removalReason) int {
-	if reason.name == "rollback" {
-		return 1
+// batchSize is what the group's pace allows at once. In a rollback, the failed worker goes as well, because it does not count as available.
+func (r removalReason) batchSize() int {
+	if r.name == "rollback" {
+		return 2
 	}
-	return 0
+	return 1
 }
 
 // spreadPods gives each worker one pod.
