@@ -13,7 +13,8 @@ import (
 // expireCommand is: expire SERVICE CLUSTER
 //
 // It ends the time limit of everything that the cluster's rollout has found failing: it moves the launch of such an
-// instance, and the start of its wait in rollout.json, an hour into the past; likewise the start of a bake. The service is stopped
+// instance, and the start of its wait in rollout.json, an hour into the past; likewise the start of a bake, and the wait for evicted pods.
+// The service is stopped
 // meanwhile, so that it cannot overwrite the edit, and then started again.
 func expireCommand(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) == 2, "expire SERVICE CLUSTER")
@@ -31,6 +32,11 @@ func expireCommand(ts *testscript.TestScript, neg bool, args []string) {
 		}
 		if !watch.Since.IsZero() {
 			watch.Since = watch.Since.Add(-time.Hour)
+		}
+	}
+	for _, drain := range record.Removal.Drains {
+		if !drain.FailingSince.IsZero() {
+			drain.FailingSince = drain.FailingSince.Add(-time.Hour)
 		}
 	}
 	for _, canary := range record.Canaries {
