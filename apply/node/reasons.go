@@ -82,14 +82,26 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.AutoScalingGroup
 		return r.taintInAllGroups(ctx, func(n kube.Node) bool { return n.Surplus })
 	})
 	acted, err = m.run(ctx)
-	if wait, _ := errors.AsType[*condition.WaitError](err); r.cfg.Proceeds && !r.overdue.has(group.Name) && (err == nil || wait != nil && isShortWait(wait.Reason)) {
+	if m.isProgressing(err) {
 		r.inUse.add(group.Name)
+		r.scalesDown.Store(true)
 	}
 	return acted, err
 }
 
-func isShortWait(c condition.Condition) bool {
-	return !c.Who.Person() && c.Code != condition.WorkersStayFirst
+// isProgressing takes the result of [removal.run]. It is false if the removal may stay where it is for long.
+func (m *removal) isProgressing(err error) bool {
+	limit := m.cfg.Rolling[m.group.Ref()].RecoveryLimit()
+	wait, waits := errors.AsType[*condition.WaitError](err)
+	switch {
+	case !m.cfg.Proceeds, m.overdue.has(m.group.Name):
+		return false
+	case slices.ContainsFunc(m.workers, func(w worker) bool { return w.Leaving && m.hasDrainedFor(w.node, limit) }):
+		return false // a lifecycle hook can hold an instance for two days
+	case waits:
+		return !wait.Reason.Who.Person() && wait.Reason.Code != condition.WorkersStayFirst
+	}
+	return err == nil
 }
 
 // AwaitCapacity returns nil if the remaining groups can take over from the Ready nodes that the plan removes from a group.
@@ -141,6 +153,11 @@ func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup)
 	})
 	if err != nil {
 		return true, err
+	}
+	for _, w := range workers {
+		if w.Old && w.Blocked && !w.Draining {
+			r.inUse.add(w.ID) // the plan does not list it as old, and it must stay set aside
+		}
 	}
 	m := removal{Remover: r, group: group, workers: workers, decision: pace.Next(all), phase: disruption.Repair, spares: spares}
 	if slices.ContainsFunc(workers, func(w worker) bool { return w.Old && !w.Detached && w.Ready }) {

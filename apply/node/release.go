@@ -61,7 +61,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 	nodes, _ := r.cfg.Health.Nodes()
 	untainted := 0
 	for _, m := range r.cfg.Instances {
-		node, group := r.annotate(nodes[m.ID], m), cmp.Or(m.Group, m.Detached)
+		node := r.annotate(nodes[m.ID], m)
 		serves := m.InService() || !m.Detached.IsZero() && !m.Gone()
 		if !serves || m.Role == topology.ControlPlane && busy(m) {
 			continue
@@ -70,13 +70,22 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 		if r.isUnused(m, node, goesSoon) {
 			errs = errors.Join(errs, r.releaseWorker(ctx, m, node))
 		}
-		keepsTaint := goesSoon && node.HasTaint() && !r.overdue.has(group.Name) || r.isStale(m) // a pod might never start on a stale node
-		if node.Tainted && !keepsTaint && !r.tainted.has(m.ID) && untainted < taintsPerRun {
+		if node.Tainted && !r.keepsTaint(m, node, goesSoon) && untainted < taintsPerRun {
 			errs = errors.Join(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
 			untainted++
 		}
 	}
 	return errs
+}
+
+func (r *Remover) keepsTaint(m topology.Instance, node kube.Node, goesSoon bool) bool {
+	switch {
+	case r.tainted.has(m.ID), r.isStale(m): // a pod might never start on a stale node
+		return true
+	case !goesSoon, !node.HasTaint(), r.overdue.has(cmp.Or(m.Group, m.Detached).Name):
+		return false
+	}
+	return !node.Surplus || r.scalesDown.Load()
 }
 
 // isUnused reports that a node has the marks of a drain that is not going on.

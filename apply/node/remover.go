@@ -20,6 +20,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/apply/disruption"
@@ -80,6 +81,8 @@ type Remover struct {
 	// inUse has the instances whose cordon, and the groups whose suspension, this reconcile still needs, by ID and name.
 	// overdue has the groups with an overdue drain, by name, and tainted the instances that it has tainted.
 	inUse, overdue, tainted set
+	// scalesDown is set if a scale-down is progressing in this reconcile. It needs the surplus nodes of all groups tainted.
+	scalesDown atomic.Bool
 }
 
 // A set is safe for concurrent use.

@@ -123,6 +123,8 @@ func sorted(changes []diff.Change) parts {
 			part = &in.successors
 		case takesOver(c, retiring) || leadsToNewcomers(c, changes):
 			part = &in.moves
+		case holdsNewInstances(c) && isDeletedWithGroup(c, changes):
+			part = &in.removals // it waits for the group's successors, so these must not wait for it
 		case holdsNewInstances(c) && c.Effect == diff.Delete:
 			part = &in.detached
 		case holdsNewInstances(c):
@@ -146,6 +148,11 @@ func sorted(changes []diff.Change) parts {
 	}
 	in.attached, in.onSuccessors = splitBySuccessor(in.attached, in.successors)
 	return in
+}
+
+func isDeletedWithGroup(c diff.Change, changes []diff.Change) bool {
+	hook, _ := c.Have.(topology.LifecycleHook)
+	return c.Effect == diff.Delete && diff.Plan{Changes: changes}.Change(hook.Group).Effect == diff.Delete
 }
 
 // moving leads clients elsewhere.

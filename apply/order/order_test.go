@@ -208,6 +208,17 @@ func TestHooksStandBetweenTheirGroupsAndTheRolls(t *testing.T) {
 	}
 }
 
+// The hook is deleted only when the new group has Ready nodes.
+func TestARenamedGroupIsCreatedBeforeTheOldLaunchHookIsDeleted(t *testing.T) {
+	hook := topology.LifecycleHook{Name: topology.WarmPoolHookName, Group: workers().Ref(), Transition: topology.Launching}
+	renamed := workers()
+	renamed.Name = "others"
+	steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Delete, hook), change(diff.Delete, workers()), change(diff.Create, renamed)}}, nil)
+	if position(t, steps, hook.Ref().String()) < position(t, steps, renamed.Ref().String()) {
+		t.Errorf("the new group waits for the hook: %v", steps)
+	}
+}
+
 // An instance that does not know of the hook would never say that it is ready.
 func TestNewInstancesWaitOnlyAtHooksThatTheyKnow(t *testing.T) {
 	hook := topology.LifecycleHook{Name: topology.WarmPoolHookName, Group: workers().Ref(), Transition: topology.Launching}

@@ -20,6 +20,11 @@ type Removal struct {
 	Capacity string `json:"capacity,omitempty"`
 	// Drains are by instance ID. One stays until the pods of its instance have run elsewhere.
 	Drains map[string]*Drain `json:"drains,omitempty"`
+	// Ready has the number of ready pods that each evicted workload had before. It outlasts a drain that is given up, so that
+	// the next one does not take the damage for normal.
+	Ready map[string]int `json:"ready,omitempty"`
+	// HaltedWith is the highest number of remaining Ready nodes with which a pod had nowhere to go.
+	HaltedWith int `json:"haltedWith,omitempty"`
 	// ShortSince is when the removal began to wait for the remaining groups.
 	ShortSince time.Time   `json:"shortSince,omitzero"`
 	Halt       RemovalHalt `json:"halt,omitzero"`
@@ -27,8 +32,9 @@ type Removal struct {
 
 // A Drain is what ran on one node.
 type Drain struct {
-	// Ready has the number of ready pods that each of its controllers had before.
-	Ready map[string]int `json:"ready"`
+	Node string `json:"node"`
+	// Workloads had a pod on it that is replaced elsewhere. They are sorted.
+	Workloads []string `json:"workloads"`
 	// Limit is quorate.dev/ready-within of its group.
 	Limit time.Duration `json:"limit"`
 	// Successes counts the observations in a row, since the last pod left, in which none of them was missing.
@@ -40,8 +46,8 @@ type Drain struct {
 type RemovalHalt struct {
 	At  time.Time `json:"at,omitzero"`
 	Why string    `json:"why,omitempty"`
-	// Controller is that of the pod which had nowhere to go. It is empty if a remaining group has too few nodes.
-	Controller string `json:"controller,omitempty"`
+	// Workload is that of the pod which had nowhere to go. It is empty if a remaining group has too few nodes.
+	Workload string `json:"workload,omitempty"`
 }
 
 // Request returns the confirmation that ends the halt. halted is false if there is none.
@@ -60,7 +66,7 @@ func (t *Tracker) acceptsPendingPods() bool {
 func (t *Tracker) updateRemoval() {
 	r := &t.Record.Removal
 	if t.in.Proceeds && r.Capacity != t.in.Capacity {
-		*r = Removal{Capacity: t.in.Capacity, Drains: r.Drains}
+		*r = Removal{Capacity: t.in.Capacity, Drains: r.Drains, Ready: r.Ready}
 	}
 	if t.findShortGroup().Code == "" {
 		r.ShortSince = time.Time{}
@@ -68,19 +74,36 @@ func (t *Tracker) updateRemoval() {
 	if !r.Halt.At.IsZero() && t.isHaltCauseGone() {
 		r.Halt = RemovalHalt{}
 	}
+	t.adoptDrains()
 	for _, id := range slices.Sorted(maps.Keys(r.Drains)) {
 		t.updateDrain(id, r.Drains[id])
 	}
-	if r.Halt.Controller != "" {
+	if r.Halt.Workload != "" {
 		clear(r.Drains) // their nodes return to service
 		clear(t.stranded)
+	}
+	maps.DeleteFunc(r.Ready, func(workload string, _ int) bool { return !t.isBeingMoved(workload) && !t.isFailing(workload) })
+}
+
+// adoptDrains records the drains that a rollout began, on nodes that a later commit has made surplus.
+func (t *Tracker) adoptDrains() {
+	before := map[string]int{}
+	for _, pod := range t.in.Pods {
+		if count := t.Record.Evicted[pod.Controller]; count > 0 {
+			before[pod.Workload] = max(before[pod.Workload], count)
+		}
+	}
+	for id, m := range t.instances {
+		if t.in.Surplus[id] && !t.in.Nodes[id].Draining.IsZero() && t.Record.Removal.Drains[id] == nil {
+			t.addDrain(id, before, t.groupOf(m).Limit)
+		}
 	}
 }
 
 func (t *Tracker) updateDrain(id string, d *Drain) {
 	r := &t.Record.Removal
 	_, exists := t.instances[id]
-	pod, stranded := t.findMissingPod(d.Ready)
+	pod, stranded := t.findMissingPod(id, d)
 	switch {
 	case exists && t.in.Nodes[id].Draining.IsZero(): // it was returned to service
 		delete(r.Drains, id)
@@ -89,7 +112,8 @@ func (t *Tracker) updateDrain(id string, d *Drain) {
 		d.Successes = 0
 		d.FailingSince = cmp.Or(d.FailingSince, t.in.At)
 		if t.in.At.Sub(d.FailingSince) > d.Limit {
-			r.Halt = RemovalHalt{At: t.in.At, Why: describeStranded(pod), Controller: pod.Controller}
+			r.Halt = RemovalHalt{At: t.in.At, Why: describeStranded(pod), Workload: pod.Workload}
+			r.HaltedWith = max(r.HaltedWith, len(t.remainingNodes()))
 		}
 	case !exists && d.Successes+1 >= requiredSuccesses:
 		delete(r.Drains, id)
@@ -99,11 +123,22 @@ func (t *Tracker) updateDrain(id string, d *Drain) {
 	}
 }
 
-// findMissingPod finds a pod that does not work, of a controller with fewer ready pods than before.
-func (t *Tracker) findMissingPod(before map[string]int) (kube.Pod, bool) {
-	ready := t.countReadyPods()
+// findMissingPod finds a pod of the drain's workloads that has no place yet. A workload with fewer pods than before, but
+// none that fails, has been scaled down.
+func (t *Tracker) findMissingPod(id string, d *Drain) (kube.Pod, bool) {
+	_, exists := t.instances[id]
+	ready := t.countReadyByWorkload()
 	for _, pod := range t.in.Pods {
-		if ready[pod.Controller] < before[pod.Controller] && pod.Problem != "" && !t.ignores(pod.Workload) {
+		hasReturned := pod.Ready && pod.Node == d.Node
+		switch {
+		case !slices.Contains(d.Workloads, pod.Workload), t.ignores(pod.Workload):
+		case pod.Problem != "" && ready[pod.Workload] < t.Record.Removal.Ready[pod.Workload]:
+			return pod, true
+		case hasReturned && !exists:
+			pod.Problem = "has not left the terminated node " + d.Node
+			return pod, true
+		case hasReturned && t.in.Surplus[id] && !t.fitsOnRemainingNode(pod):
+			pod.Problem = "fits on none of the remaining nodes"
 			return pod, true
 		}
 	}
@@ -112,17 +147,70 @@ func (t *Tracker) findMissingPod(before map[string]int) (kube.Pod, bool) {
 
 func describeStranded(pod kube.Pod) string { return "evicted pod " + pod.Name + " " + pod.Problem }
 
+// remainingNodes are the Ready nodes that are not surplus.
+func (t *Tracker) remainingNodes() (nodes []kube.Node) {
+	for id, node := range t.in.Nodes {
+		if node.Ready && !t.in.Surplus[id] {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+func (t *Tracker) fitsOnRemainingNode(pod kube.Pod) bool {
+	return slices.ContainsFunc(t.remainingNodes(), func(n kube.Node) bool { return pod.Placement.Rejects(n) == "" })
+}
+
+// countReadyByWorkload does not go by controller, because each rollout of a Deployment has another one.
+func (t *Tracker) countReadyByWorkload() map[string]int {
+	ready := map[string]int{}
+	for _, pod := range t.in.Pods {
+		if pod.Ready {
+			ready[pod.Workload]++
+		}
+	}
+	return ready
+}
+
+// workloadsOn returns those with a pod on such a node that is replaced elsewhere if it is evicted.
+func (t *Tracker) workloadsOn(matches func(kube.Node) bool) map[string]bool {
+	controllers := t.controllersOn(matches)
+	workloads := map[string]bool{}
+	for _, pod := range t.in.Pods {
+		if controllers[pod.Controller] {
+			workloads[pod.Workload] = true
+		}
+	}
+	return workloads
+}
+
+func (t *Tracker) isBeingMoved(workload string) bool {
+	for _, d := range t.Record.Removal.Drains {
+		if slices.Contains(d.Workloads, workload) {
+			return true
+		}
+	}
+	return false
+}
+
+func (t *Tracker) isFailing(workload string) bool {
+	return !t.ignores(workload) && slices.ContainsFunc(t.in.Pods, func(p kube.Pod) bool { return p.Workload == workload && p.Problem != "" })
+}
+
 // isHaltCauseGone is false for a workload that only runs again because its node was returned to service.
 func (t *Tracker) isHaltCauseGone() bool {
-	controller := t.Record.Removal.Halt.Controller
+	r := t.Record.Removal
 	switch {
 	case !t.in.Proceeds, t.acceptsPendingPods(): // the surplus is unknown; the confirmation lasts to the end
 		return false
-	case controller == "":
+	case r.Halt.Workload == "":
 		return t.findShortGroup().Code == ""
+	case t.isFailing(r.Halt.Workload):
+		return false
+	case len(t.remainingNodes()) > r.HaltedWith:
+		return true // capacity was added without a commit
 	}
-	failing := slices.ContainsFunc(t.in.Pods, func(p kube.Pod) bool { return p.Controller == controller && p.Problem != "" && !t.ignores(p.Workload) })
-	return !failing && !t.controllersOn(func(n kube.Node) bool { return t.in.Surplus[n.Instance] })[controller]
+	return !t.workloadsOn(func(n kube.Node) bool { return t.in.Surplus[n.Instance] })[r.Halt.Workload]
 }
 
 // findShortGroup finds a group that stays, and has fewer Ready nodes than its minimum. An instance that only runs is no capacity.
@@ -207,14 +295,26 @@ func (t *Tracker) AwaitEvictedPods(id string) condition.Condition {
 
 // RecordRemoval notes what runs on an instance that is about to be drained.
 func (t *Tracker) RecordRemoval(id string, limit time.Duration) {
-	controllers := t.controllersOn(func(n kube.Node) bool { return n.Instance == id })
-	if !t.Record.Active || len(controllers) == 0 || t.acceptsPendingPods() {
+	ready := t.countReadyByWorkload()
+	before := map[string]int{}
+	for workload := range t.workloadsOn(func(n kube.Node) bool { return n.Instance == id }) {
+		before[workload] = ready[workload]
+	}
+	t.addDrain(id, before, limit)
+}
+
+// addDrain takes the number of ready pods by workload.
+func (t *Tracker) addDrain(id string, before map[string]int, limit time.Duration) {
+	r := &t.Record.Removal
+	if !t.Record.Active || len(before) == 0 || t.acceptsPendingPods() {
 		return
 	}
-	ready := t.countReadyPods()
-	maps.DeleteFunc(ready, func(controller string, _ int) bool { return !controllers[controller] })
-	ensure(&t.Record.Removal.Drains)
-	t.Record.Removal.Drains[id] = &Drain{Ready: ready, Limit: limit}
+	ensure(&r.Drains)
+	ensure(&r.Ready)
+	r.Drains[id] = &Drain{Node: t.in.Nodes[id].Name, Workloads: slices.Sorted(maps.Keys(before)), Limit: limit}
+	for workload, count := range before {
+		r.Ready[workload] = max(r.Ready[workload], count)
+	}
 }
 
 // RecordEviction notes that pods are still leaving an instance. Their successors may not exist yet, so the successes start over.

@@ -87,7 +87,8 @@ var Scenes = []Scene{
 		t.mu.Lock()
 		t.unready = "us-east-1c"
 		t.mu.Unlock()
-		t.text = t.large()
+		t.watch.Wants(machineTypes[1])
+		t.text = tableManifest([]string{machineTypes[1], machineTypes[1], machineTypes[0]}, 0) // if it changed too, it would go first
 		if err := t.lasts(ctx, 10*time.Minute); err != nil {
 			return err
 		}

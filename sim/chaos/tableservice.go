@@ -25,7 +25,6 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
-	"github.com/quorate/quorate/topology"
 )
 
 // inProcess hands requests to a region without a socket in between.
@@ -209,7 +208,7 @@ func (t *table) Drain(_ context.Context, node kube.Node, _ kube.DrainOptions) (k
 
 // Cordon is all that Drain does here.
 func (t *table) Cordon(ctx context.Context, node kube.Node) error {
-	_, err := t.Drain(ctx, node, topology.RollingUpdate{})
+	_, err := t.Drain(ctx, node, kube.DrainOptions{})
 	return err
 }
 

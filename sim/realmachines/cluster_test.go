@@ -103,8 +103,12 @@ func (c *cluster) testRollback(t *testing.T, bad clusterSpec, role, cause string
 	if len(after) != len(before) || len(replaced) > 1 || len(subtract(replaced, ofRole)) > 0 {
 		t.Errorf("the nodes were %v and are %v; want as many, and at most one of %v replaced", before, after, ofRole)
 	}
-	if n := c.host.boots.Load() - launched; n != 2 {
-		t.Errorf("%d instances were launched; want a bad one and its replacement", n)
+	want := int32(2) // a bad one and its replacement
+	if role == "node" {
+		want = 1 // the detached worker returns to its group
+	}
+	if n := c.host.boots.Load() - launched; n != want {
+		t.Errorf("%d instances were launched; want %d", n, want)
 	}
 
 	c.commit(t, c.spec, "Revert")

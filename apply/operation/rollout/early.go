@@ -25,7 +25,7 @@ func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out 
 	c := s.Change
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	have, _ := c.Have.(topology.AutoScalingGroup)
-	if ready && o.needsTemplateNow(c) {
+	if ready && o.needsTemplateNow(ctx, c) {
 		if err := o.pinEarly(ctx, c, want); err != nil {
 			return false, err
 		}
@@ -64,13 +64,17 @@ func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out 
 }
 
 // needsTemplateNow reports that a group could add no node until its turn, because the control plane has rolled.
-func (o *Operation) needsTemplateNow(c diff.Change) bool {
+func (o *Operation) needsTemplateNow(ctx context.Context, c diff.Change) bool {
 	controlPlaneRolls := slices.ContainsFunc(o.Plan.Changes, func(other diff.Change) bool {
 		group, _ := other.Want.(topology.AutoScalingGroup)
 		return group.Role == topology.ControlPlane && other.Effect == diff.Roll
 	})
 	halted := o.ControlPlane.ReadMarks(c.Ref, o.Marks[c.Ref]).Halt.Set()
-	return c.OldTemplateCannotJoin() && !controlPlaneRolls && !halted
+	if !c.OldTemplateCannotJoin() || controlPlaneRolls || halted {
+		return false
+	}
+	status, err := o.ControlPlane.Check(ctx)
+	return err == nil && status.WorkersWait(o.Now()) == nil // until then, the last control-plane node may roll back
 }
 
 // pinEarly gives a group its new template. Its instances are replaced at its turn.
