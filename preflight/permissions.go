@@ -248,7 +248,7 @@ func (t tasks) along(in Input, c Change) {
 // roll adds what the replacement of instances needs on its way.
 func (t tasks) roll(in Input, c Change, group topology.AutoScalingGroup) {
 	if group.Role != topology.ControlPlane {
-		t.need(in, c, "autoscaling:DetachInstances")
+		t.need(in, c, "autoscaling:DetachInstances", "autoscaling:AttachInstances") // a rollback attaches them again
 		t.add("instance", c, group, "ec2:instance/i-"+anyID, "ec2:CreateTags", "ec2:TerminateInstances")
 		return
 	}

@@ -196,7 +196,7 @@ var table = map[string]row{
 	},
 	"sim/chaos": {
 		[]string{
-			"actual", "apply/...", "desired/...", "sync/...", "topology",
+			"actual", "apply/...", "desired/...", "sync/...",
 			"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sim/chaos/observer",
 		},
 		"it wires the service as the command line does, and everything that can go wrong around it",

@@ -48,7 +48,7 @@ var podsResource = corev1.SchemeGroupVersion.WithResource("pods")
 
 // runWorkloads starts the application.
 func (n *scenario) runWorkloads() *workloads {
-	w := &workloads{n: n, api: fake.NewSimpleClientset()} //nolint:staticcheck // NewClientset tracks field managers, at ten times the cost
+	w := &workloads{n: n, api: fake.NewSimpleClientset()} // NewClientset tracks field managers, at ten times the cost
 	w.Cluster = kube.New(w.api, nil)
 	w.api.PrependReactor("list", "pods", w.listPods)
 	w.api.PrependReactor("create", "pods", w.evictPod)
