@@ -31,10 +31,13 @@ func isUpdateTaint(t corev1.Taint) bool {
 	return t.MatchTaint(&updateTaint) && t.Value == updateTaint.Value
 }
 
-// SetTaint adds or removes the PreferNoSchedule taint that keeps evicted pods off nodes which are replaced next. If the
+// SetTaint adds or removes the taint that keeps evicted pods off nodes which are removed next. If the
 // node changes meanwhile, nothing is written and there is no error: the next reconcile tries again.
 func (c Cluster) SetTaint(ctx context.Context, node Node, tainted bool) error {
-	if tainted && node.HasTaint() || !tainted && !node.Tainted {
+	if tainted && node.HasTaint() {
+		return nil
+	}
+	if !tainted && !node.Tainted {
 		return nil
 	}
 	current, err := c.api.CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})

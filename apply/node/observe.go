@@ -33,13 +33,19 @@ type worker struct {
 func (r *Remover) advanceDrains(ctx context.Context, group topology.AutoScalingGroup, old func(topology.Instance) bool) (pace.Group, []worker, error) {
 	drains := map[string]kube.Progress{}
 	all, workers, err := r.observeWorkers(ctx, group, old, drains)
+	if err != nil {
+		return all, workers, err
+	}
 	for _, w := range workers {
-		if err == nil && w.Draining && w.Old && !w.Leaving {
-			drains[w.ID], err = r.drainWorker(ctx, group.Ref(), w)
+		if !w.Draining || !w.Old || w.Leaving {
+			continue
+		}
+		if drains[w.ID], err = r.drainWorker(ctx, group.Ref(), w); err != nil {
+			return all, workers, err
 		}
 	}
-	if err != nil || len(drains) == 0 {
-		return all, workers, err
+	if len(drains) == 0 {
+		return all, workers, nil
 	}
 	return r.observeWorkers(ctx, group, old, drains)
 }
@@ -68,7 +74,7 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.AutoScaling
 		}
 		if len(nodes) > 0 {
 			w.node, w.known = nodes[m.ID]
-			w.node = r.annotate(w.node, m)
+			w.node = r.withRemovalReason(w.node, m)
 			w.Ready = w.Ready && w.node.Ready && r.cfg.Health.IsValidated(m.ID)
 			w.Draining, w.Blocked = !w.node.Draining.IsZero(), w.node.SetAside
 		}

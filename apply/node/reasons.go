@@ -178,7 +178,8 @@ func (r *Remover) findSpares(group topology.AutoScalingGroup) (spares []string) 
 	nodes, _ := r.cfg.Health.Nodes()
 	for _, m := range r.cfg.Instances {
 		works := m.State == "running" && (r.cfg.Kubernetes == nil || nodes[m.ID].Ready)
-		if m.Detached == group.Ref() && m.Template == group.Template && works && len(spares) < len(failed) {
+		isSpare := m.Detached == group.Ref() && m.Template == group.Template
+		if isSpare && works && len(spares) < len(failed) {
 			spares = append(spares, m.ID)
 		}
 	}

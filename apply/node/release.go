@@ -61,7 +61,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 	nodes, _ := r.cfg.Health.Nodes()
 	untainted := 0
 	for _, m := range r.cfg.Instances {
-		node := r.annotate(nodes[m.ID], m)
+		node := r.withRemovalReason(nodes[m.ID], m)
 		serves := m.InService() || !m.Detached.IsZero() && !m.Gone()
 		if !serves || m.Role == topology.ControlPlane && busy(m) {
 			continue
@@ -120,7 +120,10 @@ const taintsPerRun = 100
 
 // taintOld makes the scheduler prefer other nodes to those that are replaced next, so that a pod moves only once.
 func (r *Remover) taintOld(ctx context.Context, workers []worker) error {
-	todo := slices.DeleteFunc(slices.Clone(workers), func(w worker) bool { return !w.Old || !w.known || w.Leaving || w.node.HasTaint() })
+	todo := slices.DeleteFunc(slices.Clone(workers), func(w worker) bool {
+		isOldNode := w.Old && w.known && !w.Leaving
+		return !isOldNode || w.node.HasTaint()
+	})
 	for _, w := range todo[:min(len(todo), taintsPerRun)] {
 		r.tainted.add(w.ID)
 		if err := r.cfg.Kubernetes.SetTaint(ctx, w.node, true); err != nil {
@@ -141,7 +144,7 @@ func (r *Remover) taintInAllGroups(ctx context.Context, matches func(kube.Node) 
 	var workers []worker
 	for _, m := range r.cfg.Instances {
 		node, known := nodes[m.ID]
-		if node = r.annotate(node, m); matches(node) && r.IsOld(m) {
+		if node = r.withRemovalReason(node, m); matches(node) && r.IsOld(m) {
 			workers = append(workers, worker{Instance: pace.Instance{ID: m.ID, Old: true}, node: node, known: known})
 		}
 	}

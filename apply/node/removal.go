@@ -67,14 +67,14 @@ func (m *removal) inBatches(ctx context.Context, gate func() error) {
 func (m *removal) run(ctx context.Context) (acted bool, err error) {
 	for _, action := range m.decision.Actions {
 		w := m.workers[slices.IndexFunc(m.workers, func(w worker) bool { return w.ID == action.Instance })]
-		verb, err := m.begin(ctx, w, action.Verb)
+		verb, err := m.admitAction(ctx, w, action.Verb)
 		if wait, waits := errors.AsType[*condition.WaitError](err); waits {
 			m.decision.Wait = wait.Reason
 			continue
 		}
 		var reason condition.Condition
 		if err == nil {
-			reason, err = m.act(ctx, w, verb)
+			reason, err = m.runAction(ctx, w, verb)
 		}
 		if err != nil {
 			return acted, fmt.Errorf("%s %s: %w", action.Verb, action.Instance, err)
@@ -94,8 +94,8 @@ func (m *removal) run(ctx context.Context) (acted bool, err error) {
 	return acted, condition.Wait(condition.Join(m.waits))
 }
 
-// begin returns what may be done to the worker now, or a wait.
-func (m *removal) begin(ctx context.Context, w worker, verb pace.Verb) (pace.Verb, error) {
+// admitAction returns what may be done to the worker now, or a wait.
+func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pace.Verb, error) {
 	switch paused := m.cfg.Paused.Code != ""; {
 	case paused && w.Draining && m.isStuck(ctx, w):
 		return pace.SetAside, nil
@@ -128,8 +128,8 @@ func (m *removal) awaitEvictedPods(ctx context.Context, w worker) error {
 	return m.cfg.Health.Update(ctx, func(t *validation.Tracker) condition.Condition { return t.AwaitEvictedPods(w.ID) })
 }
 
-// act carries out one action, and says what is waited for.
-func (m *removal) act(ctx context.Context, w worker, verb pace.Verb) (reason condition.Condition, err error) {
+// runAction carries out one action, and says what is waited for.
+func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reason condition.Condition, err error) {
 	ctx = m.WithPermits(ctx, disruption.Finish, func() time.Time { return w.observed })
 	switch verb {
 	case pace.Detach:

@@ -106,8 +106,8 @@ func (r *Remover) IsOld(m topology.Instance) bool {
 	return plan.ReplacesMembersOf(m.Group) || slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.Among(c.Old, m) })
 }
 
-// annotate sets the fields of a node that Kubernetes cannot know.
-func (r *Remover) annotate(node kube.Node, m topology.Instance) kube.Node {
+// withRemovalReason sets the fields of a node that Kubernetes cannot know.
+func (r *Remover) withRemovalReason(node kube.Node, m topology.Instance) kube.Node {
 	node.Stale = r.isStale(m)
 	node.Surplus = diff.Among(r.cfg.Plan.Change(cmp.Or(m.Group, m.Detached)).Surplus(), m)
 	return node

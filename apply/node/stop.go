@@ -26,7 +26,9 @@ func (r *Remover) NewStop(ctx context.Context) *Stop {
 // workersOf lists the running workers of a group that stops.
 func (s *Stop) workersOf(group topology.Ref) []topology.Instance {
 	return slices.DeleteFunc(slices.Clone(s.r.cfg.Instances), func(m topology.Instance) bool {
-		return m.Group != group && m.Detached != group || !m.Role.RunsWorkloads() || m.Gone() || m.Warm()
+		inGroup := m.Group == group || m.Detached == group
+		runsPods := m.Role.RunsWorkloads() && !m.Gone() && !m.Warm()
+		return !inGroup || !runsPods
 	})
 }
 

@@ -39,7 +39,9 @@ func (o *Operation) Run(ctx context.Context, report *step.Report) (exclusive boo
 		report.Paused = o.Paused
 	}
 	report.Outcomes = o.RunSteps(ctx, o.Steps)
-	if done := report.State() == step.Done; ctx.Err() == nil && (done || o.Paused.Code != "" && o.HasControlPlane()) {
+	done := report.State() == step.Done
+	paused := o.Paused.Code != "" && o.HasControlPlane()
+	if ctx.Err() == nil && (done || paused) {
 		// A paused plan that has begun nothing waits for no instance: it would keep the lease from an operator.
 		if waits := o.pendingInstances(ctx); done || o.rolloutStarted(ctx) {
 			report.Settling = waits

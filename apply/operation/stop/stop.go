@@ -68,7 +68,8 @@ func (o *Operation) repairControlPlane(ctx context.Context, report *step.Report)
 // checkAllowed checks the manifests once more, because it stands in for the quorum gate.
 func (o *Operation) checkAllowed(ctx context.Context) error {
 	groups := topology.ControlPlaneGroups(o.Want)
-	if !o.Proceeds() || len(groups) == 0 || slices.ContainsFunc(groups, func(g topology.AutoScalingGroup) bool { return g.Max > 0 || !o.Rolling[g.Ref()].AllowDowntime }) {
+	mustKeepRunning := func(g topology.AutoScalingGroup) bool { return g.Max > 0 || !o.Rolling[g.Ref()].AllowDowntime }
+	if !o.Proceeds() || len(groups) == 0 || slices.ContainsFunc(groups, mustKeepRunning) {
 		return errors.New("a cluster stops only if all its control-plane groups are to be at zero, with quorate.dev/allow-downtime")
 	}
 	if err := o.CheckPause(ctx, disruption.Start); err != nil || !o.hasAPI() {
