@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/monitor"
 	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // A Checkpoint is the health of a cluster for which a run had nothing to do. [Watcher.Recheck] compares the cluster with it,

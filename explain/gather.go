@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/quorate/quorate/apply/kube"
-	"github.com/quorate/quorate/checkup"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/topology"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
@@ -12,10 +12,10 @@ func TestAGrowingEtcdIsCheckedBeforeItReachesItsQuota(t *testing.T) {
 	const quota, perSecond, driftInterval = 2 << 30, 2 << 20, 10 * time.Minute // full after 17 minutes
 	start, forecast := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC), etcdForecast{}
 	for now, checks := start, 1; ; checks++ {
-		size := health.Size{InUse: int64(now.Sub(start).Seconds() * perSecond), Quota: quota}
+		size := etcdclient.Size{InUse: int64(now.Sub(start).Seconds() * perSecond), Quota: quota}
 		if percent := size.Percent(size.InUse); percent >= 100 || checks > 5 {
 			t.Fatalf("check %d finds %.0f%% of the quota in use", checks, percent)
-		} else if percent >= health.WarnPercent {
+		} else if percent >= etcdclient.WarnPercent {
 			return
 		}
 		now = earlier(now.Add(driftInterval), forecast.update([]reconcile.EtcdUsage{{Name: "main", Size: size}}, now))
@@ -25,7 +25,7 @@ func TestAGrowingEtcdIsCheckedBeforeItReachesItsQuota(t *testing.T) {
 func TestASteadyEtcdCausesNoReconciles(t *testing.T) {
 	now, forecast := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC), etcdForecast{}
 	for i := range int64(10) {
-		size := health.Size{InUse: 1500<<20 + i%2*20<<20, Quota: 2 << 30}
+		size := etcdclient.Size{InUse: 1500<<20 + i%2*20<<20, Quota: 2 << 30}
 		if next := forecast.update([]reconcile.EtcdUsage{{Name: "main", Size: size}}, now); !next.IsZero() {
 			t.Fatalf("another reconcile after %s", next.Sub(now))
 		}

@@ -28,10 +28,10 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/review"
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 

@@ -22,9 +22,9 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/git/signature"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/review"
 )
 
 // PullRequestConfig says how pull requests are planned.

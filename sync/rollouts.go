@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/notify"
-	"github.com/quorate/quorate/sync/view/review"
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 

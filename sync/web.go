@@ -8,16 +8,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/checkup"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/metrics"
-	"github.com/quorate/quorate/sync/view/review"
 	"github.com/quorate/quorate/sync/view/web"
 )
 

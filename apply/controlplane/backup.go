@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/internal/printable"
@@ -72,7 +72,7 @@ func (all Backups) Of(etcd string, now time.Time, maxAge time.Duration) rollout.
 // source picks the member of an etcd cluster whose volume a snapshot is taken of: a healthy voter, rather one that stays
 // and follows. The only member of a cluster is taken as it is.
 func (s Status) source(etcd string, mine Node) (Member, bool) {
-	i := slices.IndexFunc(s.Etcd, func(r health.Report) bool { return r.Name == etcd })
+	i := slices.IndexFunc(s.Etcd, func(r etcdclient.Report) bool { return r.Name == etcd })
 	if i < 0 {
 		return Member{}, false
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/topology"
@@ -119,7 +119,7 @@ func (s Status) joins(n Node) bool {
 	if !n.starts() || len(s.unhealthy(n)) > 0 {
 		return false
 	}
-	return slices.ContainsFunc(s.Etcd, func(r health.Report) bool {
+	return slices.ContainsFunc(s.Etcd, func(r etcdclient.Report) bool {
 		return r.Listed != nil && slices.ContainsFunc(n.Members, func(m Member) bool { return m.Etcd == r.Name && !slices.Contains(r.Listed, m.Name) })
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/confirm"
@@ -17,11 +17,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Leadership moves between members of etcd; [health.Prober] moves it.
+// Leadership moves between members of etcd; [etcdclient.Prober] moves it.
 type Leadership interface {
 	// TransferLeadership moves leadership away from the member, if it has it, to a healthy one that has caught up. attempt
 	// counts from 0, and each one tries another member.
-	TransferLeadership(ctx context.Context, cluster health.Cluster, member string, attempt int) error
+	TransferLeadership(ctx context.Context, cluster etcdclient.Cluster, member string, attempt int) error
 }
 
 const (
@@ -116,7 +116,7 @@ func (p *replacement) transferLeadership(ctx context.Context) error {
 		return err
 	}
 	for _, m := range p.mine.Members {
-		i := slices.IndexFunc(p.status.asked, func(c health.Cluster) bool { return c.Name == m.Etcd })
+		i := slices.IndexFunc(p.status.asked, func(c etcdclient.Cluster) bool { return c.Name == m.Etcd })
 		if i < 0 || len(p.status.asked[i].Members) == 1 {
 			continue
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/confirm"
 )
@@ -69,7 +69,7 @@ func TestTransfersBackOff(t *testing.T) {
 func TestALeaderThatIsAlwaysElectedAgainReturnsToService(t *testing.T) {
 	s := newScene(t, "2")
 	s.halfway()
-	s.trouble = trouble{etcd: func(r *health.Report) { r.Leader = "a" }}
+	s.trouble = trouble{etcd: func(r *etcdclient.Report) { r.Leader = "a" }}
 	if reason := reasonOf(s.minutes(1)); reason.Code != condition.LeadershipReturned {
 		t.Errorf("it waits with %s", reason)
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/disruption"
@@ -16,12 +16,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Maintainer frees space in etcd; [health.Prober] does, and documents the methods.
+// A Maintainer frees space in etcd; [etcdclient.Prober] does, and documents the methods.
 type Maintainer interface {
-	Compact(ctx context.Context, c health.Cluster, revision int64) (compacted bool, err error)
-	Defragment(ctx context.Context, c health.Cluster, member string) error
-	Disarm(ctx context.Context, c health.Cluster, ids []uint64) error
-	HasDirectRoute(ctx context.Context, c health.Cluster) bool
+	Compact(ctx context.Context, c etcdclient.Cluster, revision int64) (compacted bool, err error)
+	Defragment(ctx context.Context, c etcdclient.Cluster, member string) error
+	Disarm(ctx context.Context, c etcdclient.Cluster, ids []uint64) error
+	HasDirectRoute(ctx context.Context, c etcdclient.Cluster) bool
 }
 
 // A MaintenancePolicy says which routine maintenance a run may do. The zero value allows none. NOSPACE is repaired regardless.
@@ -33,7 +33,7 @@ type MaintenancePolicy struct {
 	Scheduled bool
 	// Hold is why no routine defragmentation may start, such as a closed maintenance window.
 	Hold condition.Condition
-	// Quotas are those of the manifests in bytes, by etcd cluster. One that is missing has [health.DefaultQuota].
+	// Quotas are those of the manifests in bytes, by etcd cluster. One that is missing has [etcdclient.DefaultQuota].
 	Quotas map[string]int64
 	// Compacted is how many bytes were in use after the last compaction, by etcd cluster, where that is known.
 	Compacted map[string]int64
@@ -84,7 +84,7 @@ const minFree = 256 << 10
 const compactAgainPercent = 3
 
 // isDue reports whether a member needs a routine defragmentation. etcd reuses free pages, so a few are not worth an outage.
-func (p MaintenancePolicy) isDue(s health.Size) bool {
+func (p MaintenancePolicy) isDue(s etcdclient.Size) bool {
 	overThreshold := p.Threshold > 0 && s.Percent(s.File) >= float64(p.Threshold) && s.Free() >= s.File/4
 	return s.Free() >= minFree && (overThreshold || p.Scheduled && s.Free() >= s.File/10)
 }
@@ -133,7 +133,7 @@ func (m *maintenanceRun) maintain(ctx context.Context, etcd string) condition.Co
 	// kube-apiserver compacts every five minutes. This is for churn that would fill the quota before it does.
 	size := m.status.report(etcd).Largest()
 	grown := size.Percent(size.InUse-m.Policy.Compacted[etcd]) >= compactAgainPercent
-	if m.Policy.Threshold > 0 && size.Percent(size.InUse) >= health.WarnPercent && grown {
+	if m.Policy.Threshold > 0 && size.Percent(size.InUse) >= etcdclient.WarnPercent && grown {
 		if reason := m.compact(ctx, etcd, disruption.Start); reason.Code != "" {
 			return reason
 		}
@@ -164,7 +164,7 @@ func (m *maintenanceRun) mayDefragment(etcd, member string) condition.Condition 
 
 // defragmentAll defragments each member that is due once, one at a time and the leader last. It asks the gate before each,
 // and returns what stopped it.
-func (m *maintenanceRun) defragmentAll(ctx context.Context, etcd string, phase disruption.Phase, due func(health.Size) bool, gate func(etcd, member string) condition.Condition) condition.Condition {
+func (m *maintenanceRun) defragmentAll(ctx context.Context, etcd string, phase disruption.Phase, due func(etcdclient.Size) bool, gate func(etcd, member string) condition.Condition) condition.Condition {
 	done, transferred := map[string]bool{}, false
 	for {
 		report := m.status.report(etcd)
@@ -196,7 +196,7 @@ func (m *maintenanceRun) defragmentAll(ctx context.Context, etcd string, phase d
 }
 
 // nextToDefragment is the first follower that is due, or else the leader if it is; empty if none is.
-func nextToDefragment(r health.Report, due func(member string) bool) (next string) {
+func nextToDefragment(r etcdclient.Report, due func(member string) bool) (next string) {
 	for _, member := range r.Members {
 		switch {
 		case !due(member.Name):
@@ -225,7 +225,7 @@ func (m *maintenanceRun) compact(ctx context.Context, etcd string, phase disrupt
 		return condition.Of(condition.EtcdHealthUnknown, "etcd", etcd, "members", "its members")
 	}
 	answering := m.status.cluster(etcd)
-	answering.Members = slices.DeleteFunc(slices.Clone(answering.Members), func(member health.Member) bool { return report.Sizes[member.Name].File == 0 })
+	answering.Members = slices.DeleteFunc(slices.Clone(answering.Members), func(member etcdclient.Member) bool { return report.Sizes[member.Name].File == 0 })
 	action := MaintenanceAction{Operation: opCompact, Etcd: etcd, Began: time.Now()}
 	action.Reason = condition.Of(condition.EtcdCompacted, "etcd", etcd, "revision", report.Revision)
 	compacted, err := m.Maintainer.Compact(ctx, answering, report.Revision)
@@ -268,22 +268,22 @@ func (m *maintenanceRun) allow(ctx context.Context, phase disruption.Phase) cond
 }
 
 // report is that of an etcd cluster, or the zero one.
-func (s Status) report(etcd string) health.Report {
-	if i := slices.IndexFunc(s.Etcd, func(r health.Report) bool { return r.Name == etcd }); i >= 0 {
+func (s Status) report(etcd string) etcdclient.Report {
+	if i := slices.IndexFunc(s.Etcd, func(r etcdclient.Report) bool { return r.Name == etcd }); i >= 0 {
 		return s.Etcd[i]
 	}
-	return health.Report{}
+	return etcdclient.Report{}
 }
 
 // cluster has the addresses of the members of an etcd cluster.
-func (s Status) cluster(etcd string) health.Cluster {
-	if i := slices.IndexFunc(s.asked, func(c health.Cluster) bool { return c.Name == etcd }); i >= 0 {
+func (s Status) cluster(etcd string) etcdclient.Cluster {
+	if i := slices.IndexFunc(s.asked, func(c etcdclient.Cluster) bool { return c.Name == etcd }); i >= 0 {
 		return s.asked[i]
 	}
-	return health.Cluster{Name: etcd}
+	return etcdclient.Cluster{Name: etcd}
 }
 
 // wantedQuota is that of the manifests, in bytes.
 func (p MaintenancePolicy) wantedQuota(etcd string) int64 {
-	return cmp.Or(p.Quotas[etcd], health.DefaultQuota)
+	return cmp.Or(p.Quotas[etcd], etcdclient.DefaultQuota)
 }

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/repair"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -35,12 +35,12 @@ func newFullWorld(t *testing.T, file, live, history int64) *fullWorld {
 	return w
 }
 
-func (w *fullWorld) Observe(ctx context.Context, clusters []health.Cluster) []health.Report {
+func (w *fullWorld) Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	reports := w.world.Observe(ctx, clusters)
 	main := &reports[1]
-	main.Sizes = map[string]health.Size{}
+	main.Sizes = map[string]etcdclient.Size{}
 	for _, l := range slices.DeleteFunc(slices.Clone(letters), func(l string) bool { return !w.up(l) }) {
-		main.Sizes[l] = health.Size{File: w.file[l], InUse: w.live + w.history, Quota: map[string]int64{"1": 100 * mib, "2": 200 * mib}[w.sites[l].version]}
+		main.Sizes[l] = etcdclient.Size{File: w.file[l], InUse: w.live + w.history, Quota: map[string]int64{"1": 100 * mib, "2": 200 * mib}[w.sites[l].version]}
 	}
 	if w.alarm {
 		main.NoSpace = []uint64{1}
@@ -66,7 +66,7 @@ func (w *fullWorld) DrainNode(ctx context.Context, group topology.Ref, node kube
 	return w.world.DrainNode(ctx, group, node)
 }
 
-func (w *fullWorld) Compact(context.Context, health.Cluster, int64) (bool, error) {
+func (w *fullWorld) Compact(context.Context, etcdclient.Cluster, int64) (bool, error) {
 	compacted := w.history > 0
 	if w.history = 0; compacted {
 		w.calls = append(w.calls, "compact")
@@ -74,7 +74,7 @@ func (w *fullWorld) Compact(context.Context, health.Cluster, int64) (bool, error
 	return compacted, nil
 }
 
-func (w *fullWorld) Defragment(_ context.Context, _ health.Cluster, member string) error {
+func (w *fullWorld) Defragment(_ context.Context, _ etcdclient.Cluster, member string) error {
 	call := member
 	if member == w.leader {
 		call += "(leading)"
@@ -86,12 +86,12 @@ func (w *fullWorld) Defragment(_ context.Context, _ health.Cluster, member strin
 	return w.after(member)
 }
 
-func (w *fullWorld) Disarm(context.Context, health.Cluster, []uint64) error {
+func (w *fullWorld) Disarm(context.Context, etcdclient.Cluster, []uint64) error {
 	w.calls, w.alarm = append(w.calls, "disarm"), false
 	return nil
 }
 
-func (w *fullWorld) HasDirectRoute(context.Context, health.Cluster) bool { return !w.noRoute }
+func (w *fullWorld) HasDirectRoute(context.Context, etcdclient.Cluster) bool { return !w.noRoute }
 
 // maintain is one reconcile. It returns what maintenance waits for.
 func (w *fullWorld) maintain(t *testing.T, version string, policy MaintenancePolicy, change ...func(*Run)) condition.Code {

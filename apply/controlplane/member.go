@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/disruption"
@@ -114,17 +114,17 @@ func (p *replacement) judgeRemoval() {
 		p.facts.Transfer.Failure = condition.Condition{}
 	}
 	// While the alarm is raised etcd takes no writes, so no pod can be evicted.
-	if slices.ContainsFunc(p.status.Etcd, func(r health.Report) bool { return len(r.Corrupt) > 0 }) {
+	if slices.ContainsFunc(p.status.Etcd, func(r etcdclient.Report) bool { return len(r.Corrupt) > 0 }) {
 		p.facts.Node.Ready = false
 	}
 }
 
-// An AlarmDisarmer is an [Etcd] that can disarm alarms; [health.Prober] is one.
+// An AlarmDisarmer is an [Etcd] that can disarm alarms; [etcdclient.Prober] is one.
 type AlarmDisarmer interface {
-	DisarmOrphanedAlarms(ctx context.Context, c health.Cluster) error
+	DisarmOrphanedAlarms(ctx context.Context, c etcdclient.Cluster) error
 }
 
-var _ AlarmDisarmer = health.Prober{}
+var _ AlarmDisarmer = etcdclient.Prober{}
 
 // DisarmOrphanedAlarms disarms CORRUPT once the member that raised it has been removed. etcd keeps the alarm, and takes no
 // writes, until it is disarmed.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -19,7 +19,7 @@ import (
 // nothing against a node, and does not change the quorum rules.
 
 // blocksAPI reports that the alarm is raised where Kubernetes needs to write. It works without events.
-func blocksAPI(r health.Report) bool { return len(r.NoSpace) > 0 && r.Name != "events" }
+func blocksAPI(r etcdclient.Report) bool { return len(r.NoSpace) > 0 && r.Name != "events" }
 
 // ReadOnly reports that the Kubernetes API rejects writes because etcd is out of space.
 func (s Status) ReadOnly() bool { return slices.ContainsFunc(s.Etcd, blocksAPI) }
@@ -34,8 +34,8 @@ func (s *Status) ignoreKubernetes() {
 }
 
 // withQuotas assumes the quota of the manifests for members that did not report theirs.
-func (p MaintenancePolicy) withQuotas(r health.Report) health.Report {
-	sizes := map[string]health.Size{}
+func (p MaintenancePolicy) withQuotas(r etcdclient.Report) etcdclient.Report {
+	sizes := map[string]etcdclient.Size{}
 	for name, s := range r.Sizes {
 		s.Quota = cmp.Or(s.Quota, p.wantedQuota(r.Name))
 		sizes[name] = s
@@ -51,25 +51,25 @@ func (p MaintenancePolicy) withQuotas(r health.Report) health.Report {
 //   - otherwise [condition.EtcdFull], with the quota to commit.
 //
 // History that is not compacted yet counts as data.
-func (p MaintenancePolicy) DiagnoseNoSpace(r health.Report) condition.Condition {
+func (p MaintenancePolicy) DiagnoseNoSpace(r etcdclient.Report) condition.Condition {
 	r = p.withQuotas(r)
-	size, wanted := r.Largest(), health.Size{Quota: p.wantedQuota(r.Name)}
+	size, wanted := r.Largest(), etcdclient.Size{Quota: p.wantedQuota(r.Name)}
 	for _, s := range r.Sizes {
 		if !gainsByDefrag(s) {
 			size.InUse = max(size.InUse, s.File)
 		}
 	}
 	switch {
-	case len(r.Sizes) > 0 && wanted.Quota > size.Quota && wanted.Percent(size.InUse) < health.FullPercent:
+	case len(r.Sizes) > 0 && wanted.Quota > size.Quota && wanted.Percent(size.InUse) < etcdclient.FullPercent:
 		return condition.Of(condition.EtcdQuotaPending, "etcd", r.Name, "quota", printable.Bytes(wanted.Quota))
-	case size.Percent(size.InUse) < health.FullPercent:
+	case size.Percent(size.InUse) < etcdclient.FullPercent:
 		return condition.Of(condition.EtcdNoSpace, "etcd", r.Name)
 	}
 	return condition.Of(condition.EtcdFull, "etcd", r.Name, "used", printable.Bytes(size.InUse), "quota", printable.Bytes(size.Quota), "bytes", AdvisedQuota(size))
 }
 
 // AdvisedQuota doubles the quota until the data takes at most two thirds of it.
-func AdvisedQuota(s health.Size) int64 {
+func AdvisedQuota(s etcdclient.Size) int64 {
 	quota := 2 * s.Limit()
 	for quota < s.InUse*3/2 {
 		quota *= 2
@@ -112,7 +112,7 @@ func (m *maintenanceRun) reclaim(ctx context.Context, etcd string) condition.Con
 	return m.defragmentAll(ctx, etcd, disruption.Repair, gainsByDefrag, m.mayDefragmentFull)
 }
 
-func gainsByDefrag(s health.Size) bool { return s.Free() >= max(minFree, s.File/50) }
+func gainsByDefrag(s etcdclient.Size) bool { return s.Free() >= max(minFree, s.File/50) }
 
 // mayDefragmentFull is the gate for a defragmentation under NOSPACE. It asks only etcd, because the alarm itself can keep
 // nodes from being ready. A healthy cluster that is too small to spare a member may go ahead: it accepts no writes anyway.
@@ -131,14 +131,14 @@ func (m *maintenanceRun) mayDefragmentFull(etcd, member string) condition.Condit
 }
 
 // allHaveRoom reports that no member would raise the alarm again with the next write. One that is known to be down applies none.
-func allHaveRoom(r health.Report) bool {
+func allHaveRoom(r etcdclient.Report) bool {
 	return !slices.ContainsFunc(r.Members, func(m quorum.Member) bool {
 		size := r.Sizes[m.Name]
-		return m.Health == quorum.Unknown || size.Percent(size.File) >= health.FullPercent
+		return m.Health == quorum.Unknown || size.Percent(size.File) >= etcdclient.FullPercent
 	})
 }
 
-func (m *maintenanceRun) disarm(ctx context.Context, r health.Report) condition.Condition {
+func (m *maintenanceRun) disarm(ctx context.Context, r etcdclient.Report) condition.Condition {
 	if reason := m.allow(ctx, disruption.Repair); reason.Code != "" {
 		return reason
 	}
@@ -168,10 +168,10 @@ func (r *Run) mayReplaceReadOnly(s Status) condition.Condition {
 // EtcdUsage is how full one etcd cluster is.
 type EtcdUsage struct {
 	Name string
-	// Size is [health.Report.Largest].
-	health.Size
+	// Size is [etcdclient.Report.Largest].
+	etcdclient.Size
 	NoSpace bool
-	// Warning is set from [health.WarnPercent] on.
+	// Warning is set from [etcdclient.WarnPercent] on.
 	Warning condition.Condition
 }
 
@@ -179,8 +179,8 @@ type EtcdUsage struct {
 func (s Status) EtcdUsage() (all []EtcdUsage) {
 	for _, r := range s.Etcd {
 		u := EtcdUsage{Name: r.Name, Size: r.Largest(), NoSpace: len(r.NoSpace) > 0}
-		if u.Percent(u.File) >= health.WarnPercent {
-			u.Warning = condition.Of(condition.EtcdNearQuota, "etcd", r.Name, "percent", health.WarnPercent)
+		if u.Percent(u.File) >= etcdclient.WarnPercent {
+			u.Warning = condition.Of(condition.EtcdNearQuota, "etcd", r.Name, "percent", etcdclient.WarnPercent)
 		}
 		if len(r.Sizes) > 0 {
 			all = append(all, u)

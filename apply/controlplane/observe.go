@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -45,11 +45,11 @@ type Reader interface {
 	StateOf(ctx context.Context, instance string) (state string, ended time.Time, err error)
 }
 
-// Etcd asks etcd members how they are; [health.Prober] does it over the network.
+// Etcd asks etcd members how they are; [etcdclient.Prober] does it over the network.
 type Etcd interface {
 	// Observe asks every member of every etcd cluster, twice a moment apart, and reports in the same order. A member that
 	// could not be reached is unknown, which is never healthy.
-	Observe(ctx context.Context, clusters []health.Cluster) []health.Report
+	Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report
 }
 
 // Nodes knows the instances as Kubernetes does; [kube.Cluster] does.
@@ -131,7 +131,7 @@ func (o Observer) seat(s *Status, want topology.Topology) {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		for _, v := range seats[n.Group] {
-			port, peer := health.Place(o.Cluster, v.EtcdCluster, v.Member)
+			port, peer := etcdclient.Place(o.Cluster, v.EtcdCluster, v.Member)
 			n.Members = append(n.Members, Member{Etcd: v.EtcdCluster, Name: v.Member, Volume: v.Ref(), port: port, peer: peer})
 		}
 		slices.SortStableFunc(n.Members, func(a, b Member) int { return cmp.Compare(a.Etcd, b.Etcd) })
@@ -141,30 +141,30 @@ func (o Observer) seat(s *Status, want topology.Topology) {
 }
 
 // members gathers those of all nodes by etcd cluster, sorted by name.
-func (s Status) members() []health.Cluster {
-	var clusters []health.Cluster
+func (s Status) members() []etcdclient.Cluster {
+	var clusters []etcdclient.Cluster
 	for _, n := range s.Nodes {
 		for _, m := range n.Members {
-			i := slices.IndexFunc(clusters, func(c health.Cluster) bool { return c.Name == m.Etcd })
+			i := slices.IndexFunc(clusters, func(c etcdclient.Cluster) bool { return c.Name == m.Etcd })
 			if i < 0 {
-				i, clusters = len(clusters), append(clusters, health.Cluster{Name: m.Etcd})
+				i, clusters = len(clusters), append(clusters, etcdclient.Cluster{Name: m.Etcd})
 			}
-			member := health.Member{Name: m.Name, Zone: n.Zone, Peer: m.peer}
+			member := etcdclient.Member{Name: m.Name, Zone: n.Zone, Peer: m.peer}
 			if n.Address.IsValid() {
 				member.Instance, member.Address = n.Instance, netip.AddrPortFrom(n.Address, m.port)
 			}
 			clusters[i].Members = append(clusters[i].Members, member)
 		}
 	}
-	slices.SortFunc(clusters, func(a, b health.Cluster) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(clusters, func(a, b etcdclient.Cluster) int { return cmp.Compare(a.Name, b.Name) })
 	return clusters
 }
 
 // unreached are the reports on members that cannot be reached.
-func unreached(clusters []health.Cluster) []health.Report {
-	reports := make([]health.Report, len(clusters))
+func unreached(clusters []etcdclient.Cluster) []etcdclient.Report {
+	reports := make([]etcdclient.Report, len(clusters))
 	for i, c := range clusters {
-		reports[i] = health.Report{Cluster: quorum.Cluster{Name: c.Name}, Reasons: map[string]string{}}
+		reports[i] = etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}, Reasons: map[string]string{}}
 		for _, m := range c.Members {
 			reports[i].Members = append(reports[i].Members, quorum.Member{Name: m.Name, Zone: m.Zone})
 			reports[i].Reasons[m.Name] = "it cannot be reached from here"

@@ -3,7 +3,7 @@ package controlplane
 import (
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
@@ -14,7 +14,7 @@ import (
 func plane(zones ...string) Status {
 	s := Status{facts: Facts{Volumes: map[topology.Ref]Volume{}, Targets: map[topology.Ref]map[string]TargetState{}}}
 	for _, etcd := range []string{"events", "main"} {
-		s.Etcd = append(s.Etcd, health.Report{Cluster: quorum.Cluster{Name: etcd}, Reasons: map[string]string{}, Silent: map[string]bool{}})
+		s.Etcd = append(s.Etcd, etcdclient.Report{Cluster: quorum.Cluster{Name: etcd}, Reasons: map[string]string{}, Silent: map[string]bool{}})
 	}
 	for i, zone := range zones {
 		name := string(rune('a' + i))

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
-	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // Compact returns a copy that is small enough to be kept for each cluster of a fleet. It is good for display and for
@@ -39,9 +39,9 @@ func (o Observer) Refresh(ctx context.Context, last Status, nodes map[string]kub
 
 // IsDue reports whether any etcd member is near its quota, or needs a routine defragmentation.
 func (p MaintenancePolicy) IsDue(s Status) bool {
-	return slices.ContainsFunc(s.Etcd, func(r health.Report) bool {
+	return slices.ContainsFunc(s.Etcd, func(r etcdclient.Report) bool {
 		for _, size := range p.withQuotas(r).Sizes {
-			if size.Percent(size.File) >= health.WarnPercent || p.isDue(size) {
+			if size.Percent(size.File) >= etcdclient.WarnPercent || p.isDue(size) {
 				return true
 			}
 		}

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // wantAdvice reconciles once more, and expects one repair with this reason.
@@ -60,8 +60,8 @@ func TestASuccessorThatFailsTooIsLeftToTheOperatorUntilTheNextCommit(t *testing.
 
 func TestAHealthyNodeIsNeverTerminatedOnTheWordOfOneWitness(t *testing.T) {
 	for name, witness := range map[string]trouble{
-		"the route to its members is cut": {etcd: func(r *health.Report) { r.Members[1].Health, r.Silent["b"] = quorum.Unhealthy, true }},
-		"its members report an error":     {etcd: func(r *health.Report) { r.Members[1].Health = quorum.Unhealthy }},
+		"the route to its members is cut": {etcd: func(r *etcdclient.Report) { r.Members[1].Health, r.Silent["b"] = quorum.Unhealthy, true }},
+		"its members report an error":     {etcd: func(r *etcdclient.Report) { r.Members[1].Health = quorum.Unhealthy }},
 		"the load balancer misses it":     {aws: func(f *Facts) { f.Targets[api]["i-2b"] = TargetUnhealthy }},
 		"AWS lists no volumes":            {aws: func(f *Facts) { clear(f.Volumes) }},
 		"AWS lists no instances":          {aws: func(f *Facts) { clear(f.Instances) }},
@@ -90,12 +90,12 @@ func TestADeadNodeStaysWhileItsTerminationIsUnsafeOrUseless(t *testing.T) {
 	}{
 		"its zone is down":                 {trouble{zoneDown: true}, condition.ZoneDown},
 		"the state of its zone is unknown": {trouble{fails: []string{"ZoneDown"}}, condition.GroupNotJudged},
-		"its data is corrupt":              {trouble{etcd: func(r *health.Report) { r.Corrupt = []string{"b"} }}, condition.MemberDamaged},
+		"its data is corrupt":              {trouble{etcd: func(r *etcdclient.Report) { r.Corrupt = []string{"b"} }}, condition.MemberDamaged},
 		"one of its members works":         {trouble{etcd: memberIs("events", "b", quorum.Healthy)}, condition.MemberDamaged},
 		"no snapshot can be taken":         {trouble{fails: []string{"BackUp"}}, condition.NodeEnded},
 		"another member is unknown":        {trouble{etcd: memberIs("main", "c", quorum.Unknown)}, condition.ZoneInProgress},
 		"another member is down":           {trouble{etcd: memberIs("events", "c", quorum.Unhealthy)}, condition.ZoneInProgress},
-		"another member is a learner":      {trouble{etcd: func(r *health.Report) { r.Members[2].Learner = true }}, condition.EtcdLearnerPresent},
+		"another member is a learner":      {trouble{etcd: func(r *etcdclient.Report) { r.Members[2].Learner = true }}, condition.EtcdLearnerPresent},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, "1")
@@ -117,7 +117,7 @@ func TestADeadNodeStaysWhileItsTerminationIsUnsafeOrUseless(t *testing.T) {
 func TestANodeThatEtcdManagerHasNotAddedYetIsNotBroken(t *testing.T) {
 	s := newScene(t, "1")
 	s.sites["b"].dead = true
-	s.etcd = func(r *health.Report) { r.Listed = []string{"a", "c"} }
+	s.etcd = func(r *etcdclient.Report) { r.Listed = []string{"a", "c"} }
 	s.minutes(25)
 	s.wantEnded()
 }

@@ -8,11 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 func TestARollTerminatesEachInstanceOnceWhicheverCallFails(t *testing.T) {
@@ -72,7 +72,7 @@ func TestTheNextZoneStaysInServiceUntilTheLastOneLacksNothing(t *testing.T) {
 		"its health check has not run":    {aws: func(f *Facts) { f.Targets[api]["i-4a"] = "initial" }},
 		"its member of events is down":    {etcd: memberIs("events", "a", quorum.Unhealthy)},
 		"its member of main is unknown":   {etcd: memberIs("main", "a", quorum.Unknown)},
-		"its members are learners":        {etcd: func(r *health.Report) { r.Members[0].Learner = true }},
+		"its members are learners":        {etcd: func(r *etcdclient.Report) { r.Members[0].Learner = true }},
 		"its node has not joined":         {nodes: func(n map[string]kube.Node) { delete(n, "i-4a") }},
 		"its node is not ready":           {nodes: func(n map[string]kube.Node) { n["i-4a"] = kube.Node{Name: "node-a"} }},
 		"Kubernetes does not answer":      {fails: []string{"Nodes"}},

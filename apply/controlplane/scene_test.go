@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -42,7 +42,7 @@ type scene struct {
 type trouble struct {
 	// These change what AWS, etcd and Kubernetes answer.
 	aws       func(*Facts)
-	etcd      func(*health.Report)
+	etcd      func(*etcdclient.Report)
 	nodes     func(map[string]kube.Node)
 	snapshots func(Backups)
 	// fails are the methods that return errRefused.
@@ -197,8 +197,8 @@ func atEveryChange(t *testing.T, version string, all map[string]mishap, story fu
 }
 
 // memberIs changes what is reported of one member of one etcd cluster.
-func memberIs(etcd, letter string, h quorum.Health) func(*health.Report) {
-	return func(r *health.Report) {
+func memberIs(etcd, letter string, h quorum.Health) func(*etcdclient.Report) {
+	return func(r *etcdclient.Report) {
 		if r.Name == etcd {
 			r.Members[slices.Index(letters, letter)].Health = h
 		}
@@ -233,7 +233,7 @@ func (s *scene) Facts(ctx context.Context, groups []string, volumes, balancers [
 	return f, s.failure("Facts")
 }
 
-func (s *scene) Observe(ctx context.Context, clusters []health.Cluster) []health.Report {
+func (s *scene) Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	reports := s.world.Observe(ctx, clusters)
 	for i := range reports {
 		if s.etcd != nil {
@@ -274,7 +274,7 @@ func (s *scene) DrainNode(ctx context.Context, group topology.Ref, n kube.Node) 
 	return s.pods, errors.Join(err, s.failure("Drain"))
 }
 
-func (s *scene) TransferLeadership(ctx context.Context, c health.Cluster, member string, attempt int) error {
+func (s *scene) TransferLeadership(ctx context.Context, c etcdclient.Cluster, member string, attempt int) error {
 	if err := s.failure("TransferLeadership"); err != nil && member == s.leader {
 		s.failedTransfers = append(s.failedTransfers, attempt)
 		return err

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -24,14 +24,14 @@ type Status struct {
 	// Nodes has one for each wanted control-plane group, sorted by zone and name.
 	Nodes []Node
 	// Etcd is one report for each etcd cluster, sorted by name.
-	Etcd []health.Report
+	Etcd []etcdclient.Report
 
 	facts Facts
 	// joined are the nodes that Kubernetes has, by instance; nil without access to it. silent says why it did not answer.
 	joined map[string]kube.Node
 	silent string
 	// asked is where the members of etcd were asked.
-	asked []health.Cluster
+	asked []etcdclient.Cluster
 	// rolling are the paces of the groups.
 	rolling map[topology.Ref]topology.RollingUpdate
 	// known is when all of it was, by the computer's own clock; see [Status.old].
@@ -133,7 +133,7 @@ func (s Status) Ready() bool {
 
 // Reached reports that some member of etcd could be asked how it is.
 func (s Status) Reached() bool {
-	return slices.ContainsFunc(s.Etcd, func(r health.Report) bool {
+	return slices.ContainsFunc(s.Etcd, func(r etcdclient.Report) bool {
 		return slices.ContainsFunc(r.Members, func(m quorum.Member) bool { return m.Health == quorum.Healthy })
 	})
 }
@@ -244,7 +244,7 @@ func (s Status) faults(n Node) []condition.Condition {
 }
 
 // notHealthy tells a member that is known to be unhealthy from one whose health is unknown.
-func notHealthy(r health.Report, member quorum.Member) condition.Condition {
+func notHealthy(r etcdclient.Report, member quorum.Member) condition.Condition {
 	why := r.Reasons[member.Name]
 	if why != "" {
 		why = ": " + why
@@ -263,7 +263,7 @@ func (s Status) ClusterID(etcd string) string {
 	return ""
 }
 
-// IsLeaderless is [health.Report.Leaderless].
+// IsLeaderless is [etcdclient.Report.Leaderless].
 func (s Status) IsLeaderless(etcd string) bool { return s.report(etcd).Leaderless }
 
 // MemberNames returns the members that an etcd cluster lists, and those that are healthy. Both are empty without quorum.
@@ -285,4 +285,4 @@ func (s Status) GroupOf(etcd, member string) topology.Ref {
 }
 
 // EtcdCluster has the addresses at which the members of an etcd cluster were probed.
-func (s Status) EtcdCluster(name string) health.Cluster { return s.cluster(name) }
+func (s Status) EtcdCluster(name string) etcdclient.Cluster { return s.cluster(name) }

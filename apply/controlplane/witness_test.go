@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -133,7 +133,7 @@ func TestWithoutKubernetesARollEndsANodeThatDiesWhileItIsOutOfService(t *testing
 }
 
 func TestANodeThatIsOutOfServiceStaysUnknownWhileAWitnessCanBeAsked(t *testing.T) {
-	silent := func(r *health.Report) { r.Members[0].Health, r.Silent["a"] = quorum.Unhealthy, true }
+	silent := func(r *etcdclient.Report) { r.Members[0].Health, r.Silent["a"] = quorum.Unhealthy, true }
 	for name, other := range map[string]trouble{
 		"its node is ready":          {},
 		"Kubernetes does not answer": {fails: []string{"Nodes"}},

@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -226,10 +226,10 @@ func (w *world) StateOf(context.Context, string) (string, time.Time, error) {
 	return "terminated", time.Time{}, nil
 }
 
-func (w *world) Observe(_ context.Context, clusters []health.Cluster) []health.Report {
-	var reports []health.Report
+func (w *world) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+	var reports []etcdclient.Report
 	for _, c := range clusters {
-		r := health.Report{Cluster: quorum.Cluster{Name: c.Name}, Leader: w.leader, Reasons: map[string]string{}, Silent: map[string]bool{}, Listed: letters}
+		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}, Leader: w.leader, Reasons: map[string]string{}, Silent: map[string]bool{}, Listed: letters}
 		for _, m := range c.Members {
 			member := quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Healthy}
 			if !w.up(m.Name) {
@@ -279,7 +279,7 @@ func (w *world) Release(_ context.Context, node kube.Node) error {
 	return w.do(func() { w.sites[letterOf(node.Name)].drained = false })
 }
 
-func (w *world) TransferLeadership(_ context.Context, _ health.Cluster, member string, _ int) error {
+func (w *world) TransferLeadership(_ context.Context, _ etcdclient.Cluster, member string, _ int) error {
 	return w.do(func() {
 		if i := slices.IndexFunc(letters, func(l string) bool { return l != member && w.up(l) }); member == w.leader && i >= 0 {
 			w.leader = letters[i]

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/repair"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 

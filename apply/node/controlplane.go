@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 

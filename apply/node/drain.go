@@ -11,10 +11,10 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 

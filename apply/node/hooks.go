@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 

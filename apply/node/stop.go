@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 

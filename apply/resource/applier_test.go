@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/resource"
@@ -76,11 +76,11 @@ func TestAWatcherOnlyDescribesAndKnowsNoMemberThatItCannotReach(t *testing.T) {
 // allHealthy finds every member that has an address healthy.
 type allHealthy struct{ asked *int }
 
-func (e allHealthy) Observe(_ context.Context, clusters []health.Cluster) []health.Report {
+func (e allHealthy) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	*e.asked++
-	var reports []health.Report
+	var reports []etcdclient.Report
 	for _, c := range clusters {
-		r := health.Report{Cluster: quorum.Cluster{Name: c.Name}}
+		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}}
 		for _, m := range c.Members {
 			member := quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Unhealthy}
 			if m.Address.IsValid() {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/resource"
@@ -48,8 +48,10 @@ func kopsNodes(subnet topology.Subnet, group topology.SecurityGroup, version str
 
 type nobodysEtcd struct{}
 
-func (nobodysEtcd) Observe(context.Context, []health.Cluster) []health.Report             { return nil }
-func (nobodysEtcd) TransferLeadership(context.Context, health.Cluster, string, int) error { return nil }
+func (nobodysEtcd) Observe(context.Context, []etcdclient.Cluster) []etcdclient.Report { return nil }
+func (nobodysEtcd) TransferLeadership(context.Context, etcdclient.Cluster, string, int) error {
+	return nil
+}
 
 // reconcile observes AWS, plans for the given resources alone, and runs the plan.
 func (w world) reconcile(t *testing.T, in apply.Input, want ...topology.Resource) (diff.Plan, apply.Report) {

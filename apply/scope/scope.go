@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/monitor"
 	"github.com/quorate/quorate/apply/node"
@@ -23,7 +23,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Etcd asks etcd members how they are, and hands leadership over; [health.Prober] does it over the network. One that is also
+// Etcd asks etcd members how they are, and hands leadership over; [etcdclient.Prober] does it over the network. One that is also
 // a [controlplane.Maintainer] is used for maintenance.
 type Etcd interface {
 	controlplane.Etcd
@@ -37,8 +37,8 @@ type Kubernetes interface {
 	node.Kubernetes
 }
 
-// RestoreFinisher is [health.Prober.FinishRestore].
-type RestoreFinisher func(ctx context.Context, main health.Cluster, sample keysample.Sample) (health.Restored, error)
+// RestoreFinisher is [etcdclient.Prober.FinishRestore].
+type RestoreFinisher func(ctx context.Context, main etcdclient.Cluster, sample keysample.Sample) (etcdclient.Restored, error)
 
 // Config connects operations to a cluster.
 type Config struct {

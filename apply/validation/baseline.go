@@ -3,7 +3,7 @@ package validation
 import (
 	"cmp"
 
-	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // newScaleDown removes group a. Its node i-a1 runs the only pod of the Deployment web.

@@ -11,10 +11,10 @@ import (
 	"github.com/fatih/color"
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/checkup"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/checkup"
 )
 
 func checkCommand() *cobra.Command {

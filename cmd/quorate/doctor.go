@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/checkup"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/checkup"
 )
 
 func doctorCommand() *cobra.Command {

@@ -90,22 +90,22 @@ func madeBy(n ast.Node) (code string, names []string) {
 
 // mayRead are the files that may read a sentence, each with its reason.
 var mayRead = map[string]string{
-	"actual/apiendpoint.go":              "only its description says which load balancer a network interface belongs to",
-	"actual/leftovers.go":                "only its description says which load balancer a network interface belongs to",
-	"apply/resource/balancers.go":        "a Classic load balancer has no state for an instance that it drains",
-	"apply/resource/autoscalinggroup.go": "Auto Scaling has one code for all refusals",
-	"apply/controlplane/health/reach.go": "proxies report a refused connection as text",
-	"apply/kube/forward.go":              "client-go reports a refused upgrade as text",
-	"apply/kube/readyz.go":               "the API server lists its checks as text",
-	"apply/node/cloud.go":                "Auto Scaling has one code for all refusals",
-	"apply/resource/instance.go":         "Auto Scaling has one code for all refusals",
-	"checkup/groups.go":                  "it quotes an activity of Auto Scaling without its full stop",
-	"cmd/quorate/check.go":               "it does not print the same line twice",
-	"internal/awsapi/errors.go":          "it classifies AWS's errors",
-	"internal/awsapi/explain.go":         "it renders AWS's errors",
-	"preflight/launches.go":              "EC2 names what it refused only in its message",
-	"sync/git/gitrepo/errors.go":         "Git servers and SSH report errors as text",
-	"sync/hosts/commitstatus/status.go":  "it shortens a sentence without cutting its remedy",
+	"actual/apiendpoint.go":                  "only its description says which load balancer a network interface belongs to",
+	"actual/leftovers.go":                    "only its description says which load balancer a network interface belongs to",
+	"apply/resource/balancers.go":            "a Classic load balancer has no state for an instance that it drains",
+	"apply/resource/autoscalinggroup.go":     "Auto Scaling has one code for all refusals",
+	"apply/controlplane/etcdclient/reach.go": "proxies report a refused connection as text",
+	"internal/kube/forward.go":               "client-go reports a refused upgrade as text",
+	"internal/kube/readyz.go":                "the API server lists its checks as text",
+	"apply/node/cloud.go":                    "Auto Scaling has one code for all refusals",
+	"apply/resource/instance.go":             "Auto Scaling has one code for all refusals",
+	"sync/checkup/groups.go":                 "it quotes an activity of Auto Scaling without its full stop",
+	"cmd/quorate/check.go":                   "it does not print the same line twice",
+	"internal/awsapi/errors.go":              "it classifies AWS's errors",
+	"internal/awsapi/explain.go":             "it renders AWS's errors",
+	"preflight/launches.go":                  "EC2 names what it refused only in its message",
+	"sync/git/gitrepo/errors.go":             "Git servers and SSH report errors as text",
+	"sync/hosts/commitstatus/status.go":      "it shortens a sentence without cutting its remedy",
 }
 
 func TestNoDecisionDependsOnASentence(t *testing.T) {

@@ -9,13 +9,13 @@ import (
 	"testing"
 )
 
-// removalCalls take a node out of service or terminate it: the inputs of AWS's calls, and the methods of apply/kube.
+// removalCalls take a node out of service or terminate it: the inputs of AWS's calls, and the methods of internal/kube.
 var removalCalls = strings.Fields(`
 	TerminateInstancesInput TerminateInstanceInAutoScalingGroupInput StopInstancesInput DetachInstancesInput EnterStandbyInput
 	SetInstanceHealthInput StartInstanceRefreshInput SetDesiredCapacityInput DeleteAutoScalingGroupInput CompleteLifecycleActionInput
 	DeregisterTargetsInput DeregisterInstancesFromLoadBalancerInput Cordon Drain SetTaint`)
 
-// evictionCalls are those of client-go by which apply/kube implements its methods.
+// evictionCalls are those of client-go by which internal/kube implements its methods.
 var evictionCalls = []string{"Evictions", "Evict", "EvictV1", "Patch", "Unschedulable"}
 
 // undrainedCallers may skip the drain, each for its reason.
@@ -37,7 +37,7 @@ func findRemovals(pkg string, file *ast.File) (found []string) {
 			switch {
 			case selects(n, "rollout", "Drain"): // a verb
 			case slices.Contains(removalCalls, name) && pkg != "apply/node",
-				slices.Contains(evictionCalls, name) && usesKubernetes && pkg != "apply/kube",
+				slices.Contains(evictionCalls, name) && usesKubernetes && pkg != "internal/kube",
 				name == "WithoutDrain" && undrainedCallers[pkg] == "":
 				found = append(found, name)
 			}

@@ -41,42 +41,42 @@ var table = map[string]row{
 		"it asks AWS about what would be made, in the words of the topology; AWS's list of types is data",
 	},
 
-	"apply":                       {[]string{"apply/controlplane", "apply/controlplane/repair", "apply/kube", "apply/monitor", "apply/operation/...", "apply/order", "apply/resource", "apply/scope", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm", "topology"}, "it orders the operations, and makes no call itself"},
-	"apply/scope":                 {[]string{"apply/controlplane", "apply/controlplane/health", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/monitor", "apply/node", "apply/order", "apply/resource", "apply/restore", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/keysample", "topology"}, "it holds what operations share, and knows none of them"},
+	"apply":                       {[]string{"apply/controlplane", "apply/controlplane/repair", "internal/kube", "apply/monitor", "apply/operation/...", "apply/order", "apply/resource", "apply/scope", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm", "topology"}, "it orders the operations, and makes no call itself"},
+	"apply/scope":                 {[]string{"apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/monitor", "apply/node", "apply/order", "apply/resource", "apply/restore", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/keysample", "topology"}, "it holds what operations share, and knows none of them"},
 	"apply/step":                  {[]string{"apply/controlplane", "apply/controlplane/quorum", "apply/order", "apply/validation", "condition", "diff", "internal/awsapi", "topology"}, "it runs steps without knowing what they do"},
-	"apply/monitor":               {[]string{"apply/controlplane/repair", "apply/kube", "apply/validation", "condition", "internal/awsapi", "topology"}, "it does the I/O of apply/validation, and changes nothing of the cluster"},
-	"apply/node":                  {[]string{"apply/controlplane", "apply/disruption", "apply/kube", "apply/monitor", "apply/pace", "apply/resource", "apply/validation", "condition", "diff", "internal/awsapi", "topology"}, "it removes nodes for any operation, and knows none of them"},
+	"apply/monitor":               {[]string{"apply/controlplane/repair", "internal/kube", "apply/validation", "condition", "internal/awsapi", "topology"}, "it does the I/O of apply/validation, and changes nothing of the cluster"},
+	"apply/node":                  {[]string{"apply/controlplane", "apply/disruption", "internal/kube", "apply/monitor", "apply/pace", "apply/resource", "apply/validation", "condition", "diff", "internal/awsapi", "topology"}, "it removes nodes for any operation, and knows none of them"},
 	"apply/resource":              {[]string{"apply/controlplane", "apply/controlplane/repair", "apply/creation", "apply/order", "condition", "diff", "internal/awsapi", "internal/kopskeys", "internal/launchtemplate", "internal/printable", "topology"}, "it makes AWS calls, and decides nothing. Of the keysets that it writes it publishes the half that is no secret"},
 	"apply/operation/teardown":    {[]string{"apply/disruption", "apply/order", "apply/scope", "apply/step", "condition", "diff", "topology"}, anOperation},
 	"apply/operation/restore":     {[]string{"apply/controlplane", "apply/controlplane/quorum", "apply/disruption", "apply/order", "apply/restore", "apply/scope", "apply/step", "condition", "diff", "internal/confirm", "internal/printable", "topology"}, anOperation},
 	"apply/operation/stop":        {[]string{"apply/disruption", "apply/node", "apply/order", "apply/scope", "apply/step", "condition", "diff", "topology"}, anOperation},
-	"apply/operation/repair":      {[]string{"apply/controlplane", "apply/controlplane/repair", "apply/kube", "apply/scope", "apply/step", "condition", "topology"}, anOperation},
+	"apply/operation/repair":      {[]string{"apply/controlplane", "apply/controlplane/repair", "internal/kube", "apply/scope", "apply/step", "condition", "topology"}, anOperation},
 	"apply/operation/member":      {[]string{"apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/disruption", "apply/order", "apply/resource", "apply/scope", "apply/step", "condition", "diff", "topology"}, anOperation},
 	"apply/operation/maintenance": {[]string{"apply/scope", "apply/step"}, anOperation},
-	"apply/operation/rollout":     {[]string{"apply/controlplane/repair", "apply/disruption", "apply/kube", "apply/order", "apply/resource", "apply/scope", "apply/step", "condition", "diff", "internal/awsapi", "topology"}, anOperation},
+	"apply/operation/rollout":     {[]string{"apply/controlplane/repair", "apply/disruption", "internal/kube", "apply/order", "apply/resource", "apply/scope", "apply/step", "condition", "diff", "internal/awsapi", "topology"}, anOperation},
 	"apply/controlplane": {
-		[]string{"apply/controlplane/...", "apply/disruption", "apply/kube", "apply/order", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/printable", "topology"},
+		[]string{"apply/controlplane/...", "apply/disruption", "internal/kube", "apply/order", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/printable", "topology"},
 		"it guards quorum and can be read alone: of the plan it knows what is replaced, of Kubernetes the nodes, and of AWS how long a permit is valid",
 	},
-	"apply/controlplane/health":  {[]string{"apply/controlplane/quorum", "condition", "internal/keysample"}, "it observes, in the words of the gate, and decides nothing"},
-	"apply/kube":                 {[]string{"condition", "internal/printable", "topology"}, "it knows Kubernetes and no AWS: which instance a node is, is all that they share"},
-	"apply/disruption":           {[]string{"condition", "diff", "internal/awsapi", "topology"}, "it classifies changes and issues permits; the checks behind a permit are its callers'"},
-	"apply/order":                {[]string{"apply/disruption", "diff", "internal/printable", "topology"}, pureStage},
-	"apply/validation":           {[]string{"apply/kube", "condition", "internal/confirm", "internal/printable", "topology"}, pureStage},
-	"apply/creation":             {[]string{"topology"}, pureStage},
-	"apply/restore":              {[]string{"condition", "internal/confirm", "internal/keysample", "topology"}, pureStage},
-	"apply/pace":                 {[]string{"condition", "topology"}, pureStage},
-	"apply/controlplane/repair":  {[]string{"condition", "internal/printable", "topology"}, pureStage},
-	"apply/controlplane/rollout": {[]string{"condition"}, pureStage},
-	"apply/controlplane/quorum":  {[]string{"condition"}, "the one door that matters is small enough to be checked exhaustively, and stays so"},
+	"apply/controlplane/etcdclient": {[]string{"apply/controlplane/quorum", "condition", "internal/keysample"}, "it observes, in the words of the gate, and decides nothing"},
+	"internal/kube":                 {[]string{"condition", "internal/printable", "topology"}, "it knows Kubernetes and no AWS: which instance a node is, is all that they share"},
+	"apply/disruption":              {[]string{"condition", "diff", "internal/awsapi", "topology"}, "it classifies changes and issues permits; the checks behind a permit are its callers'"},
+	"apply/order":                   {[]string{"apply/disruption", "diff", "internal/printable", "topology"}, pureStage},
+	"apply/validation":              {[]string{"internal/kube", "condition", "internal/confirm", "internal/printable", "topology"}, pureStage},
+	"apply/creation":                {[]string{"topology"}, pureStage},
+	"apply/restore":                 {[]string{"condition", "internal/confirm", "internal/keysample", "topology"}, pureStage},
+	"apply/pace":                    {[]string{"condition", "topology"}, pureStage},
+	"apply/controlplane/repair":     {[]string{"condition", "internal/printable", "topology"}, pureStage},
+	"apply/controlplane/rollout":    {[]string{"condition"}, pureStage},
+	"apply/controlplane/quorum":     {[]string{"condition"}, "the one door that matters is small enough to be checked exhaustively, and stays so"},
 
 	"sync": {
-		[]string{"actual/inventory", "apply", "checkup", "condition", "desired", "desired/kopsbin", "desired/templates", "explain", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
+		[]string{"actual/inventory", "apply", "sync/checkup", "condition", "desired", "desired/kopsbin", "desired/templates", "explain", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
 		"it builds the service from its parts; AWS, etcd and Kubernetes are reached through sync/access",
 	},
 	"sync/access": {
 		[]string{
-			"actual/...", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/kube", "apply/validation", "checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "explain", "internal/durable",
+			"actual/...", "apply", "apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/quorum", "internal/kube", "apply/validation", "sync/checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "explain", "internal/durable",
 			"internal/awsapi", "internal/etcdbackup", "internal/keysample", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/queue", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
@@ -93,7 +93,7 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual", "actual/inventory", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/kube", "apply/order", "apply/restore", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/confirm", "internal/prices", "internal/printable",
+			"actual", "actual/inventory", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "internal/kube", "apply/order", "apply/restore", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/confirm", "internal/prices", "internal/printable",
 			"internal/awsapi", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/zoneloss", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
@@ -143,7 +143,7 @@ var table = map[string]row{
 		[]string{"apply", "condition", "internal/printable", "sync/reconcile", "sync/reconcile/lease", "sync/state", "sync/view/rollouts"},
 		"it says what reconciles come to, and to whom that is new; it changes nothing",
 	},
-	"sync/view/review": {
+	"sync/review": {
 		[]string{
 			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "internal/printable", "render", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
 			"sync/hosts/...", "sync/reconcile", "sync/schedule", "sync/state", "sync/view/rollouts", "topology",
@@ -153,20 +153,20 @@ var table = map[string]row{
 	"sync/view/web": {
 		[]string{
 			"apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/rollout", "condition", "diff", "internal/durable", "internal/printable", "internal/zoneloss", "render",
-			"sync/git/manifests", "sync/hosts/commitstatus", "sync/reconcile", "sync/state", "sync/view/audit", "sync/view/review", "sync/view/rollouts", "topology",
+			"sync/git/manifests", "sync/hosts/commitstatus", "sync/reconcile", "sync/state", "sync/view/audit", "sync/review", "sync/view/rollouts", "topology",
 		},
 		"it shows what reconciles come to and the plans of pull requests, asks AWS nothing however many browsers watch, and can change nothing",
 	},
 
-	"checkup": {
+	"sync/checkup": {
 		[]string{
-			"actual", "actual/vitals", "apply", "apply/controlplane", "apply/controlplane/health", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/kube", "apply/order", "apply/validation",
+			"actual", "actual/vitals", "apply", "apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/quorum", "apply/controlplane/repair", "internal/kube", "apply/order", "apply/validation",
 			"condition", "desired", "diff", "internal/printable", "internal/zoneloss", "sync/reconcile", "sync/reconcile/backups", "topology",
 		},
 		"it judges facts of all stages in one place; who asks for them is handed in",
 	},
 	"explain": {
-		[]string{"apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/kube", "apply/order", "checkup", "condition", "desired", "diff", "internal/printable", "topology"},
+		[]string{"apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "internal/kube", "apply/order", "sync/checkup", "condition", "desired", "diff", "internal/printable", "topology"},
 		"it says in words what a plan and a check of the control plane show",
 	},
 
@@ -264,7 +264,7 @@ var table = map[string]row{
 
 	"cmd/quorate": {
 		[]string{
-			"actual/vitals", "apply/...", "checkup", "condition", "desired/...", "diff", "explain", "internal/confirm", "render", "sync/...", "topology",
+			"actual/vitals", "apply/...", "sync/checkup", "condition", "desired/...", "diff", "explain", "internal/confirm", "render", "sync/...", "topology",
 			"internal/awsapi", "internal/cli", "internal/durable", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/pricelist", "internal/prices", "internal/printable",
 		},
 		"it has flags, output and exit codes, and nobody imports it",
@@ -304,8 +304,8 @@ var outsiders = []struct {
 	},
 	{
 		"github.com/prometheus/",
-		[]string{"sync/view/metrics", "sync/access", "apply/kube"},
-		"what is counted is decided in one place, where the labels are bounded; sync/access only sends the queries of health checks, and apply/kube reads an API server's metrics",
+		[]string{"sync/view/metrics", "sync/access", "internal/kube"},
+		"what is counted is decided in one place, where the labels are bounded; sync/access only sends the queries of health checks, and internal/kube reads an API server's metrics",
 	},
 	{
 		"github.com/coreos/go-oidc/",
@@ -314,7 +314,7 @@ var outsiders = []struct {
 	},
 	{
 		"k8s.io/",
-		[]string{"apply/kube", "internal/awsapi", "internal/cli", "sync/access", "sync/queue", "sim/fleet", "sim/kopsnode", "sim/standalone", "internal/kopskeys", "sim/kubetest", "desired/terraform"},
+		[]string{"internal/kube", "internal/awsapi", "internal/cli", "sync/access", "sync/queue", "sim/fleet", "sim/kopsnode", "sim/standalone", "internal/kopskeys", "sim/kubetest", "desired/terraform"},
 		"Kubernetes types stay at the edge: an instance is ready or not, empty or not, with a sentence. awsapi and queue use only its cache and its work queue",
 	},
 	{

@@ -12,12 +12,12 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/quorate/quorate/checkup"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/explain"
 	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/view/notify"
 	"github.com/quorate/quorate/topology"

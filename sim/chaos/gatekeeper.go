@@ -13,7 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/sim/chaos/observer"
 )
@@ -252,13 +252,13 @@ const changeLimit = 7 * time.Second
 
 // observe is the service's own eye on the ring.
 func (g *gatekeeping) observe(ctx context.Context) quorum.Cluster {
-	p := health.Prober{Pause: ringElection / 2, Timeout: time.Second, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+	p := etcdclient.Prober{Pause: ringElection / 2, Timeout: time.Second, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		if g.cut != nil && strings.HasPrefix(address, g.cut.addr.String()+":") {
 			return nil, errCutOff
 		}
 		return g.network.DialContext(ctx, network, address)
 	}}
-	seen := p.Observe(ctx, []health.Cluster{g.wanted()})[0].Cluster
+	seen := p.Observe(ctx, []etcdclient.Cluster{g.wanted()})[0].Cluster
 	seen.InProgress = g.out
 	return seen
 }

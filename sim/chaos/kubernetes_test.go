@@ -17,8 +17,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/kopsnode"

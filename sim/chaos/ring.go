@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/simnet"
 )
@@ -236,11 +236,11 @@ func (r *ring) agree() bool {
 }
 
 // wanted is what a service would ask about: every member that is somebody's wish.
-func (r *ring) wanted() health.Cluster {
-	c := health.Cluster{Name: "main"}
+func (r *ring) wanted() etcdclient.Cluster {
+	c := etcdclient.Cluster{Name: "main"}
 	for _, s := range r.seats {
 		if s.listed && !s.stray {
-			c.Members = append(c.Members, health.Member{Name: s.name, Zone: s.zone, Address: netip.AddrPortFrom(s.addr, ringClient)})
+			c.Members = append(c.Members, etcdclient.Member{Name: s.name, Zone: s.zone, Address: netip.AddrPortFrom(s.addr, ringClient)})
 		}
 	}
 	return c

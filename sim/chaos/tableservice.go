@@ -15,11 +15,11 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sync/access"
@@ -143,14 +143,14 @@ func (t *table) fate(ctx context.Context, call awssim.Call) awssim.Fate {
 }
 
 // Observe is what etcd would say: a member is healthy if it is up where its instance is said to be.
-func (t *table) Observe(_ context.Context, clusters []health.Cluster) []health.Report {
+func (t *table) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	t.watch.Asked("service")
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var reports []health.Report
+	var reports []etcdclient.Report
 	for _, c := range clusters {
 		up := t.upLocked(c.Name)
-		r := health.Report{Cluster: quorum.Cluster{Name: c.Name}, Leader: t.leaderLocked(c.Name, ""), Silent: map[string]bool{}, Reasons: map[string]string{}}
+		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}, Leader: t.leaderLocked(c.Name, ""), Silent: map[string]bool{}, Reasons: map[string]string{}}
 		for _, m := range c.Members {
 			state := quorum.Unhealthy
 			if at := up[m.Name]; at != nil && m.Address.Addr() == at.host.PrivateIP {
@@ -170,7 +170,7 @@ func (t *table) Observe(_ context.Context, clusters []health.Cluster) []health.R
 }
 
 // TransferLeadership moves leadership to another member.
-func (t *table) TransferLeadership(_ context.Context, c health.Cluster, member string, _ int) error {
+func (t *table) TransferLeadership(_ context.Context, c etcdclient.Cluster, member string, _ int) error {
 	t.watch.Asked("service")
 	if between := t.between; between != nil {
 		t.between = nil

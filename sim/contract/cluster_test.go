@@ -18,7 +18,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -124,19 +124,21 @@ func (c *cluster) told(p diff.Plan) []string {
 // story; in this one no instance is replaced.
 type wellEtcd struct{}
 
-func (wellEtcd) Observe(_ context.Context, clusters []health.Cluster) []health.Report {
-	var reports []health.Report
+func (wellEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+	var reports []etcdclient.Report
 	for _, c := range clusters {
 		well := quorum.Cluster{Name: c.Name}
 		for _, m := range c.Members {
 			well.Members = append(well.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Healthy})
 		}
-		reports = append(reports, health.Report{Cluster: well})
+		reports = append(reports, etcdclient.Report{Cluster: well})
 	}
 	return reports
 }
 
-func (wellEtcd) TransferLeadership(context.Context, health.Cluster, string, int) error { return nil }
+func (wellEtcd) TransferLeadership(context.Context, etcdclient.Cluster, string, int) error {
+	return nil
+}
 
 // revoke removes by hand the rules that let TCP traffic to a port into a group.
 func (c *cluster) revoke(group string, port int) {

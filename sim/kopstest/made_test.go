@@ -21,7 +21,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -36,9 +36,9 @@ import (
 // nobody answers for etcd: the instances of these tests run nothing.
 type nobody struct{}
 
-func (nobody) Observe(_ context.Context, clusters []health.Cluster) (reports []health.Report) {
+func (nobody) Observe(_ context.Context, clusters []etcdclient.Cluster) (reports []etcdclient.Report) {
 	for _, c := range clusters {
-		report := health.Report{Cluster: quorum.Cluster{Name: c.Name}}
+		report := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}}
 		for _, m := range c.Members {
 			report.Members = append(report.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Unknown})
 		}
@@ -47,7 +47,7 @@ func (nobody) Observe(_ context.Context, clusters []health.Cluster) (reports []h
 	return reports
 }
 
-func (nobody) TransferLeadership(context.Context, health.Cluster, string, int) error { return nil }
+func (nobody) TransferLeadership(context.Context, etcdclient.Cluster, string, int) error { return nil }
 
 // reconciles let Quorate work on the cluster of a manifest that kops wrote, once with each call. It reports whether there
 // was nothing left to change.

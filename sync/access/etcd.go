@@ -9,20 +9,20 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
-	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // forwardTimeout bounds each request that goes through an API server and a kubelet, from wherever kubectl works.
 const forwardTimeout = 5 * time.Second
 
 // prober probes the etcd members of a cluster: through the Kubernetes API if there is access to it, else directly.
-func (p *Provider) prober(ctx context.Context, cluster desired.Cluster, nodes *kube.Cluster) (health.Prober, error) {
+func (p *Provider) prober(ctx context.Context, cluster desired.Cluster, nodes *kube.Cluster) (etcdclient.Prober, error) {
 	dial, err := p.dialer()
-	prober := health.Prober{Dial: blockingDialer(dial), Pause: p.cfg.Environment.ProbeInterval, Timeout: p.cfg.Environment.ProbeTimeout}
+	prober := etcdclient.Prober{Dial: blockingDialer(dial), Pause: p.cfg.Environment.ProbeInterval, Timeout: p.cfg.Environment.ProbeTimeout}
 	if err != nil || !p.cfg.UseKeys {
 		return prober, err
 	}

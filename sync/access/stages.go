@@ -10,10 +10,8 @@ import (
 	"github.com/quorate/quorate/actual/vitals"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/health"
-	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/validation"
-	"github.com/quorate/quorate/checkup"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/explain"
@@ -21,7 +19,9 @@ import (
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/keysample"
 	"github.com/quorate/quorate/internal/kopskeys"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/preflight"
+	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/identity"
@@ -173,7 +173,7 @@ func (p *Provider) checkPause(ctx context.Context, cluster desired.Cluster) erro
 type connection struct {
 	*clients
 	nodes  apply.Nodes // nil without access to Kubernetes
-	prober health.Prober
+	prober etcdclient.Prober
 }
 
 func (p *Provider) connect(ctx context.Context, cluster desired.Cluster) (c connection, err error) {
@@ -201,7 +201,7 @@ func (p *Provider) etcd(c connection) apply.Etcd {
 
 func (p *Provider) restoreFinisher(c connection) apply.RestoreFinisher {
 	type finisher interface {
-		FinishRestore(context.Context, health.Cluster, keysample.Sample) (health.Restored, error)
+		FinishRestore(context.Context, etcdclient.Cluster, keysample.Sample) (etcdclient.Restored, error)
 	}
 	if replaced, is := p.cfg.Environment.Etcd.(finisher); is {
 		return replaced.FinishRestore

@@ -13,8 +13,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 var rollouts = flag.Int("rollouts", 3, "how many rollouts TestChurnHaltsNoRollout runs")

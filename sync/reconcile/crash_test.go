@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/sync"
 
@@ -197,8 +197,8 @@ type world struct {
 }
 
 // FinishRestore finds the mismatches that the test has set.
-func (w *world) FinishRestore(context.Context, health.Cluster, keysample.Sample) (health.Restored, error) {
-	return health.Restored{Mismatches: w.Etcd.(*sim).mismatches}, nil
+func (w *world) FinishRestore(context.Context, etcdclient.Cluster, keysample.Sample) (etcdclient.Restored, error) {
+	return etcdclient.Restored{Mismatches: w.Etcd.(*sim).mismatches}, nil
 }
 
 // access reaches the life's region, and the world.
@@ -239,9 +239,9 @@ func (l *life) knowing(t testing.TB, sim *sim, c desired.Cluster) reconcile.Plan
 // unreachable is etcd of which no member answers.
 type unreachable struct{ apply.Etcd }
 
-func (unreachable) Observe(_ context.Context, clusters []health.Cluster) (reports []health.Report) {
+func (unreachable) Observe(_ context.Context, clusters []etcdclient.Cluster) (reports []etcdclient.Report) {
 	for _, c := range clusters {
-		report := health.Report{Cluster: quorum.Cluster{Name: c.Name}}
+		report := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}}
 		for _, m := range c.Members {
 			report.Members = append(report.Members, quorum.Member{Name: m.Name, Zone: m.Zone})
 		}

@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubetest"
 	"github.com/quorate/quorate/sync/reconcile"

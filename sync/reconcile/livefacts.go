@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
 )

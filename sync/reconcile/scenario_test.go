@@ -14,9 +14,9 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )

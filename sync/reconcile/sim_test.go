@@ -12,9 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
-	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
 )
@@ -374,14 +374,14 @@ func (g *sim) members(etcd string) int {
 }
 
 // Observe calls a member healthy if it is up where its instance is said to be.
-func (g *sim) Observe(_ context.Context, clusters []health.Cluster) []health.Report {
+func (g *sim) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.observed++
-	var seen []health.Report
+	var seen []etcdclient.Report
 	for _, c := range clusters {
 		looked := quorum.Cluster{Name: c.Name}
-		report := health.Report{Leader: g.leads[c.Name], Silent: map[string]bool{}, Reasons: map[string]string{}}
+		report := etcdclient.Report{Leader: g.leads[c.Name], Silent: map[string]bool{}, Reasons: map[string]string{}}
 		for _, m := range c.Members {
 			state := quorum.Unhealthy
 			if m.Address.IsValid() && g.up[c.Name+"/"+m.Name] == m.Address.Addr() {
@@ -403,7 +403,7 @@ func (g *sim) Observe(_ context.Context, clusters []health.Cluster) []health.Rep
 }
 
 // addMembership adds what only a majority can tell.
-func (g *sim) addMembership(report *health.Report) {
+func (g *sim) addMembership(report *etcdclient.Report) {
 	healthy := slices.DeleteFunc(slices.Clone(report.Members), func(m quorum.Member) bool { return m.Health != quorum.Healthy })
 	if 2*len(healthy) <= len(report.Members) {
 		return
@@ -417,7 +417,7 @@ func (g *sim) addMembership(report *health.Report) {
 }
 
 // TransferLeadership moves leadership to the first other member that is up.
-func (g *sim) TransferLeadership(_ context.Context, c health.Cluster, member string, _ int) error {
+func (g *sim) TransferLeadership(_ context.Context, c etcdclient.Cluster, member string, _ int) error {
 	g.mu.Lock()
 	between := g.between
 	g.between = nil

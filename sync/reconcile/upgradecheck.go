@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )

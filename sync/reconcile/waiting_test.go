@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"

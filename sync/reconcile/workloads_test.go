@@ -17,7 +17,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
-	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // workloads is the product's Kubernetes client on client-go's in-memory API. Before each reconcile it plays the kubelets, the

@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/controlplane/repair"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/step"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 

@@ -20,7 +20,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
@@ -50,7 +50,7 @@ func used(t *testing.T) *Metrics {
 	m.Notified("slack", true)
 	m.Leads(true)
 	m.SetUnpushedAuditRecords("", 2)
-	sizes := &controlplane.Status{Etcd: []health.Report{{Cluster: quorum.Cluster{Name: "main"}, Sizes: map[string]health.Size{"a": {File: 1 << 20}}}}}
+	sizes := &controlplane.Status{Etcd: []etcdclient.Report{{Cluster: quorum.Cluster{Name: "main"}, Sizes: map[string]etcdclient.Size{"a": {File: 1 << 20}}}}}
 	m.Reconciler(ha, busy(), 3*time.Second, noon, noon.Add(time.Minute))
 	m.Reconciler(ha, reconcile.Result{Report: apply.Report{Etcd: busy().Report.Etcd, Status: sizes, Health: validation.Summary{Observed: true}}}, time.Second, noon, noon.Add(time.Minute))
 	m.Backup(ha, "main", noon)

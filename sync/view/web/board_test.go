@@ -26,8 +26,8 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/review"
 	"github.com/quorate/quorate/topology"
 )
 

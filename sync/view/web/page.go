@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/review"
 )
 
 //go:embed pages

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/sync/view/review"
+	"github.com/quorate/quorate/sync/review"
 )
 
 const (

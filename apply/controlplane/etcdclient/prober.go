@@ -1,4 +1,4 @@
-// Package health answers one question: how is each member of these etcd clusters, seen from outside?
+// Package etcdclient answers one question: how is each member of these etcd clusters, seen from outside?
 //
 // Start with [Prober.Observe]. It asks every member twice, a moment apart. judge, a pure function, turns the answers
 // into what apply/controlplane/quorum decides about. [Prober.TransferLeadership] moves leadership away from a member whose
@@ -11,7 +11,7 @@
 //
 // A member is known by its cluster id and member id, not by its address. reach.go has the ways to a member, and
 // place.go the names and ports of kops. maintenance.go compacts, defragments and disarms.
-package health
+package etcdclient
 
 import (
 	"cmp"

@@ -18,7 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/client-go/rest"
 
-	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/kubetest"
 )
 

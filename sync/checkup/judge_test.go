@@ -18,13 +18,13 @@ import (
 
 	"github.com/quorate/quorate/actual/vitals"
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -67,7 +67,7 @@ func healthy(t *testing.T) Facts {
 	var want []topology.Resource
 	f.Kubernetes.Value = Kubernetes{Nodes: map[string]kube.Node{}, System: kube.System{Version: "v1.36.3"}}
 	for _, report := range []string{"events", "main"} {
-		f.Control.Value.Status.Etcd = append(f.Control.Value.Status.Etcd, health.Report{Cluster: quorum.Cluster{Name: report}, Leader: "a", Reasons: map[string]string{}, Sizes: map[string]health.Size{}})
+		f.Control.Value.Status.Etcd = append(f.Control.Value.Status.Etcd, etcdclient.Report{Cluster: quorum.Cluster{Name: report}, Leader: "a", Reasons: map[string]string{}, Sizes: map[string]etcdclient.Size{}})
 	}
 	add := func(group string, role topology.Role, instances ...string) {
 		g := topology.AutoScalingGroup{Name: group, Role: role, Template: "new", Min: len(instances), Max: len(instances), Zones: []string{"us-east-1a"}, Ownership: topology.Owned}
@@ -92,7 +92,7 @@ func healthy(t *testing.T) Facts {
 		f.Control.Value.Status.Nodes = append(f.Control.Value.Status.Nodes, controlplane.Node{Group: ref("master-" + letter), Zone: "us-east-1" + letter, Instance: "i-" + letter, Launched: moment.Add(-time.Hour)})
 		for i := range f.Control.Value.Status.Etcd {
 			f.Control.Value.Status.Etcd[i].Members = append(f.Control.Value.Status.Etcd[i].Members, quorum.Member{Name: letter, Zone: "us-east-1" + letter, Health: quorum.Healthy})
-			f.Control.Value.Status.Etcd[i].Sizes[letter] = health.Size{File: 100 << 20, InUse: 90 << 20, Quota: 2 << 30}
+			f.Control.Value.Status.Etcd[i].Sizes[letter] = etcdclient.Size{File: 100 << 20, InUse: 90 << 20, Quota: 2 << 30}
 		}
 	}
 	add("nodes", topology.Worker, "i-1", "i-2")
@@ -165,7 +165,7 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		change(&n)
 		f.Kubernetes.Value.Nodes[id] = n
 	}
-	main := func(f *Facts) *health.Report { return &f.Control.Value.Status.Etcd[1] }
+	main := func(f *Facts) *etcdclient.Report { return &f.Control.Value.Status.Etcd[1] }
 	for name, c := range map[string]struct {
 		spoil func(f *Facts)
 		want  string // a line of told; its first word is the worst there is
@@ -192,14 +192,16 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 			main(f).Members[1].Health = quorum.Unhealthy
 			main(f).Reasons["b"] = "it has raised the alarm CORRUPT"
 		}, "failure etcd main/b: the member is unhealthy: it has raised the alarm CORRUPT"},
-		"etcd is out of space":              {func(f *Facts) { main(f).NoSpace = []uint64{1} }, "failure etcd main: it has raised the alarm NOSPACE, and rejects writes"},
-		"a member is unknown":               {func(f *Facts) { main(f).Members[1].Health = quorum.Unknown }, "unknown etcd main/b: nothing more is known"},
-		"a node cannot be asked":            {advised(repair.Advice{Group: ref("master-b"), Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", "no route to host")}), "unknown repairs master-b: the control plane cannot be observed: no route to host"},
-		"a member learns":                   {func(f *Facts) { main(f).Members[1].Learner = true }, "warning etcd main/b: it is a learner and has no vote yet"},
-		"nobody leads":                      {func(f *Facts) { main(f).Leader = "" }, "failure etcd main: no leader that a majority agrees on"},
-		"a member too few":                  {func(f *Facts) { main(f).Members = main(f).Members[:2] }, "warning etcd main: a, b vote and are healthy, a leads; 0 more may fail, as with one member fewer"},
-		"a database is nearly full":         {func(f *Facts) { main(f).Sizes["b"] = health.Size{File: 1800 << 20, InUse: 1700 << 20, Quota: 2 << 30} }, "warning etcd main/b: its database takes 1.8 GiB of 2.0 GiB (88%); defragmenting would free 100 MiB"},
-		"a database of an old member":       {func(f *Facts) { main(f).Sizes["b"] = health.Size{File: 2 << 30, InUse: 1 << 20} }, "failure etcd main/b: its database takes 2.0 GiB of 2.0 GiB (100%); defragmenting would free 2.0 GiB"},
+		"etcd is out of space":   {func(f *Facts) { main(f).NoSpace = []uint64{1} }, "failure etcd main: it has raised the alarm NOSPACE, and rejects writes"},
+		"a member is unknown":    {func(f *Facts) { main(f).Members[1].Health = quorum.Unknown }, "unknown etcd main/b: nothing more is known"},
+		"a node cannot be asked": {advised(repair.Advice{Group: ref("master-b"), Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", "no route to host")}), "unknown repairs master-b: the control plane cannot be observed: no route to host"},
+		"a member learns":        {func(f *Facts) { main(f).Members[1].Learner = true }, "warning etcd main/b: it is a learner and has no vote yet"},
+		"nobody leads":           {func(f *Facts) { main(f).Leader = "" }, "failure etcd main: no leader that a majority agrees on"},
+		"a member too few":       {func(f *Facts) { main(f).Members = main(f).Members[:2] }, "warning etcd main: a, b vote and are healthy, a leads; 0 more may fail, as with one member fewer"},
+		"a database is nearly full": {func(f *Facts) {
+			main(f).Sizes["b"] = etcdclient.Size{File: 1800 << 20, InUse: 1700 << 20, Quota: 2 << 30}
+		}, "warning etcd main/b: its database takes 1.8 GiB of 2.0 GiB (88%); defragmenting would free 100 MiB"},
+		"a database of an old member":       {func(f *Facts) { main(f).Sizes["b"] = etcdclient.Size{File: 2 << 30, InUse: 1 << 20} }, "failure etcd main/b: its database takes 2.0 GiB of 2.0 GiB (100%); defragmenting would free 2.0 GiB"},
 		"a roll has halted":                 {advised(repair.Advice{Group: ref("master-b"), Reason: because("halted: us-east-1b did not recover").Begun(moment.Add(-time.Hour))}), "failure repairs master-b: halted: us-east-1b did not recover (since 1 h)"},
 		"a volume hangs":                    {advised(repair.Advice{Group: ref("master-b"), Reason: because("AWS is detaching it").By(condition.AWS)}), "warning repairs master-b: AWS is detaching it"},
 		"a group follows a word":            {func(f *Facts) { f.Groups.Value[3].Version = "$Latest" }, "warning templates nodes: it is not pinned to a version number: it follows $Latest"},

@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
-	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // largeCluster has 1,000 nodes in 50 groups, with the 110 pods per node that Kubernetes allows. It pages as an API server does.

@@ -14,7 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/kubetest"
 )
 

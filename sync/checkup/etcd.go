@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/health"
+	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
@@ -36,7 +36,7 @@ func etcd(f Facts) []Finding {
 }
 
 // members are findings about each, unless all are healthy voters and one sentence says so.
-func members(r health.Report) []Finding {
+func members(r etcdclient.Report) []Finding {
 	var found, well []Finding
 	for _, m := range r.Members {
 		subject, reason := r.Name+"/"+m.Name, cmp.Or(r.Reasons[m.Name], "nothing more is known")
@@ -63,7 +63,7 @@ func members(r health.Report) []Finding {
 }
 
 // steady says how many more may fail where all are well.
-func steady(r health.Report) []Finding {
+func steady(r etcdclient.Report) []Finding {
 	margin := quorum.Decide(r.Cluster, func(quorum.Member) bool { return false }).Margin
 	spare := margin.HealthyNow - margin.Majority
 	names := make([]string, len(r.Members))
@@ -81,7 +81,7 @@ func steady(r health.Report) []Finding {
 }
 
 // room compares the databases with the size at which etcd takes no more writes. What to do about an alarm is among the repairs.
-func room(r health.Report) []Finding {
+func room(r etcdclient.Report) []Finding {
 	var found []Finding
 	if len(r.NoSpace) > 0 {
 		found = append(found, failure(r.Name, "it has raised the alarm NOSPACE, and rejects writes",
@@ -90,7 +90,7 @@ func room(r health.Report) []Finding {
 	for _, member := range slices.Sorted(maps.Keys(r.Sizes)) {
 		s := r.Sizes[member]
 		used := s.Percent(s.File)
-		if used < health.WarnPercent {
+		if used < etcdclient.WarnPercent {
 			continue
 		}
 		subject, text := r.Name+"/"+member, "its database "+describeSize(s)
@@ -101,7 +101,7 @@ func room(r health.Report) []Finding {
 		case s.Free() >= s.File/4:
 			action = "quorate run defragments it in the next maintenance window; see docs/etcd-maintenance.md if it does not"
 		}
-		if used >= health.FullPercent {
+		if used >= etcdclient.FullPercent {
 			found = append(found, failure(subject, text, action))
 		} else {
 			found = append(found, warning(subject, text, action))
@@ -113,7 +113,7 @@ func room(r health.Report) []Finding {
 	return found
 }
 
-func describeSize(s health.Size) string {
+func describeSize(s etcdclient.Size) string {
 	quota := fmt.Sprintf(" of %s (%.0f%%)", printable.Bytes(s.Limit()), s.Percent(s.File))
 	if s.Quota == math.MaxInt64 {
 		quota = ", and has no quota"

@@ -1,4 +1,4 @@
-package health
+package etcdclient
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
-	"github.com/quorate/quorate/apply/kube"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/kubetest"
 )
 

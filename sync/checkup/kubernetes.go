@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )

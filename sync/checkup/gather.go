@@ -19,9 +19,9 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/repair"
-	"github.com/quorate/quorate/apply/kube"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/backups"
 	"github.com/quorate/quorate/topology"
@@ -43,7 +43,7 @@ type Sources struct {
 	Backups func(context.Context, desired.Settings) ([]backups.Status, error)
 	// Authority reads the certificates in the state store; no private key.
 	Authority func(context.Context, desired.Cluster) ([]*x509.Certificate, error)
-	// Forward reaches a port of an instance through the Kubernetes API, as in [health.Prober]. It is tried first; nil
+	// Forward reaches a port of an instance through the Kubernetes API, as in [etcdclient.Prober]. It is tried first; nil
 	// without access.
 	Forward func(ctx context.Context, etcd, instance string, port uint16) (net.Conn, error)
 	// Dial reaches instances by their private addresses.
