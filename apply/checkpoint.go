@@ -82,7 +82,7 @@ func (w Watcher) Recheck(ctx context.Context, c *Checkpoint, checks validation.C
 	if c.status == nil {
 		return Report{Health: c.summary}, nil
 	}
-	s := controlplane.Observer{Etcd: w.etcd, Now: w.cfg.Now}.Refresh(ctx, *c.status, nodes, nodesErr)
+	s := controlplane.Observer{Etcd: w.etcd, Now: w.cfg.Now}.Refresh(ctx, *c.status, nodes, nodesErr).Compact()
 	switch {
 	case s.Ready() != c.status.Ready(), s.Reached() != c.status.Reached():
 		return Report{}, errors.New("the health of the control plane has changed")

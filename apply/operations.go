@@ -55,6 +55,7 @@ func runOperations(ctx context.Context, s *scope.Scope) (report Report) {
 		}
 	}
 	report.Repairs = append(report.Repairs, s.ReleaseUnused(ctx, report)...)
+	report.Pods = s.Health.Pods()
 	return report
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -61,6 +62,37 @@ func (w Watcher) newScope(in Input) *scope.Scope {
 // etcd member twice.
 func (w Watcher) Observe(ctx context.Context, want topology.Topology, ids topology.Bindings) (controlplane.Status, error) {
 	return w.newScope(Input{Observed: Observed{Bindings: ids}, Target: Target{Rolling: w.rolling}}).ControlPlane.Observe(ctx, want)
+}
+
+// Refresh probes Kubernetes and etcd again, and takes AWS's part from the last status. It makes no request to AWS.
+func (w Watcher) Refresh(ctx context.Context, last controlplane.Status) controlplane.Status {
+	var nodes map[string]kube.Node
+	var err error
+	if w.cfg.Nodes != nil {
+		nodes, err = w.cfg.Nodes.Nodes(ctx)
+	}
+	return controlplane.Observer{Etcd: w.etcd, Now: w.cfg.Now}.Refresh(ctx, last, nodes, err)
+}
+
+// HasKubernetes reports whether there are credentials for the cluster's API.
+func (w Watcher) HasKubernetes() bool { return w.cfg.Nodes != nil }
+
+// ListPods lists the pods of the namespaces, or of all if none is given. It needs [Watcher.HasKubernetes].
+func (w Watcher) ListPods(ctx context.Context, namespaces ...string) (pods []kube.Pod, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, monitor.Timeout)
+	defer cancel()
+	api, hasNamespaces := w.cfg.Nodes.(*kube.Cluster)
+	if len(namespaces) == 0 || !hasNamespaces {
+		return w.cfg.Nodes.Pods(ctx)
+	}
+	for _, namespace := range namespaces {
+		listed, err := api.PodsIn(ctx, namespace)
+		if err != nil {
+			return nil, err
+		}
+		pods = append(pods, listed...)
+	}
+	return pods, nil
 }
 
 // HaltedRemoval returns the confirmation that lets a halted removal of nodes go on. halted is false if there is none.

@@ -12,7 +12,6 @@ import (
 	"maps"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/quorate/quorate/internal/printable"
 )
@@ -63,6 +62,16 @@ type Condition struct {
 	// Before and After stand around the sentence: how far it is, for how long it lasts, what AWS answered.
 	Before string `json:"-"`
 	After  string `json:"-"`
+	// Decoded is set for a condition that was read from JSON. Its sentences are then those of the process that wrote it.
+	Decoded *Sentences `json:"-"`
+}
+
+// Sentences are a condition in words.
+type Sentences struct {
+	// Whole is Cause, followed by Remedy if the code's sentence includes that.
+	Whole  string `json:"what"`
+	Cause  string `json:"cause"`
+	Remedy string `json:"action,omitempty"`
 }
 
 // A Long is a parameter with a second form, for a place in which the whole sentence does not fit.
@@ -130,7 +139,12 @@ func (c Condition) Lasting(since, until time.Time) Condition {
 func (c Condition) Same(other Condition) bool { return c.Code == other.Code && c.About == other.About }
 
 // String is the sentence.
-func (c Condition) String() string { return c.withAffixes(c.fill(table[c.Code].says)) }
+func (c Condition) String() string {
+	if c.Decoded != nil {
+		return c.withAffixes(c.Decoded.Whole)
+	}
+	return c.withAffixes(c.fill(table[c.Code].says))
+}
 
 // withAffixes drops the full stop of a sentence that a suffix continues.
 func (c Condition) withAffixes(text string) string {
@@ -141,52 +155,42 @@ func (c Condition) withAffixes(text string) string {
 }
 
 // Remedy is what to do about it; empty where it ends by itself.
-func (c Condition) Remedy() string { return c.fill("{do}") }
+func (c Condition) Remedy() string {
+	if c.Decoded != nil {
+		return c.Decoded.Remedy
+	}
+	return c.fill("{do}")
+}
 
 // Cause is the sentence without what to do about it, for who tells that beside it.
 func (c Condition) Cause() string {
+	if c.Decoded != nil {
+		return c.withAffixes(c.Decoded.Cause)
+	}
 	cause, _ := strings.CutSuffix(table[c.Code].says, "{do}")
 	return c.withAffixes(c.fill(strings.TrimRight(cause, " ;:,")))
 }
 
-// Within is the sentence with its remedy, for a place of so many characters. The remedy comes first if it would be cut off.
-// A quoted error stays as it is, and so does an author's problem that fits: they say more than the general remedy.
-func (c Condition) Within(most int) string {
-	whole, r := c.String(), table[c.Code]
-	if why, is := c.Args["why"].(Long); is && !c.Who.Person() && utf8.RuneCountInString(whole) > most {
-		c.Args = maps.Clone(c.Args)
-		c.Args["why"] = why.Short
-		return c.Within(most)
+// WithRemedy is the cause, followed by the remedy if a person must act.
+func (c Condition) WithRemedy() string {
+	r := table[c.Code]
+	quotesError := r.says == "{why}" && r.who != Author && !strings.Contains(r.do, "{") // it says more than the general remedy
+	switch {
+	case strings.HasSuffix(r.says, "{do}"), !c.Who.Person(), c.Remedy() == "", quotesError:
+		return c.String()
 	}
-	if problem := r.says == "{why}" && r.who == Author; !problem && !strings.HasSuffix(r.says, "{do}") {
-		if !c.Who.Person() || c.Remedy() == "" || r.says == "{why}" {
-			return whole
-		}
-		whole = strings.TrimSuffix(whole, ".") + "; " + c.Remedy()
-	}
-	if utf8.RuneCountInString(whole) <= most {
-		return whole
-	}
-	if short, ok := c.shortened(); ok {
-		return short.Within(most)
-	}
-	if c.Code == HealthRegressed && c.Args != nil { // its remedy names a workload, and would leave no room for the cause
-		return whole
-	}
-	c.Before += c.Remedy() + ": "
-	return c.Cause()
+	return strings.TrimSuffix(c.String(), ".") + "; " + c.Remedy()
 }
 
-// shortened replaces each [Long] parameter by its short form. It returns false if there is none.
-func (c Condition) shortened() (short Condition, ok bool) {
+// Shorten replaces each [Long] parameter by its short form.
+func (c Condition) Shorten() Condition {
 	c.Args = maps.Clone(c.Args)
 	for name, value := range c.Args {
 		if long, is := value.(Long); is {
 			c.Args[name] = long.Short
-			ok = true
 		}
 	}
-	return c, ok
+	return c
 }
 
 func (c Condition) fill(text string) string {
@@ -198,26 +202,27 @@ func (c Condition) fill(text string) string {
 	return strings.NewReplacer(values...).Replace(text)
 }
 
-// Worded gives a condition that was decoded from JSON its sentence again. One that this version words otherwise is only quoted.
-func (c Condition) Worded(sentence string) Condition {
-	for name, value := range c.Args {
-		if behind, is := value.(map[string]any); is {
-			c.Args[name] = behind["what"]
-		}
-	}
-	var known bool
-	if c.Before, c.After, known = strings.Cut(sentence, c.String()); !known {
-		c.Code = ""
-	}
-	return c
+// encoded is a condition in JSON.
+type encoded struct {
+	Sentences
+	fields
 }
 
-// MarshalJSON adds what is rendered.
+// fields is a [Condition] without its methods.
+type fields Condition
+
+// MarshalJSON adds the sentences.
 func (c Condition) MarshalJSON() ([]byte, error) {
-	type plain Condition
-	return json.Marshal(struct {
-		What string `json:"what"`
-		plain
-		Action string `json:"action,omitempty"`
-	}{c.String(), plain(c), c.Remedy()})
+	return json.Marshal(encoded{Sentences{Whole: c.String(), Cause: c.Cause(), Remedy: c.Remedy()}, fields(c)})
+}
+
+// UnmarshalJSON keeps the sentences in [Condition.Decoded].
+func (c *Condition) UnmarshalJSON(data []byte) error {
+	var e encoded
+	if err := json.Unmarshal(data, &e); err != nil {
+		return err
+	}
+	*c = Condition(e.fields)
+	c.Decoded = &e.Sentences
+	return nil
 }

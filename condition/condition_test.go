@@ -24,7 +24,7 @@ func TestThePageHasEveryCode(t *testing.T) {
 	b.WriteString(`# Reasons, and what to do about them
 
 What a cluster waits for, what is refused and what is repaired each have a code. A commit status ends with
-it in brackets; ` + "`quorate explain`" + `, JSON, pages, the audit log and the metric ` + "`quorate_waits_total`" + ` show it. Search this page for it, or the source: the code is where the reason arises.
+it in brackets; ` + "`quorate check`" + `, JSON, pages, the audit log and the metric ` + "`quorate_waits_total`" + ` show it. Search this page for it, or the source: the code is where the reason arises.
 What is in braces is filled in. Without anything to do, it ends by itself. A code that says only {why} quotes an error, or a problem
 in a file with its line.
 

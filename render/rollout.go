@@ -15,6 +15,8 @@ import (
 // A Rollout is how the instances of a plan are replaced: who, in which order, behind which gate, and how
 // long that takes. It has ids, zones, moments and counts, and nothing that an instance is made from.
 type Rollout struct {
+	// QuorumLost says that etcd has none now. The margins are those after it has recovered.
+	QuorumLost bool `json:"-"`
 	// UpgradeStep is nil unless the way goes through several minor versions of Kubernetes.
 	UpgradeStep *diff.UpgradeStep `json:"upgradeStep,omitempty"`
 	// Stages are in the order in which they begin.

@@ -242,6 +242,8 @@ func (p Plan) availabilityLine() string {
 		return ""
 	case p.anyChange(replacesMember):
 		sentences = append(sentences, p.memberAvailability())
+	case touchesEtcd && p.Rollout.QuorumLost:
+		sentences = append(sentences, "etcd has lost quorum, and the API is down now.")
 	case touchesEtcd && margin.During < margin.Majority:
 		sentences = append(sentences, "The API is down while the control-plane node is replaced: etcd has no member to spare.")
 	case touchesEtcd:

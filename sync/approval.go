@@ -22,11 +22,11 @@ func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, wa
 	if ctx.Err() != nil {
 		return // what a stopping service did not see to its end says nothing about the cluster
 	}
-	if r.Decision != nil && r.Decision.Override != "" && !r.BlockedByRules() {
+	if r.Decision != nil && r.Decision.Override != "" && !r.Status.Reconcile.Held {
 		s.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: rulesContext, State: commitstatus.Success, Description: r.Decision.Reason.String()})
 		s.rollUpStale.Store(true)
 	}
-	for _, name := range s.cfg.Promotion.Record(r.Outcome(want, head.Hash)) {
+	for _, name := range s.cfg.Promotion.Record(reconcile.PromotionOutcome(r, want, head.Hash)) {
 		s.cfg.Schedule.At(name, time.Now())
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
@@ -17,8 +16,11 @@ import (
 
 // startRecord is the audit record of a reconcile that is about to carry out its plan.
 func startRecord(of reconcile.Result, commit, author string) audit.Record {
-	r := audit.Record{Began: of.Planned.At, Author: author}
+	r := audit.Record{Began: of.Planned.At}
 	fillRecord(of, &r, of.Planned.Cluster, commit, "")
+	if !r.Maintenance {
+		r.Author = author
+	}
 	for _, s := range of.Planned.Steps {
 		r.Steps = append(r.Steps, audit.Step{Ref: s.Change.Ref.String(), Effect: s.Change.Effect.String(), State: "unknown", Zone: s.Zone})
 	}
@@ -31,12 +33,15 @@ func (s *controller) audit(ctx context.Context, commit gitrepo.Commit, reason sc
 		record, tells := recordOf(r)
 		switch {
 		case r.Err != nil && !r.Report.Acted() && len(r.Report.Maintenance.Actions) == 0:
-			return s.cfg.Auditor.Interrupt(ctx, want.Name, r.Reason())
+			return s.cfg.Auditor.Interrupt(ctx, want.Name, r.Status.SyncReason().String())
 		case !tells:
 			return s.cfg.Auditor.Forget(want.Name)
 		}
 		fillRecord(r, &record, want, commit.Hash, reason)
-		record.Author, record.Began, record.Ended = commit.Author, began, time.Now()
+		record.Began, record.Ended = began, time.Now()
+		if !record.Maintenance { // which no author asked for
+			record.Author = commit.Author
+		}
 		return s.cfg.Auditor.Record(ctx, record)
 	})
 }
@@ -55,11 +60,11 @@ func (s *controller) writeAuditLog(ctx context.Context, cluster string, write fu
 
 // fillRecord fills in what a record tells of a cluster whatever a reconcile comes to.
 func fillRecord(r reconcile.Result, record *audit.Record, c desired.Cluster, commit string, reason schedule.Reason) {
-	if d := r.Planned.Drift; d != nil {
-		record.Maintenance = d.Known
-		if d.Known && d.Fixing() > 0 {
-			reason = schedule.Drift // whatever the reconcile was made for
-		}
+	change := r.Status.Reconcile.Change
+	record.Maintenance = change.Maintenance
+	if change.CorrectsDrift {
+		reason = schedule.Drift // whatever the reconcile was made for
+		record.CorrectsDrift = true
 	}
 	record.Cluster, record.Commit, record.Trigger = c.Name, commit, string(reason)
 	record.Manifest, record.Plan, record.Identity = c.Digest, r.Planned.Plan.Digest(), auditedIdentity(r)
@@ -92,7 +97,7 @@ func (s *controller) flushAuditLog(ctx context.Context) {
 // recordOf is what a reconcile did, and whether that is worth a record: it changed or refused something.
 func recordOf(r reconcile.Result) (audit.Record, bool) {
 	var record audit.Record
-	changed, refused := false, len(r.Planned.Plan.Forbidden()) > 0 || r.BlockedByRules() && r.Decision.Answer == rules.Refuse
+	changed, refused := false, r.Status.Reconcile.Refused
 	for _, o := range r.Report.Outcomes {
 		if !o.Behind.IsZero() {
 			record.Behind++
@@ -100,11 +105,11 @@ func recordOf(r reconcile.Result) (audit.Record, bool) {
 		}
 		changed = changed || o.Acted || o.RequestCount > 0
 		refused = refused || o.Refused()
-		record.Steps = append(record.Steps, audit.StepOf(o, len(r.Planned.Plan.Forbidden()) > 0))
+		record.Steps = append(record.Steps, stepOf(o, len(r.Planned.Plan.Forbidden()) > 0))
 	}
 	for _, m := range r.Report.Repairs {
 		if m.Acted && m.Err == nil && m.Reason.Code != "" {
-			step := audit.StepOf(apply.Outcome{Ref: m.Group, State: apply.Done, Reason: m.Reason, Acted: true}, false)
+			step := stepOf(apply.Outcome{Ref: m.Group, State: apply.Done, Reason: m.Reason, Acted: true}, false)
 			step.Effect = "repair"
 			changed, record.Steps = true, append(record.Steps, step)
 		}
@@ -112,15 +117,37 @@ func recordOf(r reconcile.Result) (audit.Record, bool) {
 	if steps := maintenanceSteps(r); len(steps) > 0 {
 		changed, record.Steps = true, append(record.Steps, steps...)
 	}
+	why := r.Status.SyncReason()
 	switch {
-	case refused && !changed, r.Blocked():
-		record.Result, record.Reason, record.Code = audit.Refused, r.Reason(), string(r.Why().Code)
+	case refused && !changed, why.Code == condition.LeftoversInTheWay && !r.Report.Acted():
+		record.Result, record.Reason, record.Code = audit.Refused, why.String(), string(why.Code)
 	case r.Report.State() == apply.Failed:
-		record.Result, record.Reason, record.Code = audit.Failed, r.Reason(), string(r.Why().Code)
+		record.Result, record.Reason, record.Code = audit.Failed, why.String(), string(why.Code)
 	case changed:
 		record.Result = audit.Changed
 	default:
 		return record, false
 	}
 	return record, true
+}
+
+// stepOf is an outcome as the trail tells it; of a plan that is forbidden, it was refused.
+func stepOf(o apply.Outcome, forbidden bool) audit.Step {
+	s := audit.Step{
+		Ref: o.Ref.String(), Effect: o.Effect.String(), State: string(o.State), Reason: o.Reason.String(), Code: string(o.Reason.Code), Zone: o.Zone,
+		Began: o.Began, Milliseconds: o.Took.Milliseconds(), MoreRequests: o.RequestCount - len(o.Requests),
+	}
+	if forbidden || o.Refused() {
+		s.State = "refused"
+	}
+	if v := o.Verdict; v != nil {
+		s.Quorum = &audit.Quorum{
+			Cluster: v.Cluster, Answer: v.Answer.String(), Voters: v.Margin.Voters,
+			HealthyNow: v.Margin.HealthyNow, HealthyAfter: v.Margin.HealthyAfter, Majority: v.Margin.Majority,
+		}
+	}
+	for _, request := range o.Requests {
+		s.Requests = append(s.Requests, audit.Request(request))
+	}
+	return s
 }

@@ -35,7 +35,7 @@ type fleetConfig struct {
 	QuickCheck func(context.Context, desired.Cluster, *reconcile.Baseline) (reconcile.Result, error)
 	Probes     *queue.Queue
 	// OnQuickCheck is called if a quick check found nothing, and no reconcile has overtaken it.
-	OnQuickCheck func(c desired.Cluster, commit string, r reconcile.Result, took time.Duration)
+	OnQuickCheck func(ctx context.Context, c desired.Cluster, commit string, r reconcile.Result, took time.Duration)
 	// Rotation and FullCheck are [Config.RotationInterval] and [Config.FullCheckInterval].
 	Rotation, FullCheck time.Duration
 }
@@ -245,11 +245,11 @@ func (s *controller) quickCheck(ctx, job context.Context, c check, want desired.
 		return
 	}
 	defer func() { <-m.turn }()
-	s.cfg.Fleet.OnQuickCheck(want, head.Hash, result, time.Since(began))
+	s.cfg.Fleet.OnQuickCheck(ctx, want, head.Hash, result, time.Since(began))
 	s.reportDrift(ctx, m, head.Hash, want, result)
 	s.followMaintenance(m, want, result)
 	s.recordProgress(ctx, head, want, result)
 	s.cfg.Log.Info("reconciled", "cluster", c.name, "commit", head.Hash, "trigger", schedule.Drift, "mode", result.Mode, "state", commitstatus.Success,
-		"changes", 0, "text", text, "code", "", "quick", true)
+		"changes", 0, "text", text, "code", "", "health", result.Status.Health.State, "sync", result.Status.Sync, "quick", true)
 	s.cfg.OnResult(schedule.Drift, want, result)
 }

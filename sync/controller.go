@@ -23,9 +23,10 @@ import (
 	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/statustext"
 )
 
 // Repository is where the manifests come from; gitrepo.Repo is one.
@@ -358,18 +359,19 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	if t.skip == nil {
 		s.recordProgress(ctx, head, want, result)
 	}
-	if state == commitstatus.Error { // a status may have no room for all of it
-		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", result.Reason())
+	why := result.Status.SyncReason()
+	if result.Status.Sync == status.Failed { // a status may have no room for all of it
+		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", why.String())
 	}
 	if hint := result.Planned.OverrideHint(); hint != "" { // nor for this
-		s.cfg.Log.Warn("the preflight refused the plan", "cluster", want.Name, "reason", result.Reason(), "remedy", hint)
+		s.cfg.Log.Warn("the preflight refused the plan", "cluster", want.Name, "reason", why.String(), "remedy", hint)
 	}
-	code := result.Why().Code
+	code := why.Code
 	if wasCancelledByShutdown(ctx, result) {
 		code = condition.ServiceStopping
 	}
 	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", head.Hash, "trigger", reason, "mode", result.Mode, "state", state,
-		"changes", len(result.Planned.Plan.Changes), "text", text, "code", code)
+		"changes", len(result.Planned.Plan.Changes), "text", text, "code", code, "health", result.Status.Health.State, "sync", result.Status.Sync)
 	s.cfg.OnResult(reason, want, result)
 	if errors.Is(t.skip, errManifestGone) {
 		s.releaseRemoved(ctx, m, result)
@@ -379,8 +381,8 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 // reportResult posts the statuses of a reconcile, and returns that of the commit.
 func (s *controller) reportResult(ctx context.Context, m *member, t task, result reconcile.Result) (commitstatus.State, string) {
 	want, commit := t.cluster, t.commit
-	m.wait = m.wait.after(result, time.Now())
-	state, text := result.Status(time.Since(m.wait.since))
+	m.wait = m.wait.after(result.Status, time.Now())
+	state, text := statustext.CommitStatus(result.Status, time.Since(m.wait.since))
 	if wasCancelledByShutdown(ctx, result) {
 		state, text = commitstatus.Pending, commitstatus.Describe(condition.Of(condition.ServiceStopping))
 	}
@@ -405,7 +407,7 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 		}
 		return state, text
 	}
-	paused := result.Planned.Cluster.Policy.Paused != ""
+	paused := result.Status.Reconcile.Paused
 	if !s.claimApplyStatus(m, t, paused, state, text) {
 		m.changes = "" // the audit log is read only for a status
 	} else if state != commitstatus.Success || m.changesOf != commit || m.changes == "" { // a success that stands costs no request
@@ -449,6 +451,11 @@ func wasCancelledByShutdown(ctx context.Context, r reconcile.Result) bool {
 
 // runRecovering keeps a bug in one cluster's reconcile from ending the whole service.
 func (s *controller) runRecovering(ctx context.Context, t task) (result reconcile.Result) {
+	defer func() {
+		if result.Status.Sync == "" {
+			result = result.WithStatus()
+		}
+	}()
 	defer condition.Recover(&result.Err)
 	return s.cfg.Run(ctx, t)
 }
@@ -464,26 +471,24 @@ func (s *controller) scheduleNext(m *member, cluster string, r reconcile.Result,
 	}
 	unreachable := m.unreachable
 	m.retry, m.unreachable = queue.Push, 0
-	switch {
-	case r.Idle():
-		s.cfg.Schedule.Settles(cluster)
+	switch next := r.Status.Reconcile; {
 	case r.Memo.Rolls():
 		m.retry = queue.Rollout
 		s.cfg.Schedule.Rolls(cluster, r.Memo.Unchanged())
-	case r.Unreachable():
+	case next.Requeue == status.RequeueUnreachable:
 		m.retry, m.unreachable, m.memo = queue.Unreachable, unreachable+1, nil
 		s.cfg.Schedule.Unreachable(cluster, unreachable)
-	case errors.Is(r.Err, lease.ErrHeld), r.InProgress():
+	case next.Requeue == status.RequeueSoon:
 		m.retry = queue.Rollout
 		s.cfg.Schedule.Waits(cluster, r.Memo.Unchanged())
-	case r.Failed():
+	case next.Requeue == status.RequeueFailed:
 		if !s.inventory[cluster].InFlight {
 			m.retry = queue.Check
 		}
 		s.cfg.Schedule.Fails(cluster)
-	case r.Decision == nil || r.Decision.Until.IsZero(): // the rules answer otherwise when another cluster's reconcile changes what they go by
+	case next.RequeueAt.IsZero(): // the rules answer otherwise when another cluster's reconcile changes what they go by
 		s.cfg.Schedule.Settles(cluster)
 	default:
-		s.cfg.Schedule.At(cluster, r.Decision.Until)
+		s.cfg.Schedule.At(cluster, next.RequeueAt)
 	}
 }

@@ -21,7 +21,7 @@ func (s *controller) reportDrift(ctx context.Context, m *member, commit string, 
 	if r.Err != nil || report == nil || r.Planned.Plan.EndsCluster() {
 		return
 	}
-	isApplied := report.Known || r.Settled()
+	isApplied := report.Known || r.Status.Applied
 	if !isApplied && r.Planned.ReportedDrift().Code == "" {
 		return
 	}

@@ -74,13 +74,13 @@ func (s *controller) recordAccepted(m *member, t task, r reconcile.Result) {
 	defer s.mu.Unlock()
 	entry, listed := s.inventory[t.cluster.Name]
 	accepted := r.Mode != "" && r.Hold.Code == ""
-	if t.skip == nil && s.clusters[t.cluster.Name] == m && (accepted || !listed && (r.Err == nil || r.HealthKnown())) {
-		s.inventory[t.cluster.Name] = inventoryEntry{locationOf(t.cluster), t.commit, m.unit, t.cluster.Policy.DriftSchedule, r.InProgress(), t.files, t.cluster.Policy.VerifyBackups > 0 && !t.cluster.Policy.Deletion}
+	if t.skip == nil && s.clusters[t.cluster.Name] == m && (accepted || !listed && (r.Err == nil || r.Report.Status != nil)) {
+		s.inventory[t.cluster.Name] = inventoryEntry{locationOf(t.cluster), t.commit, m.unit, t.cluster.Policy.DriftSchedule, r.Status.Operation.InFlight, t.files, t.cluster.Policy.VerifyBackups > 0 && !t.cluster.Policy.Deletion}
 		if entry.Commit = t.commit; entry != s.inventory[t.cluster.Name] { // a commit that leaves the cluster alone is saved with the next change
 			s.saveInventory()
 		}
-	} else if listed && r.HealthKnown() && entry.InFlight != r.InProgress() {
-		entry.InFlight = r.InProgress()
+	} else if listed && r.Report.Status != nil && entry.InFlight != r.Status.Operation.InFlight {
+		entry.InFlight = r.Status.Operation.InFlight
 		s.inventory[t.cluster.Name] = entry
 		s.saveInventory()
 	}
@@ -153,12 +153,12 @@ const maxUnobserved = 5
 
 // releaseRemoved stops managing a cluster without manifests once it is at a safe point.
 func (s *controller) releaseRemoved(ctx context.Context, m *member, r reconcile.Result) {
-	if !r.HealthKnown() {
+	if r.Report.Status == nil {
 		m.unobserved++
 	}
 	s.mu.Lock()
 	name := m.want.Name
-	if !errors.Is(m.skip, errManifestGone) || s.clusters[name] != m || r.InProgress() || !r.HealthKnown() && m.unobserved < maxUnobserved {
+	if !errors.Is(m.skip, errManifestGone) || s.clusters[name] != m || r.Status.Operation.InFlight || r.Report.Status == nil && m.unobserved < maxUnobserved {
 		s.mu.Unlock()
 		return
 	}

@@ -68,12 +68,12 @@ func (s *controller) followMaintenance(m *member, c desired.Cluster, r reconcile
 	if m.postponed = done.Postponed; m.forecast == nil {
 		m.forecast, m.etcdCompacted = etcdForecast{}, map[string]int64{}
 	}
-	for _, u := range r.EtcdUsage() {
+	for _, u := range r.Report.EtcdUsage() {
 		if done.Compacted(u.Name) || u.InUse < m.etcdCompacted[u.Name] { // the latter after a compaction by kube-apiserver
 			m.etcdCompacted[u.Name] = u.InUse
 		}
 	}
-	next := earlier(m.forecast.update(r.EtcdUsage(), now), earlier(c.Policy.Etcd.NextDefrag(now), done.Postponed.Until))
+	next := earlier(m.forecast.update(r.Report.EtcdUsage(), now), earlier(c.Policy.Etcd.NextDefrag(now), done.Postponed.Until))
 	if done.Unfinished() {
 		next = now
 	}

@@ -20,9 +20,10 @@ func (s *Service) startNotifier(session *state.Session) (stop func(), err error)
 	} else {
 		receivers, err = notify.ParseReceivers(os.Getenv("QUORATE_NOTIFY"))
 	}
-	if err != nil || len(receivers) == 0 {
+	if err != nil {
 		return func() {}, err
 	}
+	receivers = append(receivers, s.cfg.Receivers...)
 	for i, r := range receivers {
 		receivers[i] = leaderReceiver{r, s.elector}
 	}

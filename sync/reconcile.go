@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // plan plans for a cluster, and changes nothing.
@@ -28,31 +29,35 @@ func (r *repository) plan(ctx context.Context, c desired.Cluster) (reconcile.Pla
 	return planner.Plan(ctx, c)
 }
 
-// reconcile runs one reconcile, and publishes the result to the UI, the metrics and the notifier.
+// reconcile runs one reconcile, and publishes its status.
 func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
 	s, c, began := r.service, t.cluster, time.Now()
 	result := r.reconcileClaimed(ctx, t)
-	if t.skip == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c) && !result.Mode.Proceeds() && !errors.Is(result.Err, lease.ErrHeld) {
+	hadLease := result.Mode != reconcile.PlanOnly || result.Hold.Code == condition.PlanUnconfirmed
+	isElsewhere := t.skip == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c)
+	if isElsewhere && !result.Mode.Proceeds() && !errors.Is(result.Err, lease.ErrHeld) {
 		// The commit points to another region or state store, perhaps by a typo. The cluster is still where it was.
-		result.Report = r.reconcileUnderLease(ctx, reconcile.Request{Cluster: clusterAt(t.accepted), Skip: condition.Fail(result.Hold)}).Report
+		accepted := r.reconcileUnderLease(ctx, reconcile.Request{Cluster: clusterAt(t.accepted), Skip: condition.Fail(result.Hold)})
+		result.Report = accepted.Report
+		result.Status.Health = accepted.Status.Health
+		result = result.WithStatus()
+		hadLease = false
 	}
-	if !result.InProgress() {
+	result.Status.Name = c.Name
+	result.Status.Commit = t.commit
+	if !result.Status.Operation.InFlight {
 		s.access.Disconnect(c.Name)
 	}
-	if result.Err == nil {
-		r.blocked.Store(c.Name, blockedPlan{c.Digest, result.Blockers()})
-	}
 	r.updateRollout(ctx, t, result)
-	s.metrics.Reconciler(c.Name, result, time.Since(began), time.Now(), r.schedule.Due(c.Name))
-	s.board.Reconciled(c.Name, r.describeCommit(t.commit), result)
+	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.Due(c.Name))
+	if ctx.Err() == nil && !errors.Is(result.Err, context.Canceled) { // a shutdown fails probes and steps
+		r.publisher.setReconciled(ctx, t, result.Status, hadLease && !s.cfg.PlanOnly)
+	}
 	switch {
-	case result.HealthKnown():
+	case result.Report.Status != nil:
 		s.health.Observed(c.Name, nil)
 	case !errors.Is(result.Err, lease.ErrHeld) && !errors.Is(result.Err, context.Canceled):
 		s.health.Observed(c.Name, result.Err)
-	}
-	if s.notifier != nil {
-		s.notifier.Reconciled(c.Name, t.commit, result)
 	}
 	return result
 }
@@ -64,9 +69,9 @@ func (r *repository) quickCheck(ctx context.Context, c desired.Cluster, b *recon
 }
 
 // publishQuickCheck updates the UI and the metrics.
-func (r *repository) publishQuickCheck(c desired.Cluster, commit string, result reconcile.Result, took time.Duration) {
-	r.service.metrics.Reconciler(c.Name, result, took, time.Now(), r.schedule.Due(c.Name))
-	r.service.board.Checked(c.Name, r.describeCommit(commit), result)
+func (r *repository) publishQuickCheck(ctx context.Context, c desired.Cluster, commit string, result reconcile.Result, took time.Duration) {
+	r.service.metrics.Reconciled(result.Status, took, time.Now(), r.schedule.Due(c.Name))
+	r.publisher.setChecked(ctx, c.Name, commit)
 }
 
 // reconcileClaimed applies nothing of manifests that claim what belongs to another cluster. The cluster is then only checked and
@@ -77,7 +82,7 @@ func (r *repository) reconcileClaimed(ctx context.Context, t task) reconcile.Res
 		return r.reconcileUnderLease(ctx, req)
 	}
 	if req.Skip = r.reserveClaims(ctx, t.cluster); req.Skip != nil && t.accepted != locationOf(t.cluster) {
-		return reconcile.Result{Err: req.Skip, Mode: reconcile.PlanOnly, Hold: apply.ReasonOf(req.Skip)}
+		return reconcile.Result{Err: req.Skip, Mode: reconcile.PlanOnly, Hold: apply.ReasonOf(req.Skip)}.WithStatus()
 	}
 	result := r.reconcileUnderLease(ctx, req)
 	if result.Mode.Proceeds() {
@@ -100,7 +105,8 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 		} else {
 			req.Lease = held
 			defer func() {
-				s.releaseLease(ctx, req.Cluster, req.Commit, held, result.InProgress() && !result.Unreachable())
+				isWorking := result.Status.Operation.InFlight && result.Status.Reconcile.Requeue != status.RequeueUnreachable
+				s.releaseLease(ctx, req.Cluster, req.Commit, held, isWorking)
 			}()
 		}
 	}
@@ -157,13 +163,15 @@ func (*repository) TracksDrift() bool { return true }
 func (*repository) ConfirmsPlans() bool { return false }
 
 func (s *Service) onPlan(p reconcile.Planned) {
-	s.board.Planned(p)
+	if len(p.Plan.Changes) > 0 {
+		s.board.Planned(p.Render())
+	}
 	s.cfg.Listeners.OnPlan(p)
 }
 
 // onStep logs each finished step. Waits are logged once, at the end of the reconcile.
 func (s *Service) onStep(cluster string, o apply.Outcome) {
-	s.board.Progress(cluster, o)
+	s.board.Progress(cluster, stepOf(o, false))
 	level := slog.LevelDebug
 	if o.State == apply.Done {
 		level = slog.LevelInfo

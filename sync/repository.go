@@ -65,11 +65,11 @@ type repository struct {
 	// controller is nil until the ref runs. pauseChanged has its pauses polled at once.
 	controller   *atomic.Pointer[controller]
 	pauseChanged chan struct{}
+	publisher    *publisher
 
 	proposals *gitrepo.Repo // the mirror of pull requests
 	reviews   *review.Service
 	approvals *approval.Store
-	blocked   *sync.Map // of blockedPlan, by cluster name
 	// observed has the reconcile.LiveFacts of each cluster's last reconcile, for the plans of pull requests.
 	observed *sync.Map
 	leased   *sync.Map // the commit that this term last held each cluster's lease for
@@ -77,7 +77,7 @@ type repository struct {
 
 // openRepository opens a repository and its documents, without contacting Git.
 func (s *Service) openRepository(of repositories.Repository, work, probes *queue.Queue, session *state.Session) (*repository, error) {
-	r := &repository{Repository: of, service: s, dir: s.cfg.StateDir, log: s.log, work: work, probes: probes, session: session, blocked: &sync.Map{}, observed: &sync.Map{}, leased: &sync.Map{}}
+	r := &repository{Repository: of, service: s, dir: s.cfg.StateDir, log: s.log, work: work, probes: probes, session: session, observed: &sync.Map{}, leased: &sync.Map{}}
 	if r.Name != "" {
 		r.dir, r.log = filepath.Join(r.dir, "repositories", r.Name), s.log.With("repository", r.Name)
 	}
@@ -148,6 +148,7 @@ func configureGitAuth(r *repositories.Repository) error {
 // openRef opens the mirror of the followed ref, and what depends on its position.
 func (r *repository) openRef() (err error) {
 	r.controller, r.pauseChanged = &atomic.Pointer[controller]{}, make(chan struct{}, 1)
+	r.publisher = newPublisher(r)
 	if r.git, err = gitrepo.Open(r.Git); err != nil {
 		return err
 	}
@@ -286,6 +287,7 @@ func (r *repository) runController(ctx context.Context) {
 		OnTurn:   func() { s.health.Turn(r.title()) },
 		OnPoll: func(commit string, err error) {
 			s.health.Read(r.title(), err)
+			r.publisher.setPolled(err)
 			s.cfg.Listeners.OnPoll(commit, err)
 		},
 		OnHead: func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
@@ -298,10 +300,14 @@ func (r *repository) runController(ctx context.Context) {
 		Leads: s.active, OnRemoved: func(cluster string) {
 			s.metrics.Forget(cluster)
 			s.health.Forget(cluster)
+			s.reconciler.Forget(cluster)
+			s.notifier.Forget(cluster)
+			r.publisher.forget(cluster)
 			r.reviews.Forget(cluster)
 		},
 	})
 	r.controller.Store(c)
+	c.tasks.Go(func() { r.watchHealth(ctx, c) })
 	c.tasks.Go(func() { r.watchPauses(ctx, c) })
 	c.tasks.Go(func() { r.watchBackups(ctx, c) })
 	c.Run(ctx)

@@ -11,10 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
-	"github.com/quorate/quorate/explain"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/approval/rules"
@@ -25,6 +23,7 @@ import (
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/statustext"
 )
 
 // PullRequestConfig says how pull requests are planned.
@@ -197,24 +196,15 @@ func (r *repository) auditCommand(ctx context.Context, o review.Command) error {
 	return err
 }
 
-// blockedPlan is why the last reconcile did not apply the manifests with that digest.
-type blockedPlan struct {
-	digest string
-	by     []condition.Condition
-}
-
-// explain says what a cluster of the branch waits for.
-func (r *repository) explain(ctx context.Context, c desired.Cluster) (string, error) {
-	facts, err := r.service.access.Facts(ctx, r.approvals.WithRollouts(c))
-	if err != nil {
-		return "", err
-	}
-	if last, is := r.blocked.Load(c.Name); is && last.(blockedPlan).digest == c.Digest {
-		facts.Blockers = last.(blockedPlan).by
+// explain is the status of a cluster of the branch, as quorate check prints it.
+func (r *repository) explain(cluster string) string {
+	ref, _ := r.service.findCluster(cluster)
+	if ref == nil {
+		return cluster + " is not managed by this service"
 	}
 	var text strings.Builder
-	err = explain.Text(&text, explain.Of(facts), explain.Plain)
-	return text.String(), err
+	_ = statustext.Details(&text, ref.publisher.current(cluster), r.service.access.Now()) // it writes to memory
+	return text.String()
 }
 
 // resultHandler has open pull requests planned again when a reconcile finds their cluster changed.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/approval/promotion"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/review"
@@ -65,7 +64,7 @@ type rolloutSource struct {
 
 // RecordStart saves the rollout record first, so that it is uploaded with the audit record before anything changes.
 func (s rolloutSource) RecordStart(result reconcile.Result, commit string) error {
-	s.rollouts.Start(s.rolloutTarget(s.cluster, commit, true), result)
+	s.rollouts.Start(s.rolloutTarget(s.cluster, commit, true), result.Status)
 	s.publishRollouts(s.cluster.Name)
 	return s.repository.RecordStart(result, commit)
 }
@@ -75,10 +74,10 @@ func (r *repository) updateRollout(ctx context.Context, t task, result reconcile
 	if r.service.cfg.PlanOnly {
 		return
 	}
-	if status, _ := result.Status(0); ctx.Err() != nil && status != commitstatus.Success {
+	if ctx.Err() != nil && !result.Status.Applied || errors.Is(result.Err, context.Canceled) {
 		return // a shutdown fails probes and steps, which says nothing about the rollout
 	}
-	r.rollouts.Update(r.rolloutTarget(t.cluster, t.commit, t.skip == nil), result)
+	r.rollouts.Update(r.rolloutTarget(t.cluster, t.commit, t.skip == nil), result.Status)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
 	defer cancel()
 	if record, found := r.rollouts.Latest(t.cluster.Name); found && !record.Open() && !record.Published.End {
@@ -114,7 +113,7 @@ func (r *repository) publishRollouts(cluster string) (appended bool) {
 			continue
 		}
 		if !record.Published.Start {
-			r.service.notifyRollout(record, notify.Started)
+			r.service.notifier.SendRollout(record, notify.Started)
 			r.rollouts.Modify(record, func(record *rollouts.Record) { record.Published.Start = true })
 		}
 		if record.Open() || record.Published.End {
@@ -125,7 +124,7 @@ func (r *repository) publishRollouts(cluster string) (appended bool) {
 			r.log.Warn("the result of a rollout is not in the state store yet", "cluster", cluster, "error", err)
 		}
 		if record.State != rollouts.Halted { // that was sent when it halted, before the rollback
-			r.service.notifyRollout(record, notify.Finished)
+			r.service.notifier.SendRollout(record, notify.Finished)
 		}
 		r.rollouts.Modify(record, func(record *rollouts.Record) { record.Published.End = true })
 		r.log.Info("rollout ended", "cluster", cluster, "commit", record.Commit, "result", record.State, "replaced", record.Replaced)
@@ -141,15 +140,9 @@ func auditRecordOf(r rollouts.Record) audit.Record {
 		PullRequest: r.PullRequest.URL, Approver: r.Approvers, Override: r.Override, Maintenance: r.Maintenance,
 		Result: audit.Result(r.State), Reason: r.Reason.Message, Code: string(r.Reason.Code), Began: r.Started, Ended: r.Ended,
 		Summary: &audit.Summary{
-			Change: r.Change, Instances: r.Instances, Replaced: r.Replaced, Rollbacks: r.Rollbacks,
+			Change: r.Change, Instances: r.Instances, Replaced: r.Replaced, Removed: r.Removes, Rollbacks: r.Rollbacks,
 			LowestHealthy: r.LowestQuorum.Healthy, Members: r.LowestQuorum.Members,
 		},
-	}
-}
-
-func (s *Service) notifyRollout(record rollouts.Record, kind notify.Kind) {
-	if s.notifier != nil {
-		s.notifier.SendRollout(record, kind)
 	}
 }
 

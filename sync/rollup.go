@@ -164,7 +164,7 @@ func summarizeStates(states map[string]commitstatus.State) (commitstatus.State, 
 		parts = append(parts, "needs attention: "+printable.Some(failed, 2, ", "))
 	}
 	if len(pending) > 0 {
-		parts = append(parts, "in progress: "+printable.Some(pending, 2, ", "))
+		parts = append(parts, "not applied yet: "+printable.Some(pending, 2, ", "))
 	}
 	if n := len(states) - len(failed) - len(pending); n > 0 {
 		parts = append(parts, printable.Count(n, "cluster")+" up to date")

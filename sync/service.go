@@ -17,12 +17,12 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/repositories"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
@@ -50,6 +50,8 @@ type Config struct {
 	RotationInterval time.Duration
 	// FullCheckInterval is how often a cluster of a fleet is reconciled although nothing has changed; zero means a day.
 	FullCheckInterval time.Duration
+	// HealthInterval is the time between two probes of a cluster's health; zero means 30 s.
+	HealthInterval time.Duration
 	// PlanOnly posts what would be done. No client of such a service can write to AWS.
 	PlanOnly bool
 	// Access says how AWS and the clusters are reached.
@@ -60,6 +62,8 @@ type Config struct {
 	WebhookAddress string
 	// NotifyFile lists the receivers of notifications; empty for those in $QUORATE_NOTIFY.
 	NotifyFile string
+	// Receivers get notifications, too.
+	Receivers []notify.Receiver
 	// Prices put costs into plans.
 	Prices prices.Table
 	// Version is shown in metrics and written into the audit log.
@@ -114,13 +118,15 @@ type Service struct {
 	reconciler *reconcile.Reconciler
 	elector    *leader.Elector
 	leases     leaseCache
+	// healthProbes runs the probes of all repositories, apart from their reconciles.
+	healthProbes *queue.Queue
 
 	health  *web.Health
 	board   *web.Board
 	plans   *web.Plans
 	metrics *metrics.Metrics
 
-	// notifier and repos are those of the current term. The notifier is nil if there are no receivers.
+	// notifier and repos are those of the current term.
 	notifier *notify.Notifier
 	repos    atomic.Pointer[[]*repository]
 }
@@ -144,6 +150,8 @@ func New(cfg Config) (*Service, error) {
 		board:   web.NewBoard(filepath.Join(cfg.StateDir, "runs"), cfg.Log),
 		plans:   web.NewPlans(filepath.Join(cfg.StateDir, "plans"), cfg.Log),
 		metrics: metrics.New(cfg.Version),
+
+		healthProbes: queue.New(healthWorkers),
 	}
 	cfg.Access.ReadOnly = cfg.PlanOnly
 	onAnswer := cfg.Access.OnAnswer
@@ -160,9 +168,7 @@ func New(cfg Config) (*Service, error) {
 	s.elector = leader.New(leader.Config{
 		Identity: access.Identity("quorate run"), WebAddress: cfg.Web.Address, WebhookAddress: cfg.WebhookAddress,
 		LeaseTime: access.LeaseTime(), Now: access.LeaseClock, StateDir: cfg.StateDir, OnStandby: s.standBy, Log: cfg.Log,
-		Open: func(ctx context.Context, at leader.Location) (kopsstore.Notes, error) {
-			return s.access.Notes(ctx, desired.Cluster{Name: at.Cluster, Region: at.Region, ConfigBase: at.ConfigBase})
-		},
+		Open: s.access.OpenLocation,
 	})
 	var err error
 	s.reconciler, err = s.newReconciler(s.access)

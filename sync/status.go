@@ -7,13 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // postLimit bounds the posting of one status, also while the service stops.
@@ -28,11 +27,11 @@ func (s *controller) postApplyStatus(ctx context.Context, commit, cluster string
 	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: applyContext(cluster), State: state, Description: text})
 }
 
-func (s *controller) postStatus(ctx context.Context, status commitstatus.Status) {
+func (s *controller) postStatus(ctx context.Context, posted commitstatus.Status) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
 	defer cancel()
-	if err := s.cfg.Poster.Post(ctx, status); err != nil {
-		s.cfg.Log.Warn("status not posted yet", "context", status.Context, "error", err)
+	if err := s.cfg.Poster.Post(ctx, posted); err != nil {
+		s.cfg.Log.Warn("status not posted yet", "context", posted.Context, "error", err)
 	}
 }
 
@@ -43,11 +42,8 @@ type wait struct {
 }
 
 // after is the wait once another reconcile has ended.
-func (w wait) after(r reconcile.Result, now time.Time) wait {
-	if r.Err != nil || r.Report.State() != apply.Waiting {
-		return wait{}
-	}
-	if why := r.Why(); w.since.IsZero() || !why.Same(w.what) {
+func (w wait) after(s status.Status, now time.Time) wait {
+	if why := s.SyncReason(); w.since.IsZero() || !why.Same(w.what) {
 		return wait{why, now}
 	}
 	return w

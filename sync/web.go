@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"net/url"
 	"slices"
 	"time"
@@ -11,10 +12,10 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/metrics"
@@ -45,12 +46,18 @@ func (s *Service) startWebServer() (stop func(), err error) {
 	}
 	s.log.Info("showing health, metrics and pages", "address", listener.Addr().String())
 	s.cfg.Listeners.OnListen("http://" + listener.Addr().String())
-	s.elector.Web.SetHandler(web.Handler(web.Config{
-		Health: s.health, Board: s.board, Plans: s.plans, Metrics: s.metrics.Handler(), Public: cfg.PublicURL,
-		SignIn: cfg.SignIn, Check: s.RequestCheck, Names: append(serviceNames(listener.Addr()), cfg.HostNames...),
-		Pause: s.pauseButton((*state.Store).SetPause), Resume: s.pauseButton((*state.Store).Resume),
-	}))
+	s.elector.Web.SetHandler(s.WebHandler(serviceNames(listener.Addr())...))
 	return serveHTTP(context.Background(), listener, &s.elector.Web), nil // until the last reconcile has finished
+}
+
+// WebHandler serves the UI, its API, the health probes and the metrics. hostNames are added to those of [WebConfig].
+func (s *Service) WebHandler(hostNames ...string) http.Handler {
+	cfg := s.cfg.Web
+	return web.Handler(web.Config{
+		Health: s.health, Board: s.board, Plans: s.plans, Metrics: s.metrics.Handler(), Public: cfg.PublicURL,
+		SignIn: cfg.SignIn, Check: s.RequestCheck, Names: slices.Concat(hostNames, cfg.HostNames),
+		Pause: s.pauseButton((*state.Store).SetPause), Resume: s.pauseButton((*state.Store).Resume),
+	})
 }
 
 // serviceNames are the suffixes of Kubernetes service names, unless the address is loopback: the network that a laptop
@@ -131,7 +138,7 @@ func (s *Service) withLinks(next commitstatus.Poster) commitstatus.Poster {
 }
 
 // publishPlan stores the page of a pull request's plan, and returns its public URLs, if any.
-func (s *Service) publishPlan(p review.Page) (one, all string) {
+func (s *Service) publishPlan(p render.Page) (one, all string) {
 	if s.cfg.Web.Address == "" {
 		return "", ""
 	}

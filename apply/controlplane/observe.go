@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -119,7 +120,7 @@ func (o Observer) ask(ctx context.Context, s *Status, want topology.Topology) er
 			return nil
 		}
 		if s.joined, err = o.Nodes.Nodes(ctx); err != nil {
-			s.joined, s.silent = map[string]kube.Node{}, err.Error()
+			s.joined, s.silent = map[string]kube.Node{}, printable.WithoutDialErrors(err.Error())
 		}
 		return nil
 	})

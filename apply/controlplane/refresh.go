@@ -1,11 +1,16 @@
 package controlplane
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
+	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // Compact returns a copy that is small enough to be kept for each cluster of a fleet. It is good for display and for
@@ -24,7 +29,7 @@ func (s Status) Compact() Status {
 func (o Observer) Refresh(ctx context.Context, last Status, nodes map[string]kube.Node, nodesErr error) Status {
 	s := last.Compact()
 	if s.joined, s.silent = nodes, ""; nodesErr != nil {
-		s.joined, s.silent = map[string]kube.Node{}, nodesErr.Error()
+		s.joined, s.silent = map[string]kube.Node{}, printable.WithoutDialErrors(nodesErr.Error())
 	}
 	for i := range s.Nodes {
 		if n := &s.Nodes[i]; s.joined != nil && n.Instance != "" {
@@ -34,7 +39,7 @@ func (o Observer) Refresh(ctx context.Context, last Status, nodes map[string]kub
 	o.askEtcd(ctx, &s)
 	s.conclude()
 	s.At = o.Now()
-	return s.Compact()
+	return s
 }
 
 // IsDue reports whether any etcd member is near its quota, or needs a routine defragmentation.
@@ -47,4 +52,42 @@ func (p MaintenancePolicy) IsDue(s Status) bool {
 		}
 		return len(r.NoSpace) > 0
 	})
+}
+
+// Observation is what actual/health needs to know of the control plane, etcd and the nodes.
+func (s Status) Observation() health.Observation {
+	o := health.Observation{Cluster: health.Cluster{At: s.At, Nodes: s.joined}, KubernetesError: s.silent}
+	for _, n := range s.Nodes {
+		o.ControlPlane = append(o.ControlPlane, health.ControlPlaneNode{
+			Group: n.Group, Zone: n.Zone, Instance: n.Instance, Launched: n.Launched, Leaving: n.Leaving, Faults: n.Faults,
+		})
+	}
+	for _, report := range s.Etcd {
+		o.Etcd = append(o.Etcd, summarizeEtcd(report))
+	}
+	if s.ReadOnly() {
+		o.KubernetesError = condition.Of(condition.EtcdReadOnly).String() // its nodes cannot report
+	}
+	return o
+}
+
+func summarizeEtcd(report etcdclient.Report) health.EtcdCluster {
+	etcd := health.EtcdCluster{Quorum: health.Quorum{Name: report.Name}, Leaderless: report.Leaderless, NoSpace: len(report.NoSpace) > 0}
+	etcd.HasLeader = report.ClusterID != 0
+	for _, m := range report.Members {
+		if m.Learner {
+			continue
+		}
+		etcd.Voters++
+		switch m.Health {
+		case quorum.Healthy:
+			etcd.Healthy++
+		case quorum.Unhealthy:
+			etcd.Down++
+		case quorum.Unknown:
+			etcd.Unreachable = cmp.Or(etcd.Unreachable, report.Reasons[m.Name], "member "+m.Name+" does not answer")
+		}
+	}
+	etcd.Majority = etcd.Voters/2 + 1
+	return etcd
 }

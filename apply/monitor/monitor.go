@@ -53,6 +53,7 @@ type Monitor struct {
 
 	nodes    map[string]kube.Node
 	nodesErr error
+	pods     []kube.Pod
 
 	mu sync.Mutex
 	// tracker is nil without access to Kubernetes, and if there is an err.
@@ -83,6 +84,7 @@ func (m *Monitor) Observe(ctx context.Context, in validation.Input) {
 		return
 	}
 	m.ReadWorkloads(ctx, &in, record)
+	m.pods = in.Pods
 	m.saved, _ = json.Marshal(record) // plain values; the worst outcome is a needless write
 	if m.tracker = validation.Observe(record, in); !m.ReadOnly {
 		m.save(store)
@@ -91,6 +93,9 @@ func (m *Monitor) Observe(ctx context.Context, in validation.Input) {
 
 // Nodes returns the nodes as [Monitor.Observe] saw them, or why they are unknown. Both are nil if Kubernetes was not asked.
 func (m *Monitor) Nodes() (map[string]kube.Node, error) { return m.nodes, m.nodesErr }
+
+// Pods returns the pods as [Monitor.Observe] saw them; nil if it did not list them.
+func (m *Monitor) Pods() []kube.Pod { return m.pods }
 
 // ReadWorkloads adds pods, addons and the results of checks to the input.
 func (m *Monitor) ReadWorkloads(ctx context.Context, in *validation.Input, record validation.Record) {

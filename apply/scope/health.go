@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -23,7 +24,7 @@ func (s *Scope) ObserveHealth(ctx context.Context) {
 // ValidationInput is what AWS and the plan contribute to validation.
 func (s *Scope) ValidationInput() validation.Input {
 	in := validation.Input{
-		Cluster: validation.Cluster{At: s.Now(), Instances: s.Instances}, Old: map[string]bool{}, Surplus: map[string]bool{}, Digest: rolloutDigest(s.Want), Retries: len(s.EndedHalts) > 0,
+		Cluster: health.Cluster{At: s.Now(), Instances: s.Instances}, Old: map[string]bool{}, Surplus: map[string]bool{}, Digest: rolloutDigest(s.Want), Retries: len(s.EndedHalts) > 0,
 		Proceeds: s.Proceeds(), Changes: !s.Plan.Empty(), Creates: !s.HasControlPlane() || s.IsStopped(), Bake: s.Checks.Bake,
 		Capacity: capacityDigest(s.Want), Confirmations: s.Confirmations,
 		WantedAddons: diff.AddonHashes(s.Want), StoredAddons: diff.AddonHashes(s.Have),

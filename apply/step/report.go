@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -81,6 +82,8 @@ type Report struct {
 	Settling []condition.Condition
 	// Health compares nodes, pods and checks with the cluster before its latest rollout.
 	Health validation.Summary
+	// Pods are those of the cluster before the first step; nil if they were not listed.
+	Pods []kube.Pod
 }
 
 // State of the whole: the worst of its outcomes, and waiting while anything settles.
@@ -135,6 +138,14 @@ func (r Report) Why() condition.Condition {
 		return r.Settling[0]
 	}
 	return wait
+}
+
+// EtcdUsage is empty if the control plane was not observed.
+func (r Report) EtcdUsage() []controlplane.EtcdUsage {
+	if r.Status == nil {
+		return nil
+	}
+	return r.Status.EtcdUsage()
 }
 
 // Reason is the sentence of [Report.Why].

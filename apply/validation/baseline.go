@@ -3,6 +3,7 @@ package validation
 import (
 	"cmp"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -38,9 +39,9 @@ func newBaseline(instances []topology.Instance, groups []Group) Baseline {
 
 // recordFailures fills in Failing. If Kubernetes was down when the rollout began, there can be new instances by now; their
 // failures are the rollout's.
-func (b *Baseline) recordFailures(c Cluster, checks []CheckResult) {
+func (b *Baseline) recordFailures(c health.Cluster, checks []CheckResult) {
 	b.Observed, b.Failing = true, map[string]int{}
-	for _, f := range Validate(c) {
+	for _, f := range health.Validate(c) {
 		if f.Pod.Name == "" && b.Instances[f.Instance.ID] {
 			b.Failing[f.Instance.ID] = 1
 		}
@@ -53,9 +54,9 @@ func (b *Baseline) recordFailures(c Cluster, checks []CheckResult) {
 	}
 }
 
-func (b *Baseline) recordPodFailures(c Cluster) {
-	ready, working := c.readyNodes(), map[string]bool{}
-	for _, pod := range append(c.missingPods(), c.Pods...) {
+func (b *Baseline) recordPodFailures(c health.Cluster) {
+	ready, working := c.ReadyNodes(), map[string]bool{}
+	for _, pod := range append(c.MissingPods(), c.Pods...) {
 		// A broken pod of a Deployment counts wherever it is: if its node has just been lost, it will be as broken on the next.
 		m, onReadyNode := ready[pod.Node]
 		if !pod.Critical || (onReadyNode || pod.PerNode && pod.Node != "") && !b.Instances[m.ID] {
@@ -84,7 +85,7 @@ func baselineKeys(pod kube.Pod, m topology.Instance) []string {
 }
 
 // split separates what has got worse from what was failing before.
-func (b Baseline) split(failures []Failure) (regressions, known []Failure) {
+func (b Baseline) split(failures []health.Failure) (regressions, known []health.Failure) {
 	counts := map[string]int{}
 	for _, f := range failures {
 		counts[f.Pod.Workload]++
@@ -100,7 +101,7 @@ func (b Baseline) split(failures []Failure) (regressions, known []Failure) {
 }
 
 // covers reports whether the failure is no worse than before. failing is how many pods of its workload fail now.
-func (b Baseline) covers(f Failure, failing int) bool {
+func (b Baseline) covers(f health.Failure, failing int) bool {
 	if f.Pod.Name == "" {
 		return b.Failing[f.Instance.ID] > 0
 	}

@@ -1,6 +1,6 @@
 // Package validation answers: is this cluster healthy, and what has got worse since the rollout began?
 //
-// [Validate] is the one definition of healthy for nodes and pods. It checks what `kops validate cluster` checks, and
+// [health.Validate] is the one definition of healthy for nodes and pods. It checks what `kops validate cluster` checks, and
 // `quorate check` prints its failures.
 //
 // A [Tracker] applies that definition to a rollout. [Observe] compares the failures with a baseline from before the first

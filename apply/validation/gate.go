@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -57,7 +58,7 @@ func (t *Tracker) awaitOtherGroups(g Group) condition.Condition {
 }
 
 func (t *Tracker) unknown() condition.Condition {
-	return condition.Of(condition.HealthUnknown, "why", t.in.Err)
+	return condition.Of(condition.HealthUnknown, "why", printable.WithoutDialErrors(t.in.Err.Error()))
 }
 
 // blockers are the watches that keep the instance from being replaced, those that need a person first.
@@ -242,6 +243,10 @@ type Summary struct {
 	Problem condition.Condition
 	// Transient is set if the problem may end by itself: nothing has crashed, and no check is failing.
 	Transient bool
+	// FailingCheck is a check of quorate.yaml that passed before the latest rollout, and fails after it.
+	FailingCheck condition.Condition
+	// RolloutActive is set from the first step of a rollout until it is verified.
+	RolloutActive bool
 	// Warnings name what was failing before the rollout, and still is.
 	Warnings []string
 }
@@ -249,14 +254,17 @@ type Summary struct {
 // Summarize leaves out instances that are booting.
 func (t *Tracker) Summarize() Summary {
 	if t.in.Err != nil {
-		return Summary{Problem: t.unknown(), Transient: true}
+		return Summary{Problem: t.unknown(), Transient: true, RolloutActive: t.Record.Active}
 	}
-	s := Summary{Observed: true, Warnings: t.warnings}
+	s := Summary{Observed: true, Warnings: t.warnings, RolloutActive: t.Record.Active}
 	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
 		p, m := t.problems[id], t.instances[id]
 		booting := p.Starting && m.ID != "" && !t.Record.Baseline.Instances[id] && t.in.At.Sub(m.Launched) < t.groupOf(m).Limit
 		if transient := p.Starting || p.Unknown; !booting && (s.Problem.Code == "" || s.Transient && !transient) {
 			s.Problem, s.Transient = condition.Of(condition.Degraded, "why", p.Long(), "id", p.IgnoreAs), transient
+		}
+		if strings.HasPrefix(id, checkPrefix) && !p.Unknown && !t.Record.Active { // a rollout reports it by halting
+			s.FailingCheck = condition.Of(condition.Degraded, "why", p.Long(), "id", p.IgnoreAs)
 		}
 	}
 	return s

@@ -4,13 +4,14 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
 )
 
 // Input is what one reconcile knows.
 type Input struct {
-	Cluster
+	health.Cluster
 	// Err is why Kubernetes could not be read. Nodes and Pods are ignored then.
 	Err error
 	// Groups are the Auto Scaling groups that the cluster is to have, those that roll in their order.

@@ -10,7 +10,7 @@ import (
 // findPlacementProblems reports new workers whose taints or labels keep out a pod of the nodes that they replace. Waiting for
 // evicted pods would not show that in time: they move to the group's other old nodes, until the last one is drained.
 func (t *Tracker) findPlacementProblems() {
-	for _, m := range t.in.members() {
+	for _, m := range t.in.Members() {
 		isNew := t.isStarting(m.ID) && !t.in.Old[m.ID] && t.group(m.Group).Replaces
 		if m.Role != topology.Worker || !isNew || !t.in.Nodes[m.ID].Ready {
 			continue

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -35,7 +36,7 @@ func (r Record) NeedsAddons(in Input) bool {
 // so it is called once in a reconcile.
 func Observe(r Record, in Input) *Tracker {
 	t := &Tracker{Record: r, in: in, instances: map[string]topology.Instance{}, problems: map[string]Problem{}, overdue: map[topology.Ref]Cause{}, stranded: map[string]kube.Pod{}}
-	for _, m := range in.members() {
+	for _, m := range in.Members() {
 		t.instances[m.ID] = m
 	}
 	t.begin()
@@ -126,7 +127,7 @@ func (t *Tracker) noteAddons() {
 }
 
 func (t *Tracker) findProblems() {
-	failures := slices.DeleteFunc(Validate(t.in.Cluster), func(f Failure) bool {
+	failures := slices.DeleteFunc(health.Validate(t.in.Cluster), func(f health.Failure) bool {
 		return t.ignores(f.Instance.ID) || t.ignores(f.Pod.Workload) || f.Instance.ID == "" && !t.wantsWorkers()
 	})
 	regressions, known := t.Record.Baseline.split(failures)
@@ -149,10 +150,10 @@ func (t *Tracker) findProblems() {
 	t.findCheckProblems()
 }
 
-func problemOf(f Failure) Problem {
+func problemOf(f health.Failure) Problem {
 	return Problem{
 		Text: f.Summary.Whole, Short: f.Summary.Short, IgnoreAs: cmp.Or(f.Pod.Workload, f.Instance.ID),
-		Node: f.Pod.Name == "", Starting: !f.Pod.Restarting && f.Pod.State != "CrashLoopBackOff",
+		Node: f.Pod.Name == "", Starting: !f.Pod.IsCrashing(),
 	}
 }
 
@@ -177,7 +178,7 @@ func (t *Tracker) findEvictedProblems() {
 	ready := t.countReadyPods()
 	for _, pod := range t.in.Pods {
 		if ready[pod.Controller] < t.Record.Evicted[pod.Controller] && pod.Problem != "" {
-			p := problemOf(podFailure(pod, topology.Instance{}))
+			p := problemOf(health.PodFailure(pod, topology.Instance{}))
 			p.Text = "an evicted pod is not running again: " + p.Text
 			t.addProblem(evictedPrefix+pod.Controller, p)
 		}
@@ -405,7 +406,7 @@ func (t *Tracker) instanceCause(g Group) Cause {
 // clusterCause is a workload or a check that is overdue. Addons are changed before any instance, so rolling back would not
 // help them.
 func (t *Tracker) clusterCause() Cause {
-	undoing := slices.ContainsFunc(t.in.members(), t.isLeftover)
+	undoing := slices.ContainsFunc(t.in.Members(), t.isLeftover)
 	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
 		if !isInstance(id) && !strings.HasPrefix(id, addonPrefix) && t.isOverdue(id) && (!undoing || !t.Record.Watches[id].Inherited) {
 			return Cause{Problem: t.problems[id], Since: t.Record.Watches[id].Since}

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
@@ -27,7 +28,7 @@ type rollout struct {
 
 func newRollout(t *testing.T) *rollout {
 	r := &rollout{T: t, stored: []byte("{}"), in: Input{
-		Cluster: Cluster{At: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Nodes: map[string]kube.Node{}},
+		Cluster: health.Cluster{At: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Nodes: map[string]kube.Node{}},
 		Old:     map[string]bool{}, Digest: "first", Proceeds: true, Changes: true,
 	}}
 	for _, ref := range []topology.Ref{groupA, groupB} {

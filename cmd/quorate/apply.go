@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/status"
 )
 
 func applyCommand() *cobra.Command {
@@ -216,16 +217,12 @@ func (a *application) reconciles(ctx context.Context, session *sync.Session) (re
 			return result, errStopped
 		case result.Err != nil:
 			return result, explained(result.Err)
-		case result.Settled():
+		case result.Status.Applied:
 			return result, nil
-		case result.BlockedByImage(), result.Report.Stopped() && !report.Acted(), result.AwaitsConfirmation() && !result.InProgress():
-			return result, errors.New(result.Reason())
-		case result.Hold.Code == condition.Paused && !result.InProgress():
-			return result, fmt.Errorf("stopped: %s", result.Hold)
-		case report.State() == apply.Failed && !result.InProgress(): // a refused plan still brings a roll to a safe point
-			return result, errors.New(strings.TrimSpace(report.Reason() + "\n" + result.Planned.OverrideHint()))
+		case !result.Status.Operation.InFlight: // a refused plan still brings a roll to a safe point
+			return result, describeStop(result)
 		}
-		why := result.Why()
+		why := result.Status.SyncReason()
 		a.shown.waits(why)
 		if report.Acted() || !why.Same(last) {
 			moved, last = time.Now(), why
@@ -237,6 +234,17 @@ func (a *application) reconciles(ctx context.Context, session *sync.Session) (re
 			wait(ctx, a.reconcileDelay(result.Memo))
 		}
 	}
+}
+
+// describeStop says why a reconcile has ended with work left, and nothing in flight.
+func describeStop(result reconcile.Result) error {
+	switch {
+	case result.Status.Sync == status.Paused:
+		return fmt.Errorf("stopped: %s", result.Status.SyncReason())
+	case result.Report.State() == apply.Failed:
+		return errors.New(strings.TrimSpace(result.Report.Reason() + "\n" + result.Planned.OverrideHint()))
+	}
+	return errors.New(result.Status.SyncReason().String())
 }
 
 // reconcileDelay is the time until the next reconcile.

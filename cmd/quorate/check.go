@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,18 +16,22 @@ import (
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/checkup"
+	"github.com/quorate/quorate/sync/view/statustext"
 )
 
 func checkCommand() *cobra.Command {
 	var x checking
 	c := &cobra.Command{
 		Use:     "check [PATH…]",
-		Short:   "Check the health of clusters, and suggest fixes",
+		Short:   "Show what is wrong with a cluster, what is running, and who must act",
 		Example: "  quorate check clusters --cluster ha.example.com --wait 10m",
-		Long: `Check what kops validate cluster checks (instances, nodes, system pods, the
-API's DNS name), and also etcd members, volumes, load balancer targets, launch
-template versions, failed launches, version skew, backups and certificates.
-Nothing is changed.
+		Long: `Show a cluster's status: the operation that is running or queued, its health and
+its sync, each problem with who must act and the next step. Nothing is changed.
+
+Below that, check what kops validate cluster checks (instances, nodes, system
+pods, the API's DNS name), and also etcd members, volumes, load balancer
+targets, launch template versions, failed launches, drains, version skew,
+backups and certificates. These checks need AWS, so --server leaves them out.
 
 Each result is ok, warning, failure or unknown, and comes with a remedy. Unknown
 does not count as ok: use --without to skip a check for which Quorate has no
@@ -45,7 +50,15 @@ quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 	f.StringSliceVar(&x.without, "without", nil, "checks to skip: "+strings.Join(checkup.Checks(), ", "))
 	x.healthFlags(c)
 	cli.AddOutputFlag(c, &x.output, "text", "json")
+	x.service.flags(c)
 	x.judge(c, x.run)
+	runLocally := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if x.service.url == "" {
+			return runLocally(c, args)
+		}
+		return x.runRemotely(c, args)
+	}
 	cli.AddCheck(c, func() error {
 		for _, name := range x.without {
 			if !slices.Contains(checkup.Checks(), name) {
@@ -92,6 +105,36 @@ type checking struct {
 	output      string
 	wait, every time.Duration
 	without     []string
+	service     remote
+}
+
+// runRemotely prints the status that a service has of each cluster.
+func (x *checking) runRemotely(c *cobra.Command, args []string) error {
+	if err := x.service.choose(c, args, x.name); err != nil {
+		return err
+	}
+	all, err := x.service.statuses(c.Context(), c.ErrOrStderr())
+	if len(all) > 0 && x.wait > 0 {
+		all = awaitReady(c.Context(), c.ErrOrStderr(), x.service.statuses, all, x.wait)
+	}
+	for i, s := range all {
+		if x.output == "json" {
+			report := checkup.Report{Cluster: s.Name, Region: s.Region, At: time.Now(), Status: &s, Healthy: !isUnhealthy(s), Findings: []checkup.Finding{}}
+			err = cmp.Or(err, writeJSON(c.OutOrStdout(), report))
+			continue
+		}
+		if i > 0 {
+			fmt.Fprintln(c.OutOrStdout())
+		}
+		err = cmp.Or(err, statustext.Details(c.OutOrStdout(), s, time.Now()))
+	}
+	switch {
+	case len(all) == 0:
+		return err
+	case err != nil, slices.ContainsFunc(all, isUnhealthy):
+		return exitError(codeError)
+	}
+	return nil
 }
 
 func (x *checking) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
@@ -135,11 +178,11 @@ func (x *checking) observe(ctx context.Context, cluster desired.Cluster) (checku
 	if err != nil {
 		return checkup.Report{}, err
 	}
-	facts, err := sources.Gather(ctx, cluster, x.without...)
+	report, err := sources.Check(ctx, cluster, x.without...)
 	if err != nil {
-		return checkup.Report{}, explained(err)
+		return report, explained(err)
 	}
-	return checkup.Judge(facts, x.without...), nil
+	return report, nil
 }
 
 func (x *checking) print(c *cobra.Command, report checkup.Report) error {

@@ -45,8 +45,9 @@ func historyCommand() *cobra.Command {
 		Short:   "Show a cluster's rollouts and other changes from the audit log",
 		Example: "  quorate history ha.example.com --since 36h --steps",
 		Long: `Show the audit log, which the service writes to the repository's Git notes.
-Each rollout is one entry, with its result. Commands, repairs and refusals have
-entries of their own. This needs only a clone of the repository. To check the
+Each rollout is one entry, with its result. Commands, repairs, refusals,
+corrections of drift and changes of the status, such as an outage, have entries
+of their own. This needs only a clone of the repository. To check the
 log for tampering, run quorate audit verify.`,
 		Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(c *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
@@ -138,7 +139,7 @@ func describeEntry(e audit.Entry) string {
 		return summary(e.Record)
 	}
 	r := rollouts.Record{
-		Started: e.Began, Ended: e.Ended, Instances: s.Instances, Replaced: s.Replaced, Rollbacks: s.Rollbacks,
+		Started: e.Began, Ended: e.Ended, Instances: s.Instances, Replaced: s.Replaced, Removes: s.Removed, Rollbacks: s.Rollbacks,
 		LowestQuorum: rollouts.Quorum{Healthy: s.LowestHealthy, Members: s.Members},
 	}
 	parts := []string{s.Change, coded(e.Reason, e.Code), "took " + r.Duration(), r.Statistics()}
@@ -172,6 +173,9 @@ func summary(r audit.Record) string {
 		counts[s.State]++
 	}
 	var parts []string
+	if r.CorrectsDrift {
+		parts = append(parts, "drift correction")
+	}
 	for _, state := range []string{"done", "waiting", "failed", "refused", "unknown"} {
 		if counts[state] > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", counts[state], state))

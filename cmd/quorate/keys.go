@@ -138,7 +138,7 @@ func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desir
 	// The plan is empty once the last old instance is gone. If its successor fails, the group steps back to the old keys.
 	rolls := func(marks topology.Tags) bool { return marks[topology.TagRolledFrom] != "" }
 	if !status.Ready() || slices.ContainsFunc(slices.Collect(maps.Values(planned.State.Facts.Marks)), rolls) {
-		return nil, errors.New("no keyset is changed until the last roll has ended and the control plane is ready; run quorate explain")
+		return nil, errors.New("no keyset is changed until the last roll has ended and the control plane is ready; run quorate check")
 	}
 	kops, err := provider.KopsProgram()
 	if err != nil {

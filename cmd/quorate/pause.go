@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -74,7 +75,8 @@ func resumeCommand() *cobra.Command {
 		Example: "  quorate resume ha.example.com",
 		Long: `End the pause of a cluster, whether it came from quorate pause, the UI or a
 comment. A running service continues within its poll interval. Exits 1 if the
-annotation quorate.dev/paused is still set: remove that in a commit.
+annotation quorate.dev/paused is still set, or if a rollout has halted: both
+need a commit.
 
 ` + findingTheStore,
 	}
@@ -203,6 +205,9 @@ func (c locatedCluster) reportWhatWaits(ctx context.Context, out io.Writer) erro
 		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); remove it from %s, and push or apply that", c.name, printable.Line(c.manifest.paused), c.manifest.file)
 	case err != nil:
 		return fmt.Errorf("cannot tell whether the annotation quorate.dev/paused still pauses %s: %w", c.name, err)
+	}
+	if stored, _, _ := state.Get[status.Stored](ctx, c.store, status.Document); stored.Status.Operation.Halted { // it is only a hint
+		return fmt.Errorf("the rollout of %s has halted, and quorate resume does not end that: %s", c.name, printable.Line(stored.Status.Operation.Halt.WithRemedy()))
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ without losing etcd quorum.`,
 	}{
 		{"Plan and apply manifests:", []*cobra.Command{importCommand(), validateCommand(), renderCommand(), planCommand(), applyCommand(), upgradeCommand(), topologyCommand(), pricesCommand()}},
 		{"Run the service, and read its audit log:", []*cobra.Command{runCommand(), historyCommand(), auditCommand()}},
-		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), explainCommand(), backupsCommand()}},
+		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), backupsCommand()}},
 		{"Stop and continue changes:", []*cobra.Command{pauseCommand(), resumeCommand()}},
 		{"Recover from lost data:", []*cobra.Command{restoreCommand()}},
 		{"Edit keys and secrets:", []*cobra.Command{secretCommand(), rotateCommand()}},

@@ -30,14 +30,19 @@ type Progress struct {
 	Balancer string
 	// Overdue is set by the caller once the drain has outlasted its limit.
 	Overdue bool
+	// Endless is set if a blocked pod can never be evicted, and the drain is never forced.
+	Endless bool
 }
 
-// Wait says what the drain of an instance waits for. An overdue one is handed to an operator.
+// Wait says what the drain of an instance waits for. An overdue or endless one is handed to an operator.
 func (p Progress) Wait(instance, zone string) condition.Condition {
 	if p.Overdue {
 		return condition.Of(condition.DrainOverdue, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", p.remedy())
 	}
-	return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Sentence())
+	if p.Endless {
+		return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", p.remedy()).By(condition.Operator)
+	}
+	return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", "")
 }
 
 func (p Progress) remedy() string {
@@ -123,6 +128,7 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 		return Progress{}, err
 	}
 	var progress Progress
+	var refused []corev1.Pod
 	var forcedAt time.Time
 	if at := node.Draining.Add(options.ForceAfter); options.ForceAfter > 0 && !c.now().Before(at) {
 		forcedAt = at
@@ -148,13 +154,35 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 		case blocked != nil:
 			blocked.Owner = c.ownerOf(ctx, pod)
 			progress.Blocked = append(progress.Blocked, *blocked)
+			refused = append(refused, pod)
 		default:
 			progress.Leaving = append(progress.Leaving, nameOf(pod))
 		}
 	}
+	progress.Endless = options.ForceAfter == 0 && c.canNeverEvict(ctx, refused, options)
 	slices.Sort(progress.Leaving)
 	slices.SortFunc(progress.Blocked, func(a, b Blocked) int { return strings.Compare(a.Pod, b.Pod) })
 	return progress, nil
+}
+
+// canNeverEvict reports that waiting does not help one of the pods. It is false if the budgets cannot be listed.
+func (c Cluster) canNeverEvict(ctx context.Context, pods []corev1.Pod, options DrainOptions) bool {
+	if len(pods) == 0 {
+		return false
+	}
+	isUnmanaged := func(pod corev1.Pod) bool { return metav1.GetControllerOf(&pod) == nil }
+	if !options.Unmanaged && slices.ContainsFunc(pods, isUnmanaged) {
+		return true
+	}
+	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return false
+	}
+	endless := indexBudgets(slices.DeleteFunc(list.Items, func(b policyv1.PodDisruptionBudget) bool {
+		_, never := blocks(b)
+		return !never
+	}))
+	return slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return len(endless.covering(pod)) > 0 })
 }
 
 // isAbandoned reports that a terminating pod is no longer waited for. forcedAt is zero unless the drain is forced.

@@ -72,6 +72,10 @@ type Node struct {
 	Instance string
 	// Ready is true only if the kubelet says so, and the node's network is not reported as unavailable.
 	Ready bool
+	// WasReady is set for a node that is not ready, and is known to have been.
+	WasReady bool
+	// Deleting is set for a node that an autoscaler or a termination handler is about to remove.
+	Deleting bool
 	// Since is when it became ready, or stopped being so; zero if its kubelet never reported.
 	Since time.Time
 	// Reason says why a node is not ready.
@@ -172,11 +176,13 @@ func nodeOf(n corev1.Node) Node {
 		if condition.Type == corev1.NodeReady {
 			node.Ready = condition.Status == corev1.ConditionTrue
 			node.Reason, node.Since = notReady(condition), condition.LastTransitionTime.Time
+			node.WasReady = !node.Ready && node.Since.Sub(n.CreationTimestamp.Time) > registrationTime
 		}
 	}
 	if node.Ready && slices.ContainsFunc(n.Status.Conditions, isNetworkUnavailable) {
 		node.Ready, node.Reason = false, "its network is unavailable"
 	}
+	node.Deleting = n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, isRemovalTaint)
 	node.Tainted = slices.ContainsFunc(n.Spec.Taints, isUpdateTaint)
 	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSince])
 	if hashes, has := n.Annotations[drainingPods]; has {
@@ -188,6 +194,18 @@ func nodeOf(n corev1.Node) Node {
 		node.preset = cordonParts(n)
 	}
 	return node
+}
+
+// registrationTime allows for clock skew. A kubelet registers its node as not ready, so a later transition left Ready.
+const registrationTime = 5 * time.Second
+
+// isRemovalTaint knows those of the cluster autoscaler, Karpenter and aws-node-termination-handler.
+func isRemovalTaint(t corev1.Taint) bool {
+	switch t.Key {
+	case "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted":
+		return true
+	}
+	return strings.HasPrefix(t.Key, "aws-node-termination-handler/")
 }
 
 func isNetworkUnavailable(c corev1.NodeCondition) bool {

@@ -18,6 +18,7 @@ import (
 type Pod struct {
 	// Name is NAMESPACE/NAME. Node is empty until the pod is scheduled.
 	Name, Node string
+	Created    time.Time
 	// Workload is NAMESPACE/KIND/NAME of what users manage, such as kube-system/Deployment/coredns. For a static pod it is
 	// the same on every node: kube-system/Pod/kube-scheduler.
 	Workload string
@@ -41,15 +42,27 @@ type Pod struct {
 	Placement Placement
 }
 
+// Namespace is the first part of the pod's name.
+func (p Pod) Namespace() string {
+	namespace, _, _ := strings.Cut(p.Name, "/")
+	return namespace
+}
+
+// IsCrashing tells a pod that fails from one that has not started yet.
+func (p Pod) IsCrashing() bool { return p.Restarting || p.State == "CrashLoopBackOff" }
+
 // Components run as static pods on every control-plane node.
 var Components = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 
 // Pods lists the pods of all namespaces, 500 in a request, sorted by name.
-func (c Cluster) Pods(ctx context.Context) ([]Pod, error) {
+func (c Cluster) Pods(ctx context.Context) ([]Pod, error) { return c.PodsIn(ctx, metav1.NamespaceAll) }
+
+// PodsIn is [Cluster.Pods] for one namespace.
+func (c Cluster) PodsIn(ctx context.Context, namespace string) ([]Pod, error) {
 	var pods []Pod
 	options := metav1.ListOptions{Limit: nodePage}
 	for {
-		page, err := c.api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
+		page, err := c.api.CoreV1().Pods(namespace).List(ctx, options)
 		if err != nil {
 			return nil, fmt.Errorf("list pods: %w", err)
 		}
@@ -65,7 +78,7 @@ func (c Cluster) Pods(ctx context.Context) ([]Pod, error) {
 
 func podOf(pod corev1.Pod, now time.Time) Pod {
 	p := Pod{
-		Name: nameOf(pod), Node: pod.Spec.NodeName, Restarting: isRestarting(pod, now),
+		Name: nameOf(pod), Node: pod.Spec.NodeName, Created: pod.CreationTimestamp.Time, Restarting: isRestarting(pod, now),
 		Critical: pod.Spec.PriorityClassName == "system-cluster-critical" || pod.Spec.PriorityClassName == "system-node-critical",
 		Ready:    pod.DeletionTimestamp == nil && podutils.IsPodReady(&pod),
 	}

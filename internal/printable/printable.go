@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 	"unicode"
@@ -111,3 +112,9 @@ func Bytes(n int64) string {
 	}
 	return fmt.Sprintf("%d KiB", n>>10)
 }
+
+// dialStep matches what net/http, net and the SOCKS client put before the reason why a connection failed.
+var dialStep = regexp.MustCompile(`\b(Get|Post) "[^"]*": |\b(dial|read|write|socks connect) tcp[46]?( \S+)?: |\b(connect|read|write): |\bunknown error `)
+
+// WithoutDialErrors leaves only the reason of each failed connection in a text, such as "connection refused".
+func WithoutDialErrors(text string) string { return dialStep.ReplaceAllString(text, "") }

@@ -225,7 +225,7 @@ func (c *cluster) nodes(t *testing.T, role string) []string {
 func (c *cluster) logStateIfFailed(t *testing.T) {
 	t.Helper()
 	if t.Failed() {
-		out, _ := c.shell(t.Context(), `set +e; tail -n 10 quorate.log; quorate explain clusters; kops export kubeconfig --admin
+		out, _ := c.shell(t.Context(), `set +e; tail -n 10 quorate.log; quorate check clusters; kops export kubeconfig --admin
 			kubectl get nodes,pods -A --request-timeout 10s; kubectl events -A --types Warning --request-timeout 10s | tail -n 10`).CombinedOutput()
 		t.Logf("%s", out)
 	}

@@ -9,7 +9,11 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sync/checkup"
+	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // LeaseTimeVariable names the environment variable that shortens all leases of a process, as a Go duration. It is for
@@ -64,15 +68,46 @@ func (p *Provider) AcquireLease(ctx context.Context, cluster desired.Cluster, cl
 	return held, nil
 }
 
-// leaseHolder describes who holds the cluster's lease; empty if it is free.
-func (p *Provider) leaseHolder(ctx context.Context, cluster desired.Cluster) (string, error) {
+// isRenewed reports that the holder of a lease seems to be running. It compares two clocks, so it is only for display.
+func isRenewed(record lease.Record) bool {
+	const leastAge = 30 * time.Second
+	maxAge := max(3*time.Duration(record.Seconds*float64(time.Second)), leastAge)
+	return !record.Free && time.Since(record.Renewed) < maxAge
+}
+
+// leaseHolder is zero if the cluster's lease is free, or has expired.
+func (p *Provider) leaseHolder(ctx context.Context, cluster desired.Cluster) (checkup.Holder, error) {
 	notes, err := p.Notes(ctx, cluster)
 	if err != nil {
-		return "", err
+		return checkup.Holder{}, err
 	}
 	record, err := lease.Observe(ctx, leaseObject(notes, cluster.Name))
-	if err != nil || record.Free {
-		return "", err
+	if err != nil || !isRenewed(record) {
+		return checkup.Holder{}, err
 	}
-	return fmt.Sprintf("%s, and was last heard of at %s by its clock", record, record.Renewed.Format(time.RFC3339)), nil
+	text := fmt.Sprintf("%s, and renewed it at %s", record, record.Renewed.Format(time.RFC3339))
+	return checkup.Holder{Text: text, ByCommand: record.Under == ""}, nil
+}
+
+// findService reads the status that a service has stored for the cluster, and whether that service is still running.
+func (p *Provider) findService(ctx context.Context, cluster desired.Cluster) (checkup.Service, error) {
+	store, err := p.ClusterStore(ctx, cluster)
+	if err != nil {
+		return checkup.Service{}, err
+	}
+	stored, found, err := state.Get[status.Stored](ctx, store, status.Document)
+	if err != nil || !found {
+		return checkup.Service{}, err
+	}
+	at := leader.Location{Cluster: cluster.Name, Region: cluster.Region, ConfigBase: cluster.ConfigBase}
+	record, err := leader.Observe(ctx, p.OpenLocation, at, stored.Service)
+	if err != nil {
+		return checkup.Service{}, err
+	}
+	return checkup.Service{Stored: stored, Running: isRenewed(record), Stopped: !isRenewed(record)}, nil
+}
+
+// OpenLocation opens Quorate's folder in a state store.
+func (p *Provider) OpenLocation(ctx context.Context, at leader.Location) (kopsstore.Notes, error) {
+	return p.Notes(ctx, desired.Cluster{Name: at.Cluster, Region: at.Region, ConfigBase: at.ConfigBase})
 }

@@ -3,10 +3,12 @@ package access
 import (
 	"context"
 	"crypto/x509"
+	"time"
 
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/actual/vitals"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
@@ -14,7 +16,6 @@ import (
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/explain"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/keysample"
@@ -27,6 +28,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -214,7 +216,7 @@ func (p *Provider) watcher(c connection, cluster desired.Cluster) apply.Watcher 
 	return apply.NewWatcher(apply.WatchConfig{Clients: c.reader, Cluster: cluster.Name, Etcd: p.etcd(c), Nodes: c.nodes, Records: records{p, cluster}, Rolling: cluster.Rolling, Now: p.cfg.Environment.Now})
 }
 
-// Sources are what check, status and explain read. None of them can change anything.
+// Sources are what check and status read. None of them can change anything.
 func (p *Provider) Sources(ctx context.Context, cluster desired.Cluster) (checkup.Sources, error) {
 	planner, err := p.Planner(ctx, cluster)
 	if err != nil {
@@ -228,7 +230,8 @@ func (p *Provider) Sources(ctx context.Context, cluster desired.Cluster) (checku
 		return checkup.Sources{}, err
 	}
 	s := checkup.Sources{
-		Plan: planner.Inspect, Advise: p.watcher(c, cluster).Advise, Holder: p.leaseHolder, Backups: p.loadBackups, Now: p.cfg.Environment.Now,
+		Plan: planner.Inspect, Advise: p.watcher(c, cluster).Advise, Holder: p.leaseHolder, Service: p.findService, InspectStatus: planner.InspectStatus,
+		Backups: p.loadBackups, Now: p.cfg.Environment.Now,
 		Groups: func(ctx context.Context, name string) ([]vitals.Group, error) {
 			return vitals.Groups(ctx, c.reader.AutoScaling, name)
 		},
@@ -248,11 +251,17 @@ func (p *Provider) Sources(ctx context.Context, cluster desired.Cluster) (checku
 	return s, nil
 }
 
-// Facts gathers what status and explain show.
-func (p *Provider) Facts(ctx context.Context, cluster desired.Cluster) (explain.Facts, error) {
+// Status observes a cluster. If that fails, the status says why.
+func (p *Provider) Status(ctx context.Context, cluster desired.Cluster) status.Status {
+	var s status.Status
 	sources, err := p.Sources(ctx, cluster)
-	if err != nil {
-		return explain.Facts{}, err
+	if err == nil {
+		s, err = sources.Status(ctx, cluster)
 	}
-	return explain.Gather(ctx, sources, cluster)
+	if err == nil {
+		return s
+	}
+	failed := reconcile.Result{Planned: reconcile.Planned{Cluster: cluster}, Err: err}
+	failed.Status.Health = health.Unobserved(apply.ReasonOf(err), time.Time{})
+	return failed.WithStatus().Status
 }

@@ -20,7 +20,7 @@ func controlPlane(f Facts) []Finding {
 			age = fmt.Sprintf(" (launched %s ago)", printable.Age(f.At.Sub(n.Launched)))
 		}
 		for _, missing := range n.Missing {
-			found = append(found, failure(n.Group.Name, missing.String()+age, "quorate explain says what it waits for, and until when").of(missing))
+			found = append(found, failure(n.Group.Name, missing.String()+age, "").of(missing))
 		}
 	}
 	if len(found) == 0 && len(nodes) > 0 {

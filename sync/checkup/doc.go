@@ -1,4 +1,5 @@
-// Package checkup answers one question: is this cluster healthy, and what is to be done if it is not?
+// Package checkup inspects a cluster for quorate status and quorate check. The status is built as in a reconcile; see
+// [Sources.Status].
 //
 // [Sources.Gather] collects [Facts] from AWS, etcd, Kubernetes, the state store and the API servers, in parallel, and
 // changes nothing. [Judge] is a pure function from facts to [Finding]s: what `kops validate cluster` checks, and more.

@@ -38,13 +38,18 @@ func etcd(f Facts) []Finding {
 // members are findings about each, unless all are healthy voters and one sentence says so.
 func members(r etcdclient.Report) []Finding {
 	var found, well []Finding
+	hasLostMember := slices.ContainsFunc(r.Members, func(m quorum.Member) bool { return m.Health == quorum.Unhealthy })
 	for _, m := range r.Members {
 		subject, reason := r.Name+"/"+m.Name, cmp.Or(r.Reasons[m.Name], "nothing more is known")
 		switch {
 		case m.Health == quorum.Unknown:
-			found = append(found, unknown(subject, reason, "").of(condition.Of(condition.ControlPlaneNoAnswer, "why", reason)))
+			finding := unknown(subject, reason, "").of(condition.Of(condition.ControlPlaneNoAnswer, "why", reason))
+			if hasLostMember { // then the missing majority is why, and not the access
+				finding.Action = ""
+			}
+			found = append(found, finding)
 		case m.Health == quorum.Unhealthy:
-			found = append(found, failure(subject, "the member is unhealthy: "+reason, "quorate explain says who can repair it"))
+			found = append(found, failure(subject, "the member is unhealthy: "+reason, ""))
 		case m.Learner:
 			found = append(found, warning(subject, "it is a learner and has no vote yet", "it becomes a voter when it has caught up"))
 		default:
@@ -57,7 +62,7 @@ func members(r etcdclient.Report) []Finding {
 	case len(found) == 0:
 		return nil
 	case r.Leader == "":
-		found[0].Action += "; if quorum is lost, follow docs/restoring.md"
+		found[0].Action = "if quorum is lost, follow docs/on-call.md#quorum-is-lost"
 	}
 	return append(found, well...)
 }

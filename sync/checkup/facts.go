@@ -14,7 +14,9 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/zoneloss"
+	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/backups"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -29,6 +31,9 @@ func (f Fact[T]) Known() bool { return f.Unknown == "" }
 
 // Facts are all that [Judge] goes by.
 type Facts struct {
+	// Planned has all that follows up to Control. Digest is that of the manifests.
+	Planned reconcile.Planned
+	Digest  string
 	Cluster desired.Cluster
 	At      time.Time
 	// State is what AWS has, and Plan what it takes to make the manifest of it.
@@ -43,15 +48,18 @@ type Facts struct {
 	Halted bool
 	// Stopped says that the control plane is at zero, as the manifests ask. Only the lease is asked about then.
 	Stopped bool
-	// Deregistered are the pinned images that no longer exist, and Notices are those of [reconcile.Planned.Notices].
-	Deregistered, Notices []condition.Condition
+	// Deregistered are the pinned images that no longer exist.
+	Deregistered []condition.Condition
 	// Restoring is zero unless etcd is being restored.
 	Restoring condition.Condition
 	// WaitingRestore is zero unless a restore is confirmed, and has not begun.
 	WaitingRestore condition.Condition
 	Control        Fact[Control]
-	// Holder says who holds the cluster's lease; empty if it is free.
-	Holder Fact[string]
+	Holder         Fact[Holder]
+	// Service is zero if none has ever reported on the cluster, or if its status cannot be read.
+	Service Service
+	// Drains are the nodes that are being drained, or were set aside, sorted by name.
+	Drains []Drain
 	Groups Fact[[]vitals.Group]
 	// Kubernetes is unknown without access.
 	Kubernetes Fact[Kubernetes]
@@ -63,6 +71,19 @@ type Facts struct {
 	Serving []Serving
 	// Authority are the certificates that may sign for API servers.
 	Authority Fact[[]*x509.Certificate]
+}
+
+// A Holder is the process that has the cluster's lease. It is zero if there is none.
+type Holder struct {
+	Text string
+	// ByCommand is set for quorate apply, and not for the service.
+	ByCommand bool
+}
+
+// Service is what the state store says of the service that manages the cluster.
+type Service struct {
+	status.Stored
+	Running, Stopped bool
 }
 
 // Control is the control plane, and what is wrong with any group and being repaired.

@@ -22,8 +22,10 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/backups"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -32,11 +34,13 @@ type Sources struct {
 	// Plan observes AWS and compares; [reconcile.Planner.Inspect] does. Nothing else is asked if it fails.
 	Plan func(context.Context, desired.Cluster) (reconcile.Planned, error)
 	// Advise checks the control plane, and what is wrong with groups; [apply.Watcher.Advise] does.
-	Advise func(context.Context, apply.Input) (controlplane.Status, []repair.Advice, error)
-	Groups func(ctx context.Context, cluster string) ([]vitals.Group, error)
-	// Holder says who holds the cluster's lease; empty if it is free.
-	Holder    func(context.Context, desired.Cluster) (string, error)
-	Snapshots func(ctx context.Context, volumes []string) ([]vitals.Snapshot, error)
+	Advise  func(context.Context, apply.Input) (controlplane.Status, []repair.Advice, error)
+	Groups  func(ctx context.Context, cluster string) ([]vitals.Group, error)
+	Holder  func(context.Context, desired.Cluster) (Holder, error)
+	Service func(context.Context, desired.Cluster) (Service, error)
+	// InspectStatus is [reconcile.Planner.InspectStatus].
+	InspectStatus func(context.Context, reconcile.Inspection) status.Status
+	Snapshots     func(ctx context.Context, volumes []string) ([]vitals.Snapshot, error)
 	// Kubernetes is nil without access to it.
 	Kubernetes KubernetesAPI
 	// Backups is [backups.Client.Load].
@@ -51,7 +55,7 @@ type Sources struct {
 	Now  func() time.Time
 }
 
-// KubernetesAPI is what is asked of Kubernetes, also by those who explain a drain; [kube.Cluster] answers.
+// KubernetesAPI is what is asked of Kubernetes; [kube.Cluster] answers.
 type KubernetesAPI interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
 	System(ctx context.Context) (kube.System, error)
@@ -70,8 +74,8 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 		return Facts{}, err
 	}
 	state := planned.State
-	f := Facts{Cluster: planned.Cluster, State: state, Plan: planned.Plan, Steps: planned.Steps, PlanFailure: planned.PlanFailure, Unconfirmed: planned.AwaitsConfirmation()}
-	f.Stopped, f.Deregistered, f.Notices = planned.Stopped(), planned.DeregisteredImages(), planned.Notices()
+	f := Facts{Planned: planned, Digest: c.Digest, Cluster: planned.Cluster, State: state, Plan: planned.Plan, Steps: planned.Steps, PlanFailure: planned.PlanFailure, Unconfirmed: planned.AwaitsConfirmation()}
+	f.Stopped, f.Deregistered = planned.Stopped(), planned.DeregisteredImages()
 	f.ZoneLoss, f.Restoring = planned.ZoneLoss(), planned.Restoring()
 	f.WaitingRestore = planned.WaitingRestore()
 	f.Drift = planned.ReportedDrift()
@@ -98,9 +102,11 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 		f.Groups = learn(ctx, func(ctx context.Context) ([]vitals.Group, error) { return s.Groups(ctx, c.Name) })
 	}, "instances", "templates", "launches")
 	ask(func() {
-		f.Holder = learn(ctx, func(ctx context.Context) (string, error) { return s.Holder(ctx, c) })
+		f.Holder = learn(ctx, func(ctx context.Context) (Holder, error) { return s.Holder(ctx, c) })
+		f.Service = learn(ctx, func(ctx context.Context) (Service, error) { return s.Service(ctx, c) }).Value
 	}, "lease")
 	ask(func() { f.Kubernetes = s.kubernetes(ctx) }, "kubernetes")
+	ask(func() { f.Drains = s.drains(ctx, planned) }, drainsCheck)
 	ask(func() { f.Copies = s.copies(ctx, planned) }, "backups")
 	ask(func() { f.Serving = s.serving(ctx, c, state) }, "certificates")
 	ask(func() {
@@ -117,14 +123,16 @@ func learn[T any](ctx context.Context, ask func(context.Context) (T, error)) Fac
 	defer cancel()
 	value, err := func() (_ T, err error) { defer condition.Recover(&err); return ask(ctx) }()
 	if err != nil {
-		return Fact[T]{Unknown: cmp.Or(apply.ReasonOf(err).String(), "it is not known why")}
+		return Fact[T]{Unknown: cmp.Or(printable.WithoutDialErrors(apply.ReasonOf(err).String()), "it is not known why")}
 	}
 	return Fact[T]{Value: value}
 }
 
+const noKubernetesAccess = "there is no access to Kubernetes"
+
 func (s Sources) kubernetes(ctx context.Context) Fact[Kubernetes] {
 	if s.Kubernetes == nil {
-		return Fact[Kubernetes]{Unknown: "there is no access to Kubernetes"}
+		return Fact[Kubernetes]{Unknown: noKubernetesAccess}
 	}
 	return learn(ctx, func(ctx context.Context) (k Kubernetes, err error) {
 		if k.Nodes, err = s.Kubernetes.Nodes(ctx); err != nil {

@@ -24,7 +24,7 @@ func templates(f Facts) []Finding {
 		}
 		if old, all := f.older(g); len(old) > 0 {
 			found = append(found, warning(g.Ref.Name, fmt.Sprintf("%d of %s run an older template: %s; the group is pinned to version %s", len(old), printable.Count(all, "instance"), strings.Join(old, ", "), g.Version),
-				"the roll replaces them; quorate explain says what it waits for"))
+				"the roll replaces them"))
 		}
 	}
 	if len(found) == 0 && len(f.Groups.Value) > 0 {

@@ -66,7 +66,7 @@ func (f Facts) strays() []Finding {
 		switch {
 		case m.Gone() || !m.Group.IsZero() || m.NodePool != "":
 		case !m.Detached.IsZero():
-			found = append(found, warning(m.ID, "it was detached from "+m.Detached.Name+" to be replaced, and still runs", "the roll terminates it when its successor is ready; quorate explain says what that waits for"))
+			found = append(found, warning(m.ID, "it was detached from "+m.Detached.Name+" to be replaced, and still runs", "the roll terminates it when its successor is ready"))
 		default:
 			found = append(found, warning(m.ID, "it carries the cluster's tags and belongs to no group", "terminate it, or take the tag "+topology.TagCluster+" from it"))
 		}

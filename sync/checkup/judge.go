@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/zoneloss"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // Severity is how bad a finding is.
@@ -42,6 +43,8 @@ type Report struct {
 	Cluster string    `json:"cluster"`
 	Region  string    `json:"region"`
 	At      time.Time `json:"at"`
+	// Status is nil in a report of quorate doctor.
+	Status *status.Status `json:"status,omitempty"`
 	// Healthy is true if nothing failed and nothing is unknown; warnings do not count.
 	Healthy bool `json:"healthy"`
 	// Stopped is true if the cluster is at zero, as its manifests ask. That is a healthy state.
@@ -51,6 +54,19 @@ type Report struct {
 	ZoneLoss []zoneloss.Impact `json:"zoneLoss,omitempty"`
 	// Without are the checks that were left out on request.
 	Without []string `json:"without,omitempty"`
+}
+
+// withStatus adds the status. The zone table is about a cluster that has lost nothing yet.
+func (r Report) withStatus(s status.Status) Report {
+	s.Layout = status.Layout{}
+	r.Status = &s
+	if !s.Health.IsSteady() {
+		r.ZoneLoss = nil
+	}
+	if s.Health.NeedsAttention() && len(r.Without) == 0 {
+		r.Healthy = false
+	}
+	return r
 }
 
 // Count is how many findings have the severity.
@@ -81,6 +97,7 @@ var checks = []check{
 	{"launches", launches},
 	{"dns", dns},
 	{"kubernetes", kubernetes},
+	{drainsCheck, checkDrains},
 	{"backups", checkBackups},
 	{"certificates", certificates},
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
@@ -15,12 +15,15 @@ import (
 // kubernetes asks the cluster itself: is every instance a ready node, do the pods that carry it work, and do
 // the versions of kubelets and API server go together.
 func kubernetes(f Facts) []Finding {
+	if !f.Kubernetes.Known() && f.Kubernetes.Unknown != noKubernetesAccess {
+		return []Finding{unknown("", "nodes, pods and versions are unknown: "+f.Kubernetes.Unknown, "")}
+	}
 	if !f.Kubernetes.Known() {
 		return []Finding{unknown("", "nodes, pods and versions are unknown: "+f.Kubernetes.Unknown, "give access (--kubeconfig, --keys-from-state), or leave the check out (--without kubernetes)")}
 	}
 	k := f.Kubernetes.Value
 	var found []Finding
-	for _, failed := range validation.Validate(validation.Cluster{At: f.At, Instances: f.State.Instances, Nodes: k.Nodes, Pods: k.System.Pods}) {
+	for _, failed := range health.Validate(health.Cluster{At: f.At, Instances: f.State.Instances, Nodes: k.Nodes, Pods: k.System.Pods}) {
 		found = append(found, failure(failed.Subject, failed.Message, failed.Remedy))
 	}
 	found = slices.Concat(found, f.checkCordons(k), skew(k))
@@ -36,9 +39,7 @@ func (f Facts) checkCordons(k Kubernetes) []Finding {
 	var found []Finding
 	for _, m := range f.State.Instances {
 		switch node := k.Nodes[m.ID]; {
-		case !node.Ready || m.Gone():
-		case !node.Draining.IsZero():
-			found = append(found, warning(node.Name, fmt.Sprintf("the node is being drained since %s", printable.Age(f.At.Sub(node.Draining))), "quorate explain says what blocks it, if anything does"))
+		case !node.Ready, m.Gone(), !node.Draining.IsZero(): // a drain has its own check
 		case !node.Schedulable:
 			found = append(found, warning(node.Name, "the node was cordoned, and not by Quorate", "kubectl uncordon "+node.Name+", when the reason is gone"))
 		}

@@ -14,7 +14,7 @@ func leased(f Facts) []Finding {
 		unseen := condition.Of(condition.LeaseUnseen, "why", f.Holder.Unknown)
 		return []Finding{unknown("", unseen.String(), "").of(unseen)}
 	}
-	return ok(cmp.Or(f.Holder.Value, "no service works on it"))
+	return ok(cmp.Or(f.Holder.Value.Text, "no process is changing the cluster"))
 }
 
 // manifest asks whether AWS has what the manifest says.

@@ -9,8 +9,10 @@ import (
 	"text/tabwriter"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/zoneloss"
+	"github.com/quorate/quorate/sync/view/statustext"
 )
 
 // A Painter colours a word of the severity; see [Plain].
@@ -19,9 +21,13 @@ type Painter func(s Severity, text string) string
 // Plain paints nothing.
 func Plain(_ Severity, text string) string { return text }
 
-// Text writes the report as a table, with what to do below each finding, and the sum in the last line.
+// Text writes the status, then the findings as a table, with what to do below each finding, and the sum in the last line.
 func Text(w io.Writer, r Report, paint Painter) error {
 	b := &strings.Builder{}
+	if r.Status != nil {
+		_ = statustext.Details(b, *r.Status, r.At) // it writes to memory
+		b.WriteString("\n")
+	}
 	check, subject := len("CHECK"), len("SUBJECT")
 	for _, f := range r.Findings {
 		check, subject = max(check, len(f.Check)), max(subject, utf8.RuneCountInString(printable.Line(f.Subject)))
@@ -66,7 +72,7 @@ func (r Report) Sum(paint Painter) string {
 		verdict = "stopped"
 	}
 	if !r.Healthy {
-		verdict, severity = "not healthy", Failure
+		verdict, severity = r.describeFailure(), Failure
 	}
 	text := fmt.Sprintf("%s is %s", r.Cluster, paint(severity, verdict))
 	if len(counts) > 0 {
@@ -76,4 +82,15 @@ func (r Report) Sum(paint Painter) string {
 		text += " (without " + strings.Join(slices.Sorted(slices.Values(r.Without)), ", ") + ")"
 	}
 	return text
+}
+
+// describeFailure names the health, unless only other checks have failed.
+func (r Report) describeFailure() string {
+	switch {
+	case r.Status == nil, r.Status.Health.State == health.Healthy:
+		return "not ready"
+	case r.Status.Health.State == health.Unknown:
+		return "not known to be healthy"
+	}
+	return strings.ToLower(string(r.Status.Health.State))
 }

@@ -162,7 +162,7 @@ func (e *Elector) acquire(ctx context.Context, onWait func(lease.Record, time.Ti
 	by.Secret = e.Web.secret
 	by.Web, by.Webhooks = advertisedAddress(ctx, e.cfg.WebAddress), advertisedAddress(ctx, e.cfg.WebhookAddress)
 	claim := lease.Claim{Of: "the leader", Holder: by, Time: e.cfg.LeaseTime, Now: e.cfg.Now, Waits: onWait, Admit: e.yield}
-	return lease.Take(ctx, kopsstore.Note{Notes: e.notes, Key: e.folder() + "leader.json"}, claim)
+	return lease.Take(ctx, kopsstore.Note{Notes: e.notes, Key: e.Folder() + "leader.json"}, claim)
 }
 
 // stepDown ends the term. If next is set, the following term starts with it.

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
@@ -35,10 +36,10 @@ const pointerFile = "leader-location.json"
 // stateFolder, below that of the services, holds the leader's documents.
 const stateFolder = "state/"
 
-func (e *Elector) store() *state.Store { return state.New(e.notes, e.folder()+stateFolder) }
+func (e *Elector) store() *state.Store { return state.New(e.notes, e.Folder()+stateFolder) }
 
-// folder holds what the services of one source share. No cluster has such a name.
-func (e *Elector) folder() string {
+// Folder holds what the services of one source share. No cluster has such a name.
+func (e *Elector) Folder() string {
 	sum := sha256.Sum256([]byte(e.candidacy.Source))
 	return fmt.Sprintf("services/%x/", sum[:8])
 }
@@ -46,7 +47,7 @@ func (e *Elector) folder() string {
 // locate opens the folder of the lease. While the lease is where it was last found, by this process or by an earlier one
 // with the same state directory, that needs no Git.
 func (e *Elector) locate(ctx context.Context) (kopsstore.Notes, error) {
-	file := filepath.Join(e.cfg.StateDir, filepath.FromSlash(e.folder()), pointerFile)
+	file := filepath.Join(e.cfg.StateDir, filepath.FromSlash(e.Folder()), pointerFile)
 	last := e.location
 	if last == (Location{}) && durable.ReadJSON(file, &last) != nil {
 		last = Location{}
@@ -106,7 +107,7 @@ func (e *Elector) resolve(ctx context.Context, at Location) (Location, error) {
 		return at, err
 	}
 	if err := json.Unmarshal(data, &at); err != nil {
-		return at, fmt.Errorf("%s%s is damaged; remove it: %w", e.folder(), pointerFile, err)
+		return at, fmt.Errorf("%s%s is damaged; remove it: %w", e.Folder(), pointerFile, err)
 	}
 	if _, err = e.read(ctx, at, "leader.json"); err != nil && isPermanent(err) {
 		err = fs.ErrNotExist // the operator has given that store up
@@ -124,7 +125,7 @@ func (e *Elector) Announce(ctx context.Context, to Location) error {
 		return err
 	}
 	data, _ := json.Marshal(e.location) // it has only strings
-	if _, err = notes.Put(ctx, e.folder()+pointerFile, data, kopsstore.Whatever); err == nil {
+	if _, err = notes.Put(ctx, e.Folder()+pointerFile, data, kopsstore.Whatever); err == nil {
 		e.announced.Store(to.Store(), true)
 	}
 	return err
@@ -135,7 +136,7 @@ func (e *Elector) read(ctx context.Context, at Location, name string) ([]byte, e
 	if err != nil {
 		return nil, err
 	}
-	data, _, err := notes.Get(ctx, e.folder()+name)
+	data, _, err := notes.Get(ctx, e.Folder()+name)
 	return data, err
 }
 
@@ -143,4 +144,31 @@ func (e *Elector) read(ctx context.Context, at Location, name string) ([]byte, e
 func isPermanent(err error) bool {
 	_, denied := awsapi.Denied(err)
 	return err == nil || denied || awsapi.Code(err) == "NoSuchBucket"
+}
+
+// Observe reads the leader's lease of the services with a [Elector.Folder], starting at one of their state stores. The
+// record is free if there is no lease.
+func Observe(ctx context.Context, open func(context.Context, Location) (kopsstore.Notes, error), at Location, folder string) (lease.Record, error) {
+	notes, err := open(ctx, at)
+	if err != nil {
+		return lease.Record{}, err
+	}
+	record, err := lease.Observe(ctx, kopsstore.Note{Notes: notes, Key: folder + "leader.json"})
+	if err != nil || record.ID != "" {
+		return record, err
+	}
+	data, _, err := notes.Get(ctx, folder+pointerFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return record, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(data, &at)
+	}
+	if err == nil {
+		notes, err = open(ctx, at)
+	}
+	if err != nil {
+		return record, err
+	}
+	return lease.Observe(ctx, kopsstore.Note{Notes: notes, Key: folder + "leader.json"})
 }

@@ -51,7 +51,7 @@ func (e *Elector) startTerm(ctx context.Context, held *lease.Lease) *Term {
 	e.mu.Unlock()
 	e.Web.forwardTo("", "")
 	e.Webhooks.forwardTo("", "")
-	attrs := []any{"memory", topology.NoteURL(e.location.ConfigBase, e.folder()+stateFolder)}
+	attrs := []any{"memory", topology.NoteURL(e.location.ConfigBase, e.Folder()+stateFolder)}
 	if before := held.Before(); before.ID != "" {
 		attrs = append([]any{"after", before.Holder.String()}, attrs...)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/approval/promotion"
-	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // evaluateRules is nil for a plan that has nothing to approve, or that is not carried out anyway.
@@ -26,54 +26,39 @@ func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion
 	return &decision
 }
 
-// BlockedByRules reports that the rules keep the plan from being carried out now.
-func (r Result) BlockedByRules() bool { return r.Decision != nil && r.Decision.Answer != rules.Proceed }
-
-// whyBlocked is what the rules say, and what is wrong besides.
-func (r Result) whyBlocked() condition.Condition {
-	why := r.Decision.Reason
-	if r.Planned.Plan.Empty() && r.Planned.Plan.Relaxes() {
-		why = why.Suffix("; the commit lets rolls and repairs do more")
-	}
-	if len(r.Report.Repairs) > 0 {
-		why = why.Suffix("; " + r.Report.Repairs[0].Reason.String())
-	}
-	return why
-}
-
-// Outcome is what the rules go by from now on: how the reconcile of a cluster ended.
-func (r Result) Outcome(c desired.Cluster, commit string) promotion.Outcome {
-	why, transient := r.trouble()
+// PromotionOutcome is what the rules go by from now on: how the reconcile of a cluster ended.
+func PromotionOutcome(r Result, c desired.Cluster, commit string) promotion.Outcome {
+	s := r.Status
+	why, transient := describeTrouble(r)
+	hasFailed := slices.Contains([]status.Outcome{status.OutcomeLocked, status.OutcomeError, status.OutcomeRefused, status.OutcomeFailed}, s.Reconcile.Outcome)
 	return promotion.Outcome{
-		Cluster: c.Name, Digest: c.Digest, Commit: commit, Applied: r.carriedOut(), Converged: r.Converged(), Trouble: why, Transient: transient,
-		Halted: r.Err != nil || r.Report.State() == apply.Failed || r.NeedsAction() || len(r.Planned.Plan.Forbidden()) > 0,
+		Cluster: c.Name, Digest: c.Digest, Commit: commit, Applied: s.Reconcile.PlanDone, Converged: s.Converged, Trouble: why, Transient: transient,
+		Halted: hasFailed || s.Reconcile.Stuck,
 	}
 }
 
-// carriedOut reports that nothing is left to be changed, whether it works or not.
-func (r Result) carriedOut() bool {
-	return r.Err == nil && r.Planned.Plan.Empty() && len(r.Planned.Plan.Blocked) == 0 && r.Planned.Plan.UpgradeStep.Last() && !r.BlockedByRules()
-}
-
-// trouble says why a cluster cannot be taken for healthy after the reconcile, and whether that comes and goes by itself.
-func (r Result) trouble() (why string, transient bool) {
+// describeTrouble says why a cluster has not proven a change for later environments, and whether that comes and goes by itself.
+func describeTrouble(r Result) (why string, transient bool) {
+	s := r.Status
+	why = s.SyncReason().String()
 	switch {
 	case r.Err != nil:
-		return "unknown: " + r.Reason(), true
-	case len(r.Planned.Plan.Forbidden()) > 0:
+		return "unknown: " + why, true
+	case s.Reconcile.Outcome == status.OutcomeRefused:
 		return "refused: " + r.Planned.Plan.Forbidden()[0].Reason.String(), false
 	case r.Hold.Code == condition.PlanUnconfirmed:
 		return r.Hold.String(), false
-	case r.BlockedByRules() && r.Report.State() != apply.Failed:
+	case s.Reconcile.Held && s.Sync != status.Failed:
 		return "it has drifted: " + r.Decision.Reason.String(), false
-	case r.BlockedByImage():
-		return r.Reason(), false
-	case r.Planned.Stopped():
-		return "it is stopped", false // it has not tried the change out for later environments
-	case r.Converged():
+	case s.Reconcile.Stuck:
+		return why, false
+	case s.Reconcile.Stopped:
+		return "it is stopped", false
+	case s.Converged:
 		return r.Report.Health.Problem.Cause(), r.Report.Health.Transient
 	case r.Report.State() == apply.Done:
 		return "it had drifted, and is corrected", false
 	}
-	return r.Reason(), r.carriedOut() && r.Report.State() == apply.Waiting && len(r.Report.Repairs) == 0
+	onlyWaits := r.Report.State() == apply.Waiting && len(r.Report.Repairs) == 0
+	return why, s.Reconcile.PlanDone && onlyWaits
 }

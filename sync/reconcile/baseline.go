@@ -3,7 +3,6 @@ package reconcile
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/inventory"
@@ -26,7 +25,7 @@ func (r *Reconciler) runRecording(ctx context.Context, req Request) Result {
 	ctx, recorder := req.Inventory.Record(ctx, req.Cluster.Name)
 	req.findBalancers = recorder.FindBalancers
 	result := r.run(ctx, req)
-	if !result.Converged() || ctx.Err() != nil {
+	if !result.Status.Converged || ctx.Err() != nil {
 		return result
 	}
 	var err error
@@ -37,7 +36,7 @@ func (r *Reconciler) runRecording(ctx context.Context, req Request) Result {
 }
 
 // checkSteady returns why a later reconcile could come to another result, although nothing has changed.
-func (r Result) checkSteady() error {
+func checkSteady(r Result) error {
 	switch p := r.Planned; {
 	case !p.compared, p.Stopped(), p.restore.active(), r.Report.Acted():
 		return errors.New("it is stopped, or being changed")
@@ -51,7 +50,7 @@ func (r Result) checkSteady() error {
 
 func (r *Reconciler) newBaseline(ctx context.Context, req Request, result Result, recorder *inventory.Recorder) (_ *Baseline, err error) {
 	defer condition.Recover(&err)
-	if err := result.checkSteady(); err != nil {
+	if err := checkSteady(result); err != nil {
 		return nil, err
 	}
 	p, b := result.Planned, &Baseline{}
@@ -98,12 +97,6 @@ func (r *Reconciler) QuickCheck(ctx context.Context, req Request, b *Baseline) (
 	result.Planned.At = r.cfg.Now()
 	result.Report, err = planner.Watcher.Recheck(ctx, b.health, work{Request: req, cfg: r.cfg}.healthChecks())
 	r.noteQuorum(req.Cluster, result)
-	return result, err
-}
-
-// Unreachable reports a cluster that has its manifests applied, and whose only fault is that Kubernetes or etcd does not answer.
-func (r Result) Unreachable() bool {
-	waits := r.Report.Waits()
-	return r.carriedOut() && r.Planned.Drift != nil && r.Planned.Drift.Known && !r.Report.Acted() && r.Report.State() == apply.Waiting &&
-		!slices.ContainsFunc(waits, func(c condition.Condition) bool { return !c.Unseen() })
+	result.Status.Health = r.health.get(req.Cluster).report
+	return result.WithStatus(), err
 }

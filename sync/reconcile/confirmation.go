@@ -64,11 +64,6 @@ func requireConfirmation(source Source, p Planned) *promotion.Decision {
 	return nil
 }
 
-// AwaitsConfirmation reports that an unconfirmed action keeps the plan from being carried out.
-func (r Result) AwaitsConfirmation() bool {
-	return r.BlockedByRules() && r.Decision.Reason.Same(r.Planned.UnconfirmedAction())
-}
-
 // unusedConfirmations is zero if every given ID matches.
 func (p Planned) unusedConfirmations() condition.Condition {
 	unused := p.confirmations.Unused()

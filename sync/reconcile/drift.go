@@ -152,11 +152,12 @@ func (w work) recordDriftEnd(ctx context.Context, r *Result) {
 		return
 	}
 	var err error
+	s := r.WithStatus().Status
 	switch configuration := awsapi.WithConfiguration(ctx); {
-	case w.cfg.PlanOnly && r.carriedOut():
+	case w.cfg.PlanOnly && s.Reconcile.PlanDone:
 		err = w.tracker.RecordDone(configuration, p.At)
 	case w.applier == nil:
-	case r.Settled():
+	case s.Applied:
 		if err = w.tracker.RecordDone(configuration, p.At); err == nil && w.Source.TracksDrift() {
 			err = w.setAppliedTag(ctx, p)
 		}

@@ -25,7 +25,7 @@ func (r *Reconciler) lastQuorum(c desired.Cluster) time.Time {
 
 // noteQuorum remembers a probe that found quorum. It returns etcd's cluster ID; empty without quorum.
 func (r *Reconciler) noteQuorum(c desired.Cluster, result Result) string {
-	if !result.HealthKnown() {
+	if result.Report.Status == nil {
 		return ""
 	}
 	id := result.Report.Status.ClusterID("main")
@@ -40,7 +40,7 @@ func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result)
 	c, known := req.Cluster, &result.Planned.restore
 	sighting := restore.Sighting{ClusterID: r.noteQuorum(c, *result), At: result.Planned.At, QuorumSeen: r.lastQuorum(c), Given: c.Policy.Confirm}
 	isWritable := req.Lease != nil && !r.cfg.PlanOnly && result.Mode != PlanOnly
-	if !isWritable || !result.HealthKnown() || !known.loaded {
+	if !isWritable || result.Report.Status == nil || !known.loaded {
 		return
 	}
 	if known.log.Etcd.Observe(sighting) == known.log.Etcd {
@@ -64,7 +64,6 @@ func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result)
 	r.cfg.Log.Error("the cluster ID of etcd has changed", "cluster", c.Name, "from", before.ClusterID, "to", sighting.ClusterID, "code", known.alert.Code)
 	if result.Err == nil {
 		result.Decision = requireConfirmation(req.Source, result.Planned)
-		result.Mode, result.Hold = decideMode(*result, true)
 	}
 }
 

@@ -1,118 +1,285 @@
 package reconcile
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/topology"
 )
 
-// ObserveHealth observes what health checks and repairs need. It uses neither kops nor the manifests, and looks up
-// nothing that they name. The result has an empty plan, and a cluster that wants what AWS has.
-func (p Planner) ObserveHealth(ctx context.Context, c desired.Cluster) (Planned, error) {
-	planned := Planned{Cluster: c, At: p.Now(), Plan: diff.Plan{Cluster: c.Name, Region: c.Region}}
-	var err error
-	if planned.State, err = p.Observe(ctx, actual.Scope{Cluster: c.Name, Region: c.Region, HealthOnly: true}); err != nil {
-		return Planned{}, fmt.Errorf("observe %s: %w", c.Name, err)
-	}
-	planned.State.Bindings[topology.Ref{Kind: topology.KindStateStore}] = c.ConfigBase
-	planned.Cluster.Topology = planned.State.Topology
-	return planned, nil
+// healthFacts are a cluster's latest health, and what a probe needs to observe it again without AWS. They are only a
+// cache, and are replaced, never changed.
+type healthFacts struct {
+	report health.Report
+	// cluster has only the settings by which it is reached.
+	cluster desired.Cluster
+	// awsReadAt is when instances, groups and controlPlane were read. controlPlane is nil if there is nothing to probe.
+	awsReadAt    time.Time
+	instances    []topology.Instance
+	groups       []topology.AutoScalingGroup
+	controlPlane *controlplane.Status
+	// podNamespaces are those that have system-critical pods; empty until all pods were listed.
+	podNamespaces []string
+	failingCheck  condition.Condition
+	intent        health.Intent
+	// changesControlPlane says that the plan takes out or adds a control-plane node. That shows in the next observation.
+	changesControlPlane bool
 }
 
-// Inspect is [Planner.Plan] for commands that report health. If the manifests cannot be planned, it still observes the
-// cluster, and says why in [Planned.PlanFailure]. A cluster made by [desired.Settings.Cluster] is only observed.
-func (p Planner) Inspect(ctx context.Context, c desired.Cluster) (Planned, error) {
-	planned, planErr := Planned{}, errors.New("no valid manifests were given")
-	if c.File != "" {
-		planned, planErr = p.plan(ctx, c)
+// healthCache has the facts by cluster and location: a commit with a typo in the region must not replace them.
+type healthCache struct {
+	mu    sync.Mutex
+	facts map[healthKey]healthFacts
+}
+
+type healthKey struct{ name, region, configBase string }
+
+func keyOf(c desired.Cluster) healthKey { return healthKey{c.Name, c.Region, c.ConfigBase} }
+
+func (h *healthCache) get(c desired.Cluster) healthFacts {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.facts[keyOf(c)]
+}
+
+// put stores the facts of a reconcile.
+func (h *healthCache) put(c desired.Cluster, facts healthFacts) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.facts[keyOf(c)] = facts
+}
+
+// putProbed stores the facts of a probe, unless a reconcile has replaced those that it began with. It returns the report that counts.
+func (h *healthCache) putProbed(c desired.Cluster, before, facts healthFacts) health.Report {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.facts[keyOf(c)].report.ObservedAt.Equal(before.report.ObservedAt) {
+		h.facts[keyOf(c)] = facts
 	}
-	if planned.State.Topology.Len() == 0 && (planErr != nil || len(planned.Plan.Forbidden()) > 0) {
-		observed, err := p.ObserveHealth(ctx, c)
-		if err != nil {
-			return Planned{}, err
+	return h.facts[keyOf(c)].report
+}
+
+// Forget drops what is cached of a cluster that is no longer managed.
+func (r *Reconciler) Forget(cluster string) {
+	r.health.mu.Lock()
+	defer r.health.mu.Unlock()
+	maps.DeleteFunc(r.health.facts, func(key healthKey, _ healthFacts) bool { return key.name == cluster })
+}
+
+// assessResult derives health from what a reconcile has observed anyway. ok is false if that is not enough.
+func (p Planner) assessResult(ctx context.Context, r Result, last healthFacts) (facts healthFacts, ok bool) {
+	planned := r.Planned
+	facts = last.withAWS(planned.Cluster, planned.State, r.Report.Status, planned.At)
+	if r.Err == nil {
+		facts.failingCheck = r.Report.Health.FailingCheck
+		facts.intent = health.Intent{Changing: isChanging(r)}
+		facts.changesControlPlane = r.Mode.Proceeds() && slices.ContainsFunc(planned.Plan.Changes, changesControlPlane)
+		facts.intent.ReplacesControlPlane = facts.changesControlPlane || last.changesControlPlane
+	}
+	if errors.Is(r.Err, lease.ErrHeld) { // quorate apply is at work
+		facts.intent.Changing = true
+	}
+	facts.intent.Downtime = plannedDowntime(r)
+	facts.intent = withRolloutMarks(facts.intent, planned.State)
+
+	hasControlPlane := len(topology.ControlPlaneGroups(planned.State.Topology)) > 0
+	switch {
+	case planned.State.Bindings == nil:
+		return last, false // AWS was not observed
+	case facts.intent.Downtime.Code != "", facts.controlPlane != nil:
+	case !hasControlPlane && r.Err != nil:
+		return last, false // the credentials may be those of another account
+	case hasControlPlane && p.CanProbeEtcd:
+		return last, false
+	}
+	return p.assess(ctx, facts, r.Report.Status, r.Report.Pods), true
+}
+
+// isChanging reports that a change is being made, or has not been verified yet.
+func isChanging(r Result) bool {
+	if r.Report.Health.RolloutActive {
+		return true
+	}
+	isNewCommit := r.Planned.Drift != nil && !r.Planned.Drift.Known
+	return r.Mode.Proceeds() && (isNewCommit || !r.Planned.Plan.Empty())
+}
+
+func changesControlPlane(c diff.Change) bool {
+	group, isGroup := c.Want.(topology.AutoScalingGroup)
+	switch {
+	case c.Member != nil:
+		return true
+	case !isGroup || group.Role != topology.ControlPlane:
+		return false
+	}
+	return c.Effect == diff.Create || c.Effect == diff.Roll
+}
+
+func plannedDowntime(r Result) condition.Condition {
+	switch p := r.Planned; {
+	case p.Restoring().Code != "":
+		return p.Restoring()
+	case p.Plan.EndsCluster() && (r.Mode == Teardown || p.Identity.DeletionBegan() || p.Gone()):
+		return condition.Of(condition.ClusterEnds)
+	case p.Stopped():
+		return condition.Of(condition.ClusterStopped)
+	case p.Plan.Stops() && r.Mode.Proceeds():
+		return condition.Of(condition.ClusterStops)
+	}
+	return condition.Condition{}
+}
+
+// withRolloutMarks adds the rollouts that are on record in AWS, whichever process began them.
+func withRolloutMarks(intent health.Intent, state actual.State) health.Intent {
+	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
+		marks := repair.Read(state.Facts.Marks[group.Ref()])
+		if !marks.From.Set() || marks.Halt.Set() {
+			continue
 		}
-		// A state store that cannot be read is reported by the check of the lease.
-		s, _ := p.loadStored(ctx, c)
-		observed.Plan, observed.accepted, observed.restore.log = planned.Plan, s.accepted, s.restores
-		observed.Cluster.Policy.Paused = s.paused(cmp.Or(c.Policy.Paused, s.accepted.Paused))
-		planned = observed
+		intent.Changing = true
+		if group.Role == topology.ControlPlane {
+			intent.ReplacesControlPlane = true
+		}
 	}
-	if planErr == nil {
-		return planned, nil
-	}
-	if len(topology.ControlPlaneGroups(planned.State.Topology)) == 0 {
-		return Planned{}, planErr // there is no cluster to report on
-	}
-	planned.PlanFailure = condition.Of(condition.PlanFailed, "why", apply.ReasonOf(planErr))
-	return planned, nil
+	return intent
 }
 
-// observeControlPlane is the health of a cluster that is not changed. The report is empty if that is unknown.
-func (p Planner) observeControlPlane(ctx context.Context, planned Planned) apply.Report {
-	// Without a certificate no member answers, which an alert would report as lost quorum.
-	if len(topology.ControlPlaneGroups(planned.State.Topology)) == 0 || !p.CanProbeEtcd || planned.Stopped() {
-		return apply.Report{}
+// withAWS replaces the facts that come from AWS. seen may be nil.
+func (f healthFacts) withAWS(c desired.Cluster, state actual.State, seen *controlplane.Status, at time.Time) healthFacts {
+	f.cluster = c.Settings().Cluster()
+	f.awsReadAt = at
+	f.instances = state.Instances
+	f.groups = nil
+	for _, g := range topology.Of[topology.AutoScalingGroup](state.Topology) {
+		f.groups = append(f.groups, topology.AutoScalingGroup{Name: g.Name, Role: g.Role, Min: g.Min})
 	}
-	c := planned.Cluster
-	c.Topology = planned.Plan.BeforeReplacements(c.Topology)
-	if !planned.compared {
-		c.Topology = planned.State.Topology
+	f.controlPlane = nil
+	if seen != nil && len(seen.Nodes) > 0 && f.hasControlPlane() {
+		f.controlPlane = new(seen.Compact())
 	}
-	seen, err := p.Status(ctx, c, planned.State.Bindings)
+	return f
+}
+
+func (f healthFacts) hasControlPlane() bool {
+	return slices.ContainsFunc(f.groups, func(g topology.AutoScalingGroup) bool { return g.Role == topology.ControlPlane })
+}
+
+// assess replaces the report. seen is the control plane with Kubernetes's nodes, or nil. Pods are listed unless they are given.
+func (p Planner) assess(ctx context.Context, f healthFacts, seen *controlplane.Status, pods []kube.Pod) healthFacts {
+	o := health.Observation{Cluster: health.Cluster{At: p.Now()}, NoEtcdAccess: true}
+	if f.controlPlane != nil {
+		o = seen.Observation()
+		o.At = p.Now()
+		o.NoEtcdAccess = !p.CanProbeEtcd && !seen.Reached()
+	}
+	o.Instances = f.instances
+	o.Groups = f.groups
+	o.Rolling = f.cluster.Rolling
+	o.FailingCheck = f.failingCheck
+	o.Intent = f.intent
+	o.NoKubernetesAccess = !p.Watcher.HasKubernetes()
+	if o.Nodes != nil && o.KubernetesError == "" && pods == nil {
+		var err error
+		if pods, err = p.Watcher.ListPods(ctx, f.podNamespaces...); err != nil {
+			o.KubernetesError = err.Error()
+		}
+	}
+	if o.Pods = pods; len(pods) > 0 {
+		f.podNamespaces = listCriticalNamespaces(pods)
+	}
+	f.report = health.Assess(o, f.report)
+	return f
+}
+
+// listCriticalNamespaces spares a probe the pods of all workloads.
+func listCriticalNamespaces(pods []kube.Pod) []string {
+	namespaces := map[string]bool{"kube-system": true}
+	for _, pod := range pods {
+		if pod.Critical {
+			namespaces[pod.Namespace()] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(namespaces))
+}
+
+// awsFactsMaxAge bounds the age of what a probe takes from AWS while the cluster is not steady.
+const awsFactsMaxAge = 2 * time.Minute
+
+// Probe observes the health of a cluster. It needs neither Git nor kops nor a lease, and only the cluster's name, region and
+// configBase. While nothing changes, it asks only etcd and Kubernetes.
+func (r *Reconciler) Probe(ctx context.Context, c desired.Cluster) health.Report {
+	last := r.health.get(c)
+	facts, err := r.probe(ctx, c, last)
 	if err != nil {
-		return apply.Report{}
+		why := condition.Of(condition.ClusterUnreachable, "what", "the cluster", "why", apply.ReasonOf(err))
+		return health.Unobserved(why, r.cfg.Now())
 	}
-	return apply.Report{Status: &seen, Etcd: seen.Quorum()}
+	return r.health.putProbed(c, last, facts)
 }
 
-// runWithoutPlan is the upper path of a reconcile: it observes, repairs and finishes in-flight work from AWS, the cluster
-// and the last accepted settings alone. It changes nothing in PlanOnly mode, or unless the cluster's identity is proven.
-func (r *Reconciler) runWithoutPlan(ctx context.Context, req Request, mode Mode) (planned Planned, report apply.Report, err error) {
+func (r *Reconciler) probe(ctx context.Context, c desired.Cluster, last healthFacts) (facts healthFacts, err error) {
 	defer condition.Recover(&err)
-	c, s, storeErr := r.acceptedCluster(ctx, req.Cluster)
-	planner, err := r.cfg.Backend.Planner(ctx, c)
+	if last.awsReadAt.IsZero() {
+		return r.probeFirstTime(ctx, c)
+	}
+	planner, err := r.cfg.Backend.Planner(ctx, last.cluster)
 	if err != nil {
-		return planned, report, err
+		return last, err
 	}
-	if planned, err = planner.ObserveHealth(ctx, c); err != nil {
-		return planned, report, err
+	if last.controlPlane == nil {
+		return planner.assess(ctx, last, nil, nil), nil // only a reconcile can change that
 	}
-	planned.accepted = s.accepted
-	planned.restore = restoreState{log: s.restores, loaded: storeErr == nil}
-	if mode == PlanOnly || storeErr != nil {
-		return planned, planner.observeControlPlane(ctx, planned), storeErr
+	seen := planner.Watcher.Refresh(ctx, *last.controlPlane)
+	facts = planner.assess(ctx, last, &seen, nil)
+	if !needsAWS(last, facts.report, r.cfg.Now()) {
+		return facts, nil
 	}
-	if whole, err := planner.Identity.Verify(ctx, c, planned.State); err != nil || !whole && !s.restores.Last().InProgress() {
-		return planned, planner.observeControlPlane(ctx, planned), err
-	}
-	applier, err := r.cfg.Backend.Applier(ctx, c, req.Commit, req.Lease)
+	observed, err := planner.ObserveHealth(ctx, last.cluster)
 	if err != nil {
-		return planned, report, err
+		return facts, nil //nolint:nilerr // etcd and Kubernetes are still worth reporting while AWS is down
 	}
-	in := planned.Input(c)
-	in.Confirmations.Given = nil // these manifests do not proceed
-	in.SaveRestore = planner.restoreSaver(c)
-	if req.Cluster.Rolling != nil {
-		in.Rolling = req.Cluster.Rolling // manifests that may not proceed can still withdraw a permission
+	fresh := planner.observeControlPlane(ctx, observed).Status
+	if fresh == nil && len(topology.ControlPlaneGroups(observed.State.Topology)) > 0 {
+		return facts, nil
 	}
-	return planned, applier.Recover(ctx, in), nil
+	last.intent = withRolloutMarks(last.intent, observed.State)
+	return planner.assess(ctx, last.withAWS(last.cluster, observed.State, fresh, observed.At), fresh, nil), nil
 }
 
-// acceptedCluster is the cluster as its last accepted settings describe it, or as it is given if there are none.
-func (r *Reconciler) acceptedCluster(ctx context.Context, given desired.Cluster) (desired.Cluster, stored, error) {
-	s, err := Planner{Store: r.cfg.Backend.ClusterStore}.loadStored(ctx, given)
-	c := given
-	if s.accepted.Name != "" {
-		c = s.accepted.Cluster()
+// needsAWS reports that a finding may be due to old facts, such as an instance that an autoscaler has terminated since.
+func needsAWS(last healthFacts, report health.Report, now time.Time) bool {
+	switch {
+	case report.IsSteady():
+		return false
+	case !report.HasSameFindings(last.report):
+		return true
 	}
-	c.Policy.Paused = s.paused(cmp.Or(given.Policy.Paused, s.accepted.Paused))
-	return c, s, err
+	return now.Sub(last.awsReadAt) > awsFactsMaxAge
+}
+
+// probeFirstTime observes a cluster that has not been reconciled yet, by its last accepted settings.
+func (r *Reconciler) probeFirstTime(ctx context.Context, c desired.Cluster) (healthFacts, error) {
+	result := Result{Mode: PlanOnly}
+	planner, err := r.runWithoutPlan(ctx, Request{Cluster: c}, &result)
+	if facts, ok := planner.assessResult(ctx, result, healthFacts{}); ok {
+		return facts, nil
+	}
+	if err == nil {
+		err = errors.New("its control plane cannot be read from AWS")
+	}
+	return healthFacts{}, err
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -214,9 +213,4 @@ func (w work) planFollowing(ctx context.Context) (Planned, error) {
 	}
 	w.planner.imageWait = why
 	return w.planner.Plan(ctx, w.Cluster)
-}
-
-// BlockedByImage reports that all is done but the rollouts of groups whose image is deregistered.
-func (r Result) BlockedByImage() bool {
-	return r.Err == nil && len(r.Planned.Plan.Blocked) > 0 && r.Planned.Plan.Empty() && !r.BlockedByRules() && r.Report.State() == apply.Done
 }

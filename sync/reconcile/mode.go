@@ -51,7 +51,7 @@ func holdReason(r Result) condition.Condition {
 		return refusal(forbidden[0])
 	case r.Planned.Cluster.Policy.Paused != "":
 		return r.Planned.pause()
-	case r.BlockedByRules():
+	case isHeld(r.Decision):
 		return r.Decision.Reason
 	}
 	return condition.Condition{}

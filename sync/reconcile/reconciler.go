@@ -65,6 +65,7 @@ type Reconciler struct {
 	exported *sync.Map
 	// quorumSeen has the time at which etcd was last seen with quorum, by configBase.
 	quorumSeen *sync.Map
+	health     *healthCache
 }
 
 // New is called by sync.New, and by nothing else.
@@ -72,7 +73,7 @@ func New(cfg Config) (*Reconciler, error) {
 	if cfg.Backend == nil || cfg.OnPlan == nil || cfg.OnStep == nil || cfg.Log == nil || cfg.Now == nil {
 		return nil, errors.New("reconcile.Config needs Backend, OnPlan, OnStep, Log and Now")
 	}
-	return &Reconciler{cfg: cfg, exported: new(sync.Map), quorumSeen: new(sync.Map)}, nil
+	return &Reconciler{cfg: cfg, exported: new(sync.Map), quorumSeen: new(sync.Map), health: &healthCache{facts: map[healthKey]healthFacts{}}}, nil
 }
 
 // A Request asks for one reconcile.
@@ -95,55 +96,60 @@ type Request struct {
 	Inventory *inventory.Account
 
 	findBalancers func(context.Context) ([]string, error)
+	// cached is nil unless some responses of AWS come from the memo.
+	cached *cachedAttempt
 }
 
-// reconcile observes and plans, decides the mode, and does what that allows. If there is no plan, the cluster is still
-// observed and repaired.
-func (r *Reconciler) reconcile(ctx context.Context, req Request) Result {
-	result := Result{Err: req.Skip}
-	var w work
-	if result.Err == nil {
-		w, result = r.plan(ctx, req, func(Planned) bool { return true })
+// reconcile is the one path of every reconcile: plan, decide the mode, run what that allows, and build the status. Without
+// a plan, the cluster is still observed and repaired. The caller caches the facts of health.
+func (r *Reconciler) reconcile(ctx context.Context, req Request) (Result, healthFacts) {
+	w, result := r.plan(ctx, req)
+	w.authorize(ctx, &result)
+	lastHealth := r.health.get(req.Cluster)
+	if req.cached != nil && result.Mode != Apply {
+		return Result{Err: errNeedsFreshReads}.WithStatus(), lastHealth
 	}
-	writable := req.Lease != nil && !r.cfg.PlanOnly
-	result.Mode, result.Hold = decideMode(result, writable)
-	if writable && result.Err == nil {
-		result.Err = w.decideRestore(ctx, &result)
-		result.Mode, result.Hold = decideMode(result, writable)
-	}
-	if result.Err == nil && result.Mode != PlanOnly {
-		if result.Err = w.prepare(ctx, result); result.Err != nil {
-			result.Mode, result.Hold = decideMode(result, writable)
-		}
-	}
-	switch usable := result.Err == nil && result.Planned.compared; {
+
+	planner := w.planner
+	hasPlan := result.Err == nil && result.Planned.compared
+	switch {
 	case result.Err != nil && ctx.Err() != nil:
-	case result.Mode.Proceeds(), result.Mode == FinishInFlight && usable:
+	case result.Mode.Proceeds(), result.Mode == FinishInFlight && hasPlan:
 		w.apply(ctx, &result)
-		if result.Mode == Apply && len(result.Planned.Plan.Forbidden()) == 0 { // a refused plan writes nothing
+		if result.Mode == Apply && req.cached == nil {
 			r.exportRendering(ctx, w)
 		}
-	case usable:
-		result.Report = w.planner.observeControlPlane(ctx, result.Planned)
+	case hasPlan:
+		result.Report = planner.observeControlPlane(ctx, result.Planned)
 		w.recordDriftEnd(ctx, &result)
 	default:
-		planned, report, err := r.runWithoutPlan(ctx, req, result.Mode)
-		result.addHealth(planned, report)
+		var err error
+		planner, err = r.runWithoutPlan(ctx, req, &result)
 		if err != nil && ctx.Err() == nil && !errors.Is(result.Err, lease.ErrHeld) {
 			r.cfg.Log.Warn("cannot check or repair the cluster", "cluster", req.Cluster.Name, "error", apply.ReasonOf(err).String())
 		}
 	}
-	return result
+
+	facts := lastHealth
+	if planner.Now != nil && ctx.Err() == nil {
+		facts, _ = planner.assessResult(ctx, result, lastHealth)
+	}
+	result.Status.Health = facts.report
+	return result.WithStatus(), facts
 }
 
-// addHealth adds what was observed without a plan. A plan that was made and not carried out stays.
-func (r *Result) addHealth(observed Planned, report apply.Report) {
-	r.Report = report
-	if !r.Planned.restore.loaded {
-		r.Planned.restore = observed.restore
+// authorize decides the mode, and writes what must be on record before anything is changed.
+func (w work) authorize(ctx context.Context, r *Result) {
+	writable := w.Lease != nil && !w.cfg.PlanOnly
+	if writable && r.Err == nil && w.cached == nil {
+		r.Err = w.decideRestore(ctx, r)
 	}
-	if r.Planned.State.Topology.Len() == 0 && observed.Cluster.Name != "" && !r.Planned.Plan.EndsCluster() {
-		r.Planned.Cluster, r.Planned.State, r.Planned.At = observed.Cluster, observed.State, observed.At
+	r.Mode, r.Hold = decideMode(*r, writable)
+	if r.Err != nil || r.Mode == PlanOnly || !w.cached.mayWrite(r.Mode) {
+		return
+	}
+	if r.Err = w.prepare(ctx, *r); r.Err != nil {
+		r.Mode, r.Hold = decideMode(*r, writable) // the plan does not run without its records
 	}
 }
 
@@ -157,9 +163,13 @@ type work struct {
 	tracker *drift.Tracker
 }
 
-// plan is the lower path of a reconcile. A panic in it becomes the result's error, and so does a plan that is not accepted.
-func (r *Reconciler) plan(ctx context.Context, req Request, accept func(Planned) bool) (w work, result Result) {
+// plan compares the manifests with AWS, and asks the rules. A panic in it becomes the result's error.
+func (r *Reconciler) plan(ctx context.Context, req Request) (w work, result Result) {
 	defer condition.Recover(&result.Err)
+	w = work{Request: req, cfg: r.cfg}
+	if req.Skip != nil {
+		return w, Result{Err: req.Skip}
+	}
 	if r.cfg.PlanOnly {
 		req.Cluster.Policy.Drift = desired.DriftPolicy(desired.ReportDrift)
 	}
@@ -169,8 +179,8 @@ func (r *Reconciler) plan(ctx context.Context, req Request, accept func(Planned)
 	if result.Planned, result.Err = w.planFollowing(ctx); result.Err != nil {
 		return w, result
 	}
-	if !accept(result.Planned) {
-		return w, Result{Err: errors.New("the plan needs a fresh observation")}
+	if !req.cached.suffices(req.Memo, result.Planned) {
+		return w, Result{Err: errNeedsFreshReads}
 	}
 	r.cfg.OnPlan(result.Planned)
 	if w.applier == nil {
@@ -215,7 +225,7 @@ func (w work) prepare(ctx context.Context, r Result) error {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's settings: %w", err)
 	}
 	if len(r.Planned.Steps) > 0 && len(r.Planned.Plan.Forbidden()) == 0 {
-		if err := w.Source.RecordStart(r, w.Commit); err != nil {
+		if err := w.Source.RecordStart(r.WithStatus(), w.Commit); err != nil {
 			return fmt.Errorf("nothing was changed: cannot write the audit record: %w", err)
 		}
 	}
@@ -228,7 +238,7 @@ func (w work) prepare(ctx context.Context, r Result) error {
 // apply runs the plan. In FinishInFlight mode, only what an earlier reconcile started goes on.
 func (w work) apply(ctx context.Context, r *Result) {
 	in := r.Planned.Input(w.Cluster)
-	if r.BlockedByRules() {
+	if isHeld(r.Decision) {
 		in.Paused = r.Hold
 	}
 	in.ConfirmCommit = func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }

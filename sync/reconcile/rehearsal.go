@@ -124,6 +124,9 @@ func (p Planned) listBlockers() []string {
 	if p.Cluster.Policy.Paused != "" {
 		blockers = append(blockers, "the cluster is paused: "+p.Cluster.Policy.Paused)
 	}
+	if p.Rollout.QuorumLost && len(p.Rollout.Stages) > 0 {
+		blockers = append(blockers, "etcd has lost quorum, so no node is replaced until it has recovered")
+	}
 	for _, blocked := range p.Plan.Blocked {
 		blockers = append(blockers, blocked.String())
 	}

@@ -358,7 +358,7 @@ func (p Planner) CancelRestore(ctx context.Context, c desired.Cluster, confirmat
 
 // decideRestore queues the requested restore if the plan may proceed, and records the IDs that are refused.
 func (w work) decideRestore(ctx context.Context, r *Result) error {
-	if r.Mode == Apply && r.Planned.restore.requested {
+	if r.Planned.restore.requested && holdReason(*r).Code == "" && !r.Planned.Plan.EndsCluster() {
 		if err := w.planner.QueueRestore(ctx, &r.Planned, func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }); err != nil {
 			return err
 		}

@@ -2,19 +2,22 @@ package reconcile
 
 import (
 	"errors"
-	"fmt"
-	"slices"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/status"
 )
 
-// Result is what one reconcile did.
+// Result is what one reconcile did. Status says what that means; the other fields are the facts that it is built from.
 type Result struct {
+	Status status.Status
+
 	Planned Planned
 	Report  apply.Report
 	// Decision is what the rules said of the plan; nil if they were not asked.
@@ -35,120 +38,97 @@ type Result struct {
 	Memo *Memo
 }
 
-// HealthKnown reports that this reconcile observed the control plane. Otherwise its health is unknown, whatever an
-// earlier reconcile saw.
-func (r Result) HealthKnown() bool { return r.Report.Status != nil }
-
-// Converged reports that AWS is what the manifest says, and works.
-func (r Result) Converged() bool { return r.Settled() && r.Planned.countReportedDrift() == 0 }
-
-// Settled reports that it is, apart from drift that is only reported.
-func (r Result) Settled() bool {
-	return r.carriedOut() && r.Report.State() == apply.Done
-}
-
-// Idle reports that nothing more happens before the next commit, or the next check for drift.
-func (r Result) Idle() bool {
-	return r.Err == nil && (len(r.Planned.Plan.Forbidden()) > 0 && !r.Report.Recovering || r.Settled() || r.BlockedByImage() || r.Report.Stopped() && !r.Report.Acted())
-}
-
-// Failed reports that the cluster should be tried again, after longer and longer pauses.
-func (r Result) Failed() bool {
-	return r.Err != nil || r.Report.State() == apply.Failed
-}
-
-// InProgress reports that something was begun that the next reconciles bring to its end, and these come soon.
-func (r Result) InProgress() bool {
-	if r.Report.Recovering {
-		return !slices.ContainsFunc(r.Report.Repairs, func(m controlplane.Repair) bool { return m.Err != nil })
+// WithStatus returns the result with its Status built anew. Status.Health is kept, or else unknown.
+func (r Result) WithStatus() Result {
+	p := r.Planned
+	in := status.Input{
+		Cluster:  p.Cluster,
+		State:    p.State,
+		Health:   r.Status.Health,
+		Plan:     p.Plan,
+		Rollout:  p.Rollout,
+		Render:   func() render.Plan { return p.Render() },
+		Drift:    p.describeDrift(),
+		Proceeds: r.Mode.Proceeds(),
+		Pause:    p.pause(),
+		Report:   r.Report,
+		Restore:  p.Restoring(),
+		Warnings: p.DeregisteredImages(),
+		Notices:  append(p.Notices(), listRegressions(r.Report)...),
+		Images:   p.countImages(),
+		Stopped:  p.Stopped(),
+		Gone:     r.Err == nil && p.Gone(),
+		Awaits:   p.awaitKarpenter(),
+		Summary:  summarize(p, r.Report),
 	}
-	blocked := r.BlockedByRules() || r.Hold.Code == condition.Paused
-	return !r.Idle() && !r.Failed() && (!blocked || !r.rests())
-}
-
-// rests reports that a reconcile of a blocked plan has nothing left to finish: every zone that
-// was taken out has recovered.
-func (r Result) rests() bool {
-	for _, m := range r.Report.Repairs {
-		if m.Reason.Who == condition.Service || m.Err != nil {
-			return false
+	if in.Restore.Code == "" {
+		in.Restore = p.WaitingRestore()
+	}
+	for _, c := range p.Plan.Forbidden() {
+		in.Refusals = append(in.Refusals, refusal(c))
+	}
+	if len(in.Refusals) > 0 {
+		in.StaleRead = p.StaleRead()
+	}
+	for _, request := range p.Confirmations() {
+		if request.Action == confirm.Retry && !request.Confirmed {
+			in.RetryID = request.ID
 		}
 	}
-	for _, o := range r.Report.Outcomes {
-		if o.State == apply.Waiting && o.Behind.IsZero() && o.Reason.Code != r.Report.Paused.Code {
-			return false
-		}
+	if d := r.Decision; d != nil {
+		in.Hold = status.Hold{Active: isHeld(d), Reason: d.Reason, Refused: d.Answer == rules.Refuse, Until: d.Until}
+		in.Approval = status.Approval{Approvers: d.Approvers, Override: d.Override, PullRequest: d.PullRequest}
 	}
-	return !r.Report.Acted() && len(r.Report.Settling) == 0
+	if r.Err != nil {
+		in.Failure = describeFailure(r.Err)
+		in.Locked = errors.Is(r.Err, lease.ErrHeld)
+	}
+	if in.Health.State == "" {
+		in.Health = health.Report{State: health.Unknown}
+	}
+	r.Status = status.Build(in)
+	return r
 }
 
-// Blocked reports that the end of a cluster waits until an operator has removed what Quorate did not make.
-func (r Result) Blocked() bool { return len(r.blocks()) > 0 && !r.Report.Acted() }
+// isHeld reports that the rules, or a missing confirmation, keep the plan from being carried out now.
+func isHeld(d *promotion.Decision) bool { return d != nil && d.Answer != rules.Proceed }
 
-// NeedsAction reports that nothing more happens by itself: what an operator must remove is in the way of a
-// cluster's end, or a roll halted and its group has recovered on the template that worked, or an image is deregistered,
-// or etcd is full.
-func (r Result) NeedsAction() bool {
-	return r.Blocked() || r.BlockedByImage() || r.etcdNeedsAction() || r.Report.Stopped() && !r.Report.Acted()
-}
-
-// Why is what the reconcile waits for, or failed at. When a cluster ends, that is first what must be removed by hand: AWS
-// says no more than that something is still there.
-func (r Result) Why() condition.Condition {
-	why, blocks := r.Report.Why(), r.blocks()
-	taken, byOther := errors.AsType[*lease.HeldError](r.Err)
-	switch forbidden := r.Planned.Plan.Forbidden(); {
-	case byOther:
+func describeFailure(err error) condition.Condition {
+	if taken, byOther := errors.AsType[*lease.HeldError](err); byOther {
 		return condition.Of(condition.LeaseHeld, "holder", taken.Record)
-	case r.Err != nil:
-		return apply.ReasonOf(r.Err)
-	case len(forbidden) > 0:
-		return refusal(forbidden[0])
-	case r.BlockedByRules() && r.Report.State() != apply.Failed:
-		why = r.whyBlocked()
-	case r.deletionPaused():
-		return r.Hold
-	case r.BlockedByImage():
-		return r.Planned.Plan.Blocked[0]
 	}
-	if len(blocks) == 0 || r.Report.State() != apply.Waiting {
-		return why
-	}
-	return condition.Of(condition.LeftoversInTheWay, "leftovers", printable.Some(blocks, 3, "; "), "then", why)
+	return apply.ReasonOf(err)
 }
 
-// deletionPaused reports that a pause keeps a deletion from starting or going on.
-func (r Result) deletionPaused() bool {
-	return r.Hold.Code == condition.Paused && r.Planned.Plan.EndsCluster() && !r.Planned.Gone()
-}
-
-// Blockers keep changes from being made: a pause, the rules, and drift that waits for a decision.
-func (r Result) Blockers() (all []condition.Condition) {
-	if pause := r.Planned.pause(); pause.Code != "" {
-		all = append(all, pause)
-	}
-	if r.BlockedByRules() {
-		all = append(all, r.whyBlocked())
-	}
-	if d := r.Planned.Drift; d != nil && len(d.Blocked) > 0 && r.Err == nil {
-		all = append(all, d.Why(r.Planned.Cluster.Name).Begun(d.Oldest()))
-	}
-	return all
-}
-
-// Reason is the sentence of [Result.Why].
-func (r Result) Reason() string { return r.Why().String() }
-
-// blocks are what holds the end of a cluster back; they matter once its instances are gone.
-func (r Result) blocks() []string {
-	if !r.Planned.Plan.EndsCluster() || len(r.Planned.Plan.Instances) > 0 {
+// listRegressions has the workloads that got worse with the latest rollout. That holds later environments back.
+func listRegressions(report apply.Report) []condition.Condition {
+	summary := report.Health
+	if !summary.Observed || summary.RolloutActive || summary.Problem.Code == "" {
 		return nil
 	}
-	var blocks []string
-	for _, l := range r.Planned.State.Leftovers {
-		if l.InTheWay {
-			blocks = append(blocks, fmt.Sprintf("%s %s: %s", l.Kind, l.ID, l.Reason))
+	return []condition.Condition{summary.Problem}
+}
+
+func (p Planned) describeDrift() status.Drift {
+	if p.Drift == nil {
+		return status.Drift{}
+	}
+	return status.Drift{
+		Known:       p.Drift.Known,
+		Correcting:  p.Drift.Known && p.Drift.Fixing() > 0,
+		Reported:    p.ReportedDrift(),
+		Uncorrected: p.Drift.Blocked,
+	}
+}
+
+func (p Planned) countImages() (count status.Images) {
+	for _, g := range p.Images {
+		if g.Outdated() {
+			count.Outdated++
+		}
+		if g.Deregistered {
+			count.Deregistered++
 		}
 	}
-	return blocks
+	return count
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/order"
@@ -27,6 +28,7 @@ func rollout(p Planned) render.Rollout {
 	margins := wantedMargins(p.Cluster.Topology)
 	if seen != nil {
 		margins = seenMargins(*seen)
+		out.QuorumLost = health.HasLostQuorum(seen.Observation())
 	}
 	ends, canaries := map[topology.Ref]int{}, map[topology.Role]int{}
 	for _, step := range p.Steps {

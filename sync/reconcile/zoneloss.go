@@ -9,8 +9,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// ZoneLoss is what the loss of each zone would cost the cluster as it is in AWS. It is empty if only its health was
-// observed, or if it has no etcd volumes yet.
+// ZoneLoss is what the loss of each zone would cost the cluster as it is in AWS. It is empty if it has no etcd volumes yet.
 func (p Planned) ZoneLoss() []zoneloss.Impact {
 	if len(topology.EtcdVolumes(p.State.Topology)) == 0 {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -61,11 +62,11 @@ type Config struct {
 	Audit func(ctx context.Context, c Command) error
 	// Show keeps the whole of a plan for reviewers, and tells where they find it, and where all plans of
 	// the commit; empty if they cannot.
-	Show func(p Page) (one, all string)
+	Show func(p render.Page) (one, all string)
 	// Pending are the statuses that were posted and never ended.
 	Pending func() []commitstatus.Status
 	// Explain says in words what a cluster of the branch waits for.
-	Explain func(ctx context.Context, c desired.Cluster) (string, error)
+	Explain func(cluster string) string
 	// Rollouts are shown on the pull requests that were merged.
 	Rollouts Rollouts
 	// PlanOnly is for a service that carries nothing out, so that there is no command but plan and explain.

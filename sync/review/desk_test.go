@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/preflight"
+	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/approval"
@@ -418,7 +419,7 @@ func (d *desk) service(t *testing.T, more ...func(*Config)) *Service {
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
 		Rules:     func(string) []desired.Problem { return nil },
 		Unapplied: func(desired.Cluster, string) ([]Commit, error) { return nil, nil },
-		OnCommand: func(string) {}, Audit: func(context.Context, Command) error { return nil }, Show: func(Page) (string, string) { return "", "" },
+		OnCommand: func(string) {}, Audit: func(context.Context, Command) error { return nil }, Show: func(render.Page) (string, string) { return "", "" },
 		Pending: func() []commitstatus.Status { return nil }, Explain: func(context.Context, desired.Cluster) (string, error) { return "", nil },
 	}
 	cfg.ClusterStore = func(_ context.Context, c desired.Cluster) (*state.Store, error) {

@@ -28,7 +28,7 @@ func (s *Service) Observe(cluster string, r reconcile.Result) {
 	s.mu.Unlock()
 	next := observation{aws: last.aws, at: last.at, blockers: digestBlockers(r)}
 	switch {
-	case r.Report.Acted() || r.Mode.Proceeds() && r.InProgress():
+	case r.Report.Acted() || r.Mode.Proceeds() && r.Status.Operation.InFlight:
 		next.aws, next.at = changing, time.Time{}
 	case r.Err != nil:
 		return // it says nothing about the cluster
@@ -39,7 +39,7 @@ func (s *Service) Observe(cluster string, r reconcile.Result) {
 	s.observations[cluster] = next
 	s.mu.Unlock()
 	// A reconcile that acts saw AWS as it was before.
-	if next.aws != last.aws || next.blockers != last.blockers || r.Report.Acted() && !r.InProgress() {
+	if next.aws != last.aws || next.blockers != last.blockers || r.Report.Acted() && !r.Status.Operation.InFlight {
 		s.Moved(cluster)
 	}
 }
@@ -47,9 +47,7 @@ func (s *Service) Observe(cluster string, r reconcile.Result) {
 // digestBlockers takes only the codes of conditions, whose texts have times and counts.
 func digestBlockers(r reconcile.Result) [sha256.Size]byte {
 	text := fmt.Appendln(nil, len(r.Planned.Blockers))
-	for _, why := range r.Blockers() {
-		text = fmt.Appendln(text, why.Code)
-	}
+	text = fmt.Appendln(text, r.Hold.Code, r.Planned.ReportedDrift().Code)
 	if status := r.Report.Status; status != nil {
 		for _, node := range status.Nodes {
 			text = fmt.Appendln(text, node.Group, node.Ready())

@@ -192,25 +192,6 @@ func observed(p reconcile.Planned) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// Page is the whole of a plan, for those to whom a comment has too little room. It holds what the comment may
-// hold and no more.
-type Page struct {
-	Cluster string `json:"cluster"`
-	Head    string `json:"head"`
-	Base    string `json:"base"`
-	Branch  string `json:"branch"`
-	Pull    int    `json:"pull"`
-	// Risk, and Text, which is the status.
-	Risk  string   `json:"risk"`
-	Text  string   `json:"text"`
-	Notes []string `json:"notes,omitempty"`
-	// Plan is the text that quorate plan prints, and Digest and Seen are of it and of what AWS had at At.
-	Plan   string    `json:"plan,omitempty"`
-	Digest string    `json:"digest"`
-	Seen   string    `json:"seen"`
-	At     time.Time `json:"at"`
-}
-
 // show keeps the pages of the plans of this head, and returns where all of them are.
 func (s *Service) show(pr host.PullRequest, p *pull) (all string) {
 	for name, r := range p.rows {
@@ -218,7 +199,7 @@ func (s *Service) show(pr host.PullRequest, p *pull) (all string) {
 			continue
 		}
 		if r.shownOf != pr.Head {
-			r.link, r.all = s.cfg.Show(Page{
+			r.link, r.all = s.cfg.Show(render.Page{
 				Cluster: r.name, Head: pr.Head, Base: pr.BaseCommit, Branch: pr.Base, Pull: pr.Number, Risk: r.risk.String(), Text: r.why.String(),
 				Notes: r.notes, Plan: r.full, Digest: r.plan, Seen: r.seen, At: r.at,
 			})

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval"
@@ -147,20 +146,15 @@ func (s *Service) replan(_ context.Context, h hearing, c host.Comment, _ command
 	return fmt.Sprintf("`%.12s` is planned; see the comment above.\n<!-- plans %s -->", h.pr.Head, h.pr.Head), nil
 }
 
-func (s *Service) explain(ctx context.Context, h hearing, _ host.Comment, _ command) (string, error) {
+func (s *Service) explain(_ context.Context, h hearing, _ host.Comment, _ command) (string, error) {
 	var b strings.Builder
-	b.WriteString("this is what the clusters on the branch are waiting for\n")
+	b.WriteString("this is the status of the clusters on the branch\n")
 	for _, c := range h.p.touched.changes {
-		was, known := h.p.touched.branch[c.name]
-		if !known {
+		if _, known := h.p.touched.branch[c.name]; !known {
 			fmt.Fprintf(&b, "\n%s is not on the branch yet.\n", span(c.name))
 			continue
 		}
-		text, err := s.cfg.Explain(ctx, was)
-		if err != nil {
-			text = apply.ReasonOf(err).String()
-		}
-		b.WriteString("\n" + block(text))
+		b.WriteString("\n" + block(s.cfg.Explain(c.name)))
 	}
 	return b.String(), nil
 }

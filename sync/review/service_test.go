@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -287,9 +288,9 @@ func TestPlansHaveTheirPages(t *testing.T) {
 		d.push("a", map[string]string{"one": one})
 		d.propose(7, "b", many)
 		var mu sync.Mutex
-		pages := map[string]Page{}
+		pages := map[string]render.Page{}
 		d.serve(t, func(c *Config) {
-			c.Show = func(p Page) (one, all string) {
+			c.Show = func(p render.Page) (one, all string) {
 				mu.Lock()
 				defer mu.Unlock()
 				all = "https://ops.example.com/plans/" + p.Head

@@ -64,6 +64,16 @@ func Update[T any](ctx context.Context, s *Store, name string, change func(*T) e
 	}
 }
 
+// Put replaces a document that has one writer, and on which no decision depends. It takes one request.
+func Put(ctx context.Context, s *Store, name string, value any) error {
+	data, err := json.MarshalIndent(value, "", "  ")
+	if err != nil {
+		return err
+	}
+	_, err = s.notes.Put(ctx, s.prefix+name, data, kopsstore.Whatever)
+	return err
+}
+
 func updateOnce[T any](ctx context.Context, s *Store, name string, change func(*T) error) (conflict bool, err error) {
 	value, etag, err := read[T](ctx, s, name)
 	if err != nil {

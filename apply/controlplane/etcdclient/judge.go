@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // maxLag is how many log entries a healthy member may not have applied yet.
@@ -211,7 +212,7 @@ func (t trial) unheard(m Member) string {
 		named := t.after.name(a.id)
 		switch {
 		case a.err != nil:
-			return fmt.Sprintf("%s does not answer: %s", m.Address, told(a.err))
+			return fmt.Sprintf("%s does not answer: %s", m.Address, printable.WithoutDialErrors(told(a.err)))
 		case t.unsettled != "": // the rest is about a view that does not exist
 		case a.cluster != t.after.cluster:
 			return fmt.Sprintf("another etcd cluster answers at %s", m.Address)

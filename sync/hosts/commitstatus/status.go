@@ -98,30 +98,47 @@ func (s Status) Normal() (Status, error) {
 	return s, nil
 }
 
-// Describe is a condition as the description of a status. It always ends with the code, which leads to the documentation
-// and to the line where the condition arose. If it is too long, the texts in omit are left out first. A remedy is never cut.
+// The least room for the cause beside a remedy, in characters. An ID to confirm is worth more than other remedies.
+const minCause, minCauseBesideID = 50, 20
+
+// Describe is a condition as the description of a status: the cause, the remedy and the code, in that order. If that is too
+// long, the texts in omit are left out first. A remedy is never cut; it gives way to the command that prints it.
 func Describe(why condition.Condition, omit ...string) string {
 	if why.Code == "" {
 		return why.String()
 	}
 	code := fmt.Sprintf(" [%s]", why.Code)
 	room := MaxDescription - len(code)
-	text, remedy := why.Within(room), why.Remedy()
+	fits := func(text string) bool { return utf8.RuneCountInString(text) <= room }
+	if fits(why.WithRemedy()) {
+		return why.WithRemedy() + code
+	}
+	why = why.Shorten()
+	cause, remedy := why.Cause(), why.Remedy()
+	if !strings.Contains(why.WithRemedy(), remedy) {
+		remedy = ""
+	}
 	for _, optional := range omit {
-		if len(optional) > 1 && utf8.RuneCountInString(text) > room && !strings.Contains(remedy, optional) {
-			text = strings.ReplaceAll(text, optional, "")
+		if len(optional) > 1 && !fits(joinRemedy(cause, remedy)) {
+			cause = strings.ReplaceAll(cause, optional, "")
 		}
 	}
-	short := printable.Shorten(text, room)
-	if utf8.RuneCountInString(text) <= room || !strings.Contains(text, remedy) || strings.Contains(short, remedy) {
-		return short + code
+	if fits(joinRemedy(cause, remedy)) || remedy == "" {
+		return printable.Shorten(joinRemedy(cause, remedy), room) + code
 	}
-	const minCause = 20
-	if why.Code == condition.HealthRegressed {
-		why.Before = "" // the progress of the rollout matters less than why the pod fails, which comes last
+	least := minCause
+	if strings.Contains(remedy, "quorate.dev/confirm") {
+		least = minCauseBesideID
 	}
-	if why.Code == condition.HealthRegressed || utf8.RuneCountInString(remedy) > room-minCause {
-		remedy = "run quorate explain" // the remedy would leave no room for the cause; this prints both
+	if utf8.RuneCountInString(joinRemedy("", remedy)) > room-least {
+		remedy = "run quorate check"
 	}
-	return printable.Shorten(why.Cause(), room-utf8.RuneCountInString(remedy)-2) + "; " + remedy + code
+	return joinRemedy(printable.Shorten(cause, room-utf8.RuneCountInString(joinRemedy("", remedy))), remedy) + code
+}
+
+func joinRemedy(cause, remedy string) string {
+	if remedy == "" {
+		return cause
+	}
+	return strings.TrimSuffix(cause, ".") + "; " + remedy
 }

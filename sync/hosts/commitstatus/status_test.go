@@ -105,7 +105,7 @@ func TestALongDescriptionKeepsItsRemedy(t *testing.T) {
 	long := strings.Repeat("long ", 40)
 	for want, why := range map[string]condition.Condition{
 		"…; revert it, or approve a new pull request [DirectPush]": condition.Of(condition.DirectPush, "commit", "9f2c").Prefix(long),
-		"…; run quorate explain [HealthRegressed]":                 condition.Of(condition.HealthRegressed, "why", long, "id", "pod/shop/web"),
+		"…; run quorate check [HealthRegressed]":                   condition.Of(condition.HealthRegressed, "why", long, "id", "pod/shop/web"),
 	} {
 		if got := Describe(why); !strings.HasSuffix(got, want) || utf8.RuneCountInString(got) > MaxDescription {
 			t.Errorf("got %q, want it to end with %q", got, want)

@@ -44,6 +44,8 @@ const (
 	Noticed Result = "noticed"
 	// Command is no reconcile either: a user paused, resumed, approved or asked for a rolling update.
 	Command Result = "command"
+	// StatusChanged is no reconcile: the health or the sync of the cluster changed. The reason begins with the event's kind.
+	StatusChanged Result = "status"
 )
 
 // A Record is what one reconcile did, or the result of a rollout. It has names, digests, counts and messages. The only values
@@ -77,6 +79,8 @@ type Record struct {
 	Trigger string `json:"trigger,omitempty"`
 	// Maintenance is set if the manifests had been applied to their end before, and no author asked for what was done.
 	Maintenance bool `json:"maintenance,omitempty"`
+	// CorrectsDrift is set if the steps undo a change that was made outside Git.
+	CorrectsDrift bool `json:"correctsDrift,omitempty"`
 	// Manifest and Plan are digests, in hexadecimal: of what the manifests say, and of what the
 	// plan would change.
 	Manifest string `json:"manifestDigest,omitempty"`

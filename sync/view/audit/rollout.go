@@ -21,6 +21,8 @@ type Summary struct {
 	// Instances were to be replaced, and Replaced were.
 	Instances int `json:"instances"`
 	Replaced  int `json:"replaced"`
+	// Removed says that the instances got no successors.
+	Removed bool `json:"removed,omitempty"`
 	// LowestHealthy of Members voting etcd members were healthy at the worst moment. Members is 0 if that was not measured.
 	LowestHealthy int `json:"lowestHealthyMembers"`
 	Members       int `json:"members"`

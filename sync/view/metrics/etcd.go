@@ -3,8 +3,7 @@ package metrics
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // etcdMetrics say how full etcd is, and what was done about it.
@@ -26,8 +25,8 @@ func (m *Metrics) addEtcdMetrics() {
 	m.etcd, m.of = e, append(m.of, e.size.MetricVec, e.inUse.MetricVec, e.quota.MetricVec, e.noSpace.MetricVec, e.actions.MetricVec)
 }
 
-func (e etcdMetrics) record(cluster string, r reconcile.Result) {
-	usage := r.EtcdUsage()
+func (e etcdMetrics) record(cluster string, r status.Reconcile) {
+	usage := r.EtcdUsage
 	if len(usage) == 0 {
 		for _, vec := range []*prometheus.GaugeVec{e.size, e.inUse, e.quota, e.noSpace} {
 			vec.DeletePartialMatch(prometheus.Labels{"cluster": cluster})
@@ -38,15 +37,15 @@ func (e etcdMetrics) record(cluster string, r reconcile.Result) {
 		e.inUse.WithLabelValues(cluster, u.Name).Set(float64(u.InUse))
 		e.quota.WithLabelValues(cluster, u.Name).Set(float64(u.Quota))
 		e.noSpace.WithLabelValues(cluster, u.Name).Set(number(u.NoSpace))
-		for _, operation := range controlplane.MaintenanceOperations { // increase() misses the first value of a series
+		for _, operation := range status.EtcdOperations() { // increase() misses the first value of a series
 			e.actions.WithLabelValues(cluster, u.Name, operation, "done")
-			e.actions.WithLabelValues(cluster, u.Name, operation, failed)
+			e.actions.WithLabelValues(cluster, u.Name, operation, "failed")
 		}
 	}
-	for _, a := range r.Report.Maintenance.Actions {
+	for _, a := range r.EtcdMaintenance {
 		outcome := "done"
 		if a.Failed {
-			outcome = failed
+			outcome = "failed"
 		}
 		e.actions.WithLabelValues(cluster, a.Etcd, a.Operation, outcome).Inc()
 	}

@@ -24,11 +24,11 @@ type Metrics struct {
 	reconcileSeconds *prometheus.HistogramVec
 	converged        *prometheus.GaugeVec
 	due              *prometheus.GaugeVec
-	trouble          *prometheus.GaugeVec
+	sync             *prometheus.GaugeVec
 	steps            *prometheus.CounterVec
 	waits            *prometheus.CounterVec
-	healthKnown      *prometheus.GaugeVec
-	healthy          *prometheus.GaugeVec
+	health           *prometheus.GaugeVec
+	expected         *prometheus.GaugeVec
 	margin           *prometheus.GaugeVec
 	unhealthy        *prometheus.GaugeVec
 	backup           *prometheus.GaugeVec
@@ -40,7 +40,6 @@ type Metrics struct {
 	rateLimitWait    *prometheus.CounterVec
 	drift            *prometheus.GaugeVec
 	images           *prometheus.GaugeVec
-	paused           *prometheus.GaugeVec
 	stopped          *prometheus.GaugeVec
 	notices          *prometheus.CounterVec
 	unpushed         *prometheus.GaugeVec
@@ -67,11 +66,11 @@ func New(version string) *Metrics {
 		reconcileSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_reconcile_seconds", Help: "Duration of reconciles. A reconcile does not wait for instances, so a duration of minutes means that AWS is slow.", Buckets: reconcileBuckets}, []string{"cluster"}),
 		converged:        gauge("converged_timestamp_seconds", "Last time the cluster was healthy and matched its manifests.", "cluster"),
 		due:              gauge("due_timestamp_seconds", "Time by which the next reconcile of the cluster is due.", "cluster"),
-		trouble:          gauge("trouble", "1 if the cluster has a problem that triggers a notification, by kind: needs-action, halted or failed.", "cluster", "kind"),
+		sync:             gauge("sync", "1 for the state of the cluster's sync: Synced, Progressing, Waiting, Blocked, Paused or Failed.", "cluster", "state"),
 		steps:            counter("steps_total", "Number of plan steps started, by effect and by outcome: done, waiting, failed or refused.", "effect", "outcome"),
 		waits:            counter("waits_total", "Number of times a reconcile had to wait, by condition code.", "reason"),
-		healthKnown:      gauge("health_known", "1 if the last reconcile checked etcd's health. If 0, the quorum and member metrics are absent for the cluster.", "cluster"),
-		healthy:          gauge("healthy", "1 if no node, system pod or check has got worse since before the latest rollout. Absent while this is unknown.", "cluster"),
+		health:           gauge("health", "1 for the state of the cluster's health: Healthy, Degraded, Down or Unknown.", "cluster", "state"),
+		expected:         gauge("health_expected", "1 if the cluster is not healthy for a planned reason, such as its creation, a stop or a restore.", "cluster"),
 		margin:           gauge("quorum_margin", "Number of etcd members that can fail before quorum is lost: 1 in a healthy cluster of three, 0 if none can, negative if quorum is lost.", "cluster", "etcd"),
 		unhealthy:        gauge("etcd_unhealthy_members", "Number of voting etcd members that are unhealthy or whose health is unknown.", "cluster", "etcd"),
 		backup:           gauge("backup_timestamp_seconds", "Time of the latest etcd backup or snapshot, or 0 if there is none.", "cluster", "etcd"),
@@ -83,7 +82,6 @@ func New(version string) *Metrics {
 		rateLimitWait:    counter("aws_rate_limit_wait_seconds_total", "Time that requests waited for Quorate's own rate limit.", "account", "region", "family"),
 		drift:            gauge("drift_changes", "Number of drifted resources, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.", "cluster", "class"),
 		images:           gauge("image_groups", "Number of instance groups, by the state of their AMI: outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.", "cluster", "state"),
-		paused:           gauge("paused", "1 if the cluster was paused at its last reconcile, by quorate pause or by quorate.dev/paused.", "cluster"),
 		stopped:          gauge("stopped", "1 if the cluster was stopped on purpose through its manifests.", "cluster"),
 		notices:          counter("notifications_total", "Number of notifications, by outcome: sent or given-up.", "service", "outcome"),
 		unpushed:         gauge("audit_records_unpushed", "Audit records that the last push to Git failed to deliver. The label is empty if the service watches one repository.", "repository"),
@@ -92,8 +90,8 @@ func New(version string) *Metrics {
 	build := gauge("build_info", "Always 1. The label has Quorate's version.", "version")
 	build.WithLabelValues(version).Set(1)
 	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_statuses_spooled", Help: "Number of commit statuses queued for the Git host."}, m.spooled)
-	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.trouble, m.steps, m.waits, m.healthKnown, m.healthy, m.margin, m.unhealthy, m.backup, m.verification, m.certificate,
-		m.calls, m.throttles, m.rateLimit, m.rateLimitWait, m.drift, m.images, m.paused, m.stopped, m.notices, m.unpushed, m.leading, build, spooled,
+	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.sync, m.steps, m.waits, m.health, m.expected, m.margin, m.unhealthy, m.backup, m.verification, m.certificate,
+		m.calls, m.throttles, m.rateLimit, m.rateLimitWait, m.drift, m.images, m.stopped, m.notices, m.unpushed, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for command := range kopsbin.Runs() {
 		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
@@ -102,8 +100,8 @@ func New(version string) *Metrics {
 		}, func() float64 { return float64(kopsbin.Runs()[command]) }))
 	}
 	m.of = []*prometheus.MetricVec{
-		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.trouble.MetricVec, m.healthKnown.MetricVec, m.healthy.MetricVec, m.margin.MetricVec,
-		m.unhealthy.MetricVec, m.backup.MetricVec, m.verification.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.paused.MetricVec, m.stopped.MetricVec,
+		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.sync.MetricVec, m.health.MetricVec, m.expected.MetricVec, m.margin.MetricVec,
+		m.unhealthy.MetricVec, m.backup.MetricVec, m.verification.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
 	}
 	m.addEtcdMetrics()
 	return m

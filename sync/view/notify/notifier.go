@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
@@ -78,31 +78,45 @@ func New(c Config) *Notifier {
 	return &Notifier{cfg: c, wake: make(chan struct{}, 1), saved: k}
 }
 
-// Reconciled hears how a reconcile ended. It does not wait for delivery, but the notification is saved
+// Observe takes every status of a cluster, and returns its events. It does not wait for their delivery, but they are saved
 // when it returns.
-func (n *Notifier) Reconciled(cluster, commit string, r reconcile.Result) {
-	cause, ok := CauseOf(r)
-	if !ok {
-		return
-	}
+func (n *Notifier) Observe(s status.Status) []status.Event {
 	var halted Rollout
-	if cause.Kind == Halted && n.cfg.Rollout != nil {
-		if record := n.cfg.Rollout(cluster); record.State == rollouts.Halted {
-			halted, cause.Rollout = rolloutOf(record), record.ID
-		} else if r.Report.Superseded {
-			return // the halt was of earlier manifests, and was notified then
+	if s.Operation.Halted && n.cfg.Rollout != nil {
+		if record := n.cfg.Rollout(s.Name); record.State == rollouts.Halted {
+			halted = rolloutOf(record)
 		}
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	notice, tell := n.saved.Clusters.observe(cluster, cause, time.Now())
-	if tell {
-		notice.Commit, notice.Rollout = commit, halted
+	incidents, wasOpen := n.saved.Clusters[s.Name]
+	events := incidents.Observe(s, time.Now())
+	if incidents.IsZero() && !wasOpen {
+		return events
+	}
+	n.saved.Clusters[s.Name] = incidents
+	if incidents.IsZero() {
+		delete(n.saved.Clusters, s.Name)
+	}
+	for _, e := range events {
+		notice := Notice{Cluster: s.Name, Commit: s.Commit, Kind: e.Kind, Code: e.Code, Sentence: e.Cause, Remedy: e.Remedy, Since: e.Since, Over: e.Resolved}
+		if e.Kind == status.EventHalted {
+			notice.Rollout = halted
+		}
 		if n.cfg.Page != nil {
-			notice.URL = n.cfg.Page(cluster, commit)
+			notice.URL = n.cfg.Page(s.Name, s.Commit)
 		}
 		n.enqueue(notice)
 	}
+	n.save()
+	return events
+}
+
+// Forget drops the open problems of a cluster that is no longer managed.
+func (n *Notifier) Forget(cluster string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.saved.Clusters, cluster)
 	n.save()
 }
 
@@ -205,10 +219,10 @@ func name(i int, r Receiver) string { return fmt.Sprintf("%s %d", r.Service(), i
 func (n Notice) text() (title, body string) {
 	title = n.Cluster + ": " + string(n.Kind)
 	body = cmp.Or(printable.Line(n.Sentence), "no reason is known")
-	if n.Kind == Recovered {
+	if n.Kind == status.EventRecovered {
 		body = "Over after " + printable.Duration(n.Over.Sub(n.Since)) + ": " + body
 	}
-	if n.Kind == Halted && n.Rollout.Change != "" {
+	if n.Kind == status.EventHalted && n.Rollout.Change != "" {
 		body = printable.Line(n.Rollout.Change) + ": " + body
 	}
 	if n.Remedy != "" {
@@ -220,5 +234,5 @@ func (n Notice) text() (title, body string) {
 	if n.Rollout.PullRequest != "" {
 		body += " " + printable.Line(n.Rollout.PullRequest)
 	}
-	return title, body
+	return title, body + "\nOn call: " + runbook
 }

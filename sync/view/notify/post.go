@@ -108,6 +108,7 @@ func plain(n Notice) any {
 		Since    time.Time `json:"since"`
 		Over     time.Time `json:"resolved,omitzero"`
 		URL      string    `json:"url,omitempty"`
+		Runbook  string    `json:"runbook"`
 		Rollout  Rollout   `json:"rollout,omitzero"`
-	}{title, n.Cluster, n.Commit, n.Kind, printable.Line(n.Sentence), string(n.Code), printable.Line(n.Remedy), n.Since.UTC(), n.Over.UTC(), n.URL, n.Rollout}
+	}{title, n.Cluster, n.Commit, n.Kind, printable.Line(n.Sentence), string(n.Code), printable.Line(n.Remedy), n.Since.UTC(), n.Over.UTC(), n.URL, runbook, n.Rollout}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// The kinds that mark the ends of a rollout. One that halts gets [Halted] instead of Finished.
+// The kinds that mark the ends of a rollout. One that halts gets [status.EventHalted] instead of Finished.
 const (
 	Started  Kind = "started"
 	Finished Kind = "finished"

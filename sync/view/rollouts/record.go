@@ -2,7 +2,7 @@
 //
 // A rollout is the application of one version of a cluster's manifests, over as many reconciles as that takes. Its [Record] is
 // the one source for the comment on the merged pull request, the audit log, notifications and the UI. A [Tracker] updates the
-// records from the results of reconciles, and saves them in the state store. No decision about a cluster depends on them.
+// records from the status after each reconcile, and saves them in the state store. No decision about a cluster depends on them.
 package rollouts
 
 import (
@@ -66,6 +66,8 @@ type Record struct {
 	Instances int      `json:"instances"`
 	Replaced  int      `json:"replaced"`
 	Remaining []string `json:"remaining,omitempty"`
+	// Removes says that these instances get no successors.
+	Removes bool `json:"removes,omitempty"`
 	// LowestQuorum is zero unless instances are replaced and etcd was observed.
 	LowestQuorum Quorum `json:"lowestQuorum,omitzero"`
 	// Rollbacks names the Auto Scaling groups that were rolled back.
@@ -130,7 +132,11 @@ func (r Record) Progress() string {
 	if r.Instances == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d of %s replaced", r.Replaced, printable.Count(r.Instances, "instance"))
+	verb := "replaced"
+	if r.Removes {
+		verb = "removed"
+	}
+	return fmt.Sprintf("%d of %s %s", r.Replaced, printable.Count(r.Instances, "instance"), verb)
 }
 
 // Statistics lists the progress, the lowest quorum and the rollbacks in one line; empty if there is none of them.

@@ -1,9 +1,7 @@
 package rollouts
 
 import (
-	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -12,9 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // maxRecords are saved for each cluster. The audit log has the older ones.
@@ -56,35 +53,35 @@ type Target struct {
 }
 
 // Start is called before a reconcile changes anything. It opens a record if the plan begins a rollout.
-func (t *Tracker) Start(target Target, result reconcile.Result) {
+func (t *Tracker) Start(target Target, s status.Status) {
 	now := currentTime()
-	t.modifyOpen(target, result, now, func(r *Record) {
-		r.addPlan(result)
-		if result.Mode.Proceeds() && r.Started.IsZero() {
+	t.modifyOpen(target, s, now, func(r *Record) {
+		r.addPlan(s)
+		if s.Reconcile.Change.Proceeds && r.Started.IsZero() {
 			r.Started, r.State, r.Reason = now, InProgress, Reason{}
 		}
 	})
 }
 
-// Update is called with the result of every reconcile.
-func (t *Tracker) Update(target Target, result reconcile.Result) {
-	if errors.Is(result.Err, lease.ErrHeld) || errors.Is(result.Err, context.Canceled) {
+// Update is called with the status after every reconcile.
+func (t *Tracker) Update(target Target, s status.Status) {
+	if s.Reconcile.Outcome == status.OutcomeLocked {
 		return
 	}
-	if last, found := t.Latest(target.Cluster); found && last.Digest == target.Digest && last.State == Halted && !last.Open() && hasResumed(result) {
+	if last, found := t.Latest(target.Cluster); found && last.Digest == target.Digest && last.State == Halted && !last.Open() && hasResumed(s) {
 		t.Modify(last, func(r *Record) { r.Ended, r.Published.End, r.Published.Comment = time.Time{}, false, false })
 	}
 	now := currentTime()
-	t.modifyOpen(target, result, now, func(r *Record) { r.update(result, now) })
+	t.modifyOpen(target, s, now, func(r *Record) { r.update(s, now) })
 }
 
 // hasResumed reports that a halt has ended without a commit, as when a failing workload has recovered.
-func hasResumed(result reconcile.Result) bool {
-	return result.Mode == reconcile.Apply && !result.Report.Halted && (result.Converged() || len(result.Report.Done()) > 0)
+func hasResumed(s status.Status) bool {
+	return s.Reconcile.Change.Proceeds && !s.Operation.Halted && (s.Converged || s.Operation.StepsDone > 0)
 }
 
 // modifyOpen changes the open record of the target, if it has one or needs one. It ends that of other manifests.
-func (t *Tracker) modifyOpen(target Target, result reconcile.Result, now time.Time, change func(*Record)) {
+func (t *Tracker) modifyOpen(target Target, s status.Status, now time.Time, change func(*Record)) {
 	last, found := t.Latest(target.Cluster)
 	open := found && last.Open()
 	if open && target.Digest != "" && target.Digest != last.Digest {
@@ -97,7 +94,7 @@ func (t *Tracker) modifyOpen(target Target, result reconcile.Result, now time.Ti
 		t.Modify(last, change)
 		return
 	}
-	r, needed := newRecord(target, result, last, now)
+	r, needed := newRecord(target, s, last, now)
 	if !needed {
 		return
 	}
@@ -114,17 +111,25 @@ func (t *Tracker) modifyOpen(target Target, result reconcile.Result, now time.Ti
 }
 
 // newRecord is false if the plan is no rollout: it is empty, it corrects drift in place, or its rollout has halted.
-func newRecord(target Target, result reconcile.Result, last Record, now time.Time) (Record, bool) {
-	planned, unchanged := result.Planned, last.Digest == target.Digest
-	if result.Err != nil || target.Digest == "" || planned.Plan.Empty() || unchanged && last.State == Halted {
+func newRecord(target Target, s status.Status, last Record, now time.Time) (Record, bool) {
+	change := s.Reconcile.Change
+	unchanged := last.Digest == target.Digest
+	if change.Render == nil || target.Digest == "" {
 		return Record{}, false
 	}
-	maintenance := unchanged && last.State == Succeeded || planned.Drift != nil && planned.Drift.Known
-	if maintenance && (len(planned.Rollout.Stages) == 0 || !result.Mode.Proceeds()) {
+	if unchanged && last.State == Halted {
+		return Record{}, false
+	}
+	maintenance := unchanged && last.State == Succeeded || change.Maintenance
+	if maintenance && (len(s.Stages) == 0 || !change.Proceeds) {
 		return Record{}, false
 	}
 	r := Record{ID: rand.Text(), Cluster: target.Cluster, Digest: target.Digest, Commit: target.Head, Maintenance: maintenance, State: Waiting, Created: now}
-	r.describe(planned.Render())
+	r.describe(change.Render())
+	r.Removes = change.OnlyRemoves
+	if maintenance && change.CorrectsDrift {
+		r.Change = shorten("correct drift: " + r.Change)
+	}
 	r.Published.Origin = true
 	if !maintenance {
 		// If the files are those of the last rollout, something else has changed, and that pull request keeps its result.

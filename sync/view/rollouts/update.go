@@ -7,13 +7,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/render"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // These bound a record, which is uploaded whenever it changes. maxText is in characters.
@@ -21,9 +18,6 @@ const (
 	maxDiffLines = 40
 	maxText      = 300
 )
-
-// rollbackCodes are the reasons of the repairs that return a group to its previous launch template version.
-var rollbackCodes = []condition.Code{condition.GroupStepsBack, condition.InstanceStepsBack, condition.WorkersStepBack}
 
 func shorten(text string) string { return printable.Shorten(text, maxText) }
 
@@ -82,21 +76,17 @@ func listFields(plan render.Plan) (lines []DiffLine) {
 }
 
 // addPlan takes the approvers and the instances from a reconcile that has a plan.
-func (r *Record) addPlan(result reconcile.Result) {
-	if d := result.Decision; d != nil && !r.Maintenance {
+func (r *Record) addPlan(s status.Status) {
+	if d := s.Reconcile.Change.Approval; !r.Maintenance {
 		r.Approvers, r.Override = shorten(cmp.Or(d.Approvers, r.Approvers)), shorten(cmp.Or(d.Override, r.Override))
 		// On every supported host, the URL of a pull request ends in its number.
 		if number, err := strconv.Atoi(path.Base(d.PullRequest)); err == nil && !r.Published.Origin {
 			r.PullRequest, r.Published.Origin = PullRequest{number, d.PullRequest}, true
 		}
 	}
-	observed := result.Planned.State
-	if observed.Topology.Len() == 0 {
+	running := s.Reconcile.Change.Running
+	if running == nil {
 		return
-	}
-	running := map[string]bool{}
-	for _, instance := range observed.Instances {
-		running[instance.ID] = !instance.Gone()
 	}
 	remaining := map[string]bool{}
 	for _, id := range r.Remaining {
@@ -107,9 +97,9 @@ func (r *Record) addPlan(result reconcile.Result) {
 		}
 	}
 	// Later plans can add instances: an upgrade over several minor versions replaces them once for each.
-	for _, stage := range result.Planned.Rollout.Stages {
+	for _, stage := range s.Stages {
 		for _, instance := range stage.Instances {
-			if running[instance.ID] && !result.Report.Halted {
+			if running[instance.ID] && !s.Operation.Halted {
 				remaining[instance.ID] = true
 			}
 		}
@@ -123,25 +113,16 @@ func (r *Record) addPlan(result reconcile.Result) {
 }
 
 // addReport takes the quorum and the rollbacks from what a reconcile did.
-func (r *Record) addReport(result reconcile.Result) {
+func (r *Record) addReport(s status.Status) {
 	if r.Started.IsZero() {
 		return
 	}
-	for _, v := range result.Report.Etcd {
-		// A probe that timed out says nothing of the members.
-		if status := result.Report.Status; v.Reason.Code != condition.EtcdHealthUnknown || status != nil && status.IsLeaderless(v.Cluster) {
-			r.lowerQuorum(Quorum{v.Margin.HealthyNow, v.Margin.Voters})
-		}
+	for _, q := range s.Reconcile.Change.Quorums {
+		r.lowerQuorum(Quorum{q.Healthy, q.Voters})
 	}
-	// A member can leave and return between two reconciles, so the gate's own count is taken as well.
-	for _, o := range result.Report.Outcomes {
-		if v := o.Verdict; v != nil && v.Answer == quorum.Proceed && o.Acted {
-			r.lowerQuorum(Quorum{v.Margin.HealthyAfter, v.Margin.Voters})
-		}
-	}
-	for _, repair := range result.Report.Repairs {
-		if slices.Contains(rollbackCodes, repair.Reason.Code) && repair.Err == nil && !slices.Contains(r.Rollbacks, repair.Group.Name) {
-			r.Rollbacks = append(slices.Clip(r.Rollbacks), repair.Group.Name)
+	for _, group := range s.Reconcile.Change.RolledBack {
+		if !slices.Contains(r.Rollbacks, group) {
+			r.Rollbacks = append(slices.Clip(r.Rollbacks), group)
 		}
 	}
 }
@@ -155,46 +136,40 @@ func (r *Record) lowerQuorum(q Quorum) {
 }
 
 // update applies the result of a reconcile to an open record.
-func (r *Record) update(result reconcile.Result, now time.Time) {
+func (r *Record) update(s status.Status, now time.Time) {
 	before := *r
-	if result.Err == nil {
-		r.addPlan(result)
-	}
-	r.addReport(result)
-	r.State = r.nextState(result)
+	r.addPlan(s)
+	r.addReport(s)
+	r.State = r.nextState(s)
 	// Messages count seconds. Keeping the first wording saves an upload and an edit of the comment in every reconcile.
-	why := result.Why()
+	why := s.SyncReason()
 	if why.Code != r.Reason.Code || why.About != r.Reason.About || r.State != before.State || r.Replaced != before.Replaced {
 		r.Reason = Reason{why.Code, why.About, shorten(why.Cause()), shorten(why.Remedy())}
 	}
 	switch {
 	case r.State == Succeeded:
 		r.Reason, r.Instances, r.Remaining, r.Ended = Reason{}, r.Replaced, nil, now
-	case r.State == Halted && result.Err == nil && result.NeedsAction():
+	case r.State == Halted && s.Reconcile.Outcome != status.OutcomeError && s.Reconcile.Stuck:
 		r.Reason, r.Ended = Reason{why.Code, why.About, shorten(why.Cause()), shorten(why.Remedy())}, now
 	}
 }
 
-// nextState agrees with the commit status.
-func (r *Record) nextState(result reconcile.Result) State {
-	status, _ := result.Status(0)
+func (r *Record) nextState(s status.Status) State {
+	hasPlan := s.Reconcile.Outcome != status.OutcomeError
 	switch {
-	case status == commitstatus.Success:
+	case s.Applied:
 		return Succeeded
-	case result.Err != nil && r.State == Halted, result.Err == nil && isHalted(result):
+	case !hasPlan && r.State == Halted, hasPlan && s.Operation.Halted:
 		return Halted
-	case status != commitstatus.Pending:
+	case s.Sync == status.Blocked, s.Sync == status.Failed:
 		return Blocked
-	case result.Hold.Code == condition.Paused:
+	case s.Sync == status.Paused:
 		return Paused
 	case r.Started.IsZero():
 		return Waiting
 	}
 	return InProgress
 }
-
-// isHalted is false for a halt of earlier manifests.
-func isHalted(result reconcile.Result) bool { return result.Report.Halted && !result.Report.Superseded }
 
 // supersede ends a record whose manifests no longer count. A halt stays the result.
 func (r *Record) supersede(message string, now time.Time) {

@@ -8,15 +8,14 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
@@ -79,46 +78,39 @@ func (b *Board) next() <-chan struct{} {
 }
 
 // Planned hears of the plan of a reconcile before anything of it happens.
-func (b *Board) Planned(p reconcile.Planned) {
+func (b *Board) Planned(p render.Plan) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.planned[p.Cluster.Name] = planOf(p)
+	b.planned[p.Cluster] = planOf(p)
 }
 
 // Progress hears how a step ended.
-func (b *Board) Progress(cluster string, o apply.Outcome) {
+func (b *Board) Progress(cluster string, step audit.Step) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if run, on := b.running[cluster]; on {
 		run.Record.Steps = slices.Clone(run.Record.Steps) // a request may be reading the old ones
-		run.take(o)
+		run.take(step)
 		b.running[cluster] = run
 		b.change()
 	}
 }
 
-// Reconciled hears how a reconcile ended.
-func (b *Board) Reconciled(cluster string, commit Commit, r reconcile.Result) {
+// SetStatus shows the status of a cluster at a commit.
+func (b *Board) SetStatus(s status.Status, commit Commit) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.found[cluster] = found(b.cluster(cluster), commit, r, b.now())
-	b.change()
-}
-
-// Checked takes the result of a quick check, which has only the cluster's health.
-func (b *Board) Checked(cluster string, commit Commit, r reconcile.Result) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	c, now := b.found[cluster], b.now()
-	c.Text = strings.ReplaceAll(c.Text, "commit "+short(c.Commit.Hash), "commit "+short(commit.Hash))
-	c.Commit, c.Observed = commit, now
-	if status := r.Report.Status; status != nil {
-		c.Asked, c.Etcd, c.ControlPlane = now, EtcdOf(r.Report.Etcd), nil
-		for _, n := range status.Nodes {
-			c.ControlPlane = append(c.ControlPlane, nodeOf(n, 0))
-		}
+	c := Cluster{Status: s, Commit: commit}
+	if !s.Health.IsSteady() {
+		c.ZoneLoss = nil
 	}
-	b.found[cluster] = c
+	if s.Health.State == health.Unknown {
+		c.ControlPlane = nil // what was seen last would read as healthy
+	}
+	if len(s.Stages) > 0 && s.Sync == status.Progressing {
+		c.Ends = b.now().Add(s.StagesTake)
+	}
+	b.found[s.Name] = c
 	b.change()
 }
 
@@ -250,7 +242,7 @@ func (b *Board) end(r audit.Record, subject string) error {
 func (b *Board) cluster(name string) Cluster {
 	c, known := b.found[name]
 	if !known {
-		c = Cluster{Name: name, State: condition.InProgress, Text: "Waiting for the first reconcile since the service started."}
+		c = Cluster{Status: status.NotReconciled(name)}
 	}
 	c.Running, c.Pause, c.Rollouts = nil, b.pauses[name], b.rollouts[name]
 	c.Backups = b.backups[name]
@@ -279,7 +271,7 @@ func (b *Board) clusters() (all []Cluster, heads []Head, others []string) {
 	for _, name := range names {
 		all = append(all, b.cluster(name))
 	}
-	slices.SortStableFunc(all, func(a, b Cluster) int { return cmp.Compare(a.State.Urgency(), b.State.Urgency()) })
+	slices.SortStableFunc(all, func(a, b Cluster) int { return status.Compare(a.Status, b.Status) })
 	others = slices.DeleteFunc(b.shelf.clusters(), func(name string) bool { return slices.Contains(names, name) })
 	return all, heads, others
 }

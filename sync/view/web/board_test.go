@@ -23,10 +23,10 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/topology"
 )
@@ -380,7 +380,7 @@ func TestStatusesLinkToTheirPages(t *testing.T) {
 	}
 }
 
-func plans(t *testing.T, all ...review.Page) *Plans {
+func plans(t *testing.T, all ...render.Page) *Plans {
 	t.Helper()
 	kept := NewPlans(t.TempDir(), slog.New(slog.NewTextHandler(t.Output(), nil)))
 	for _, p := range all {
@@ -389,15 +389,15 @@ func plans(t *testing.T, all ...review.Page) *Plans {
 	return kept
 }
 
-func plansOf(t *testing.T, all ...review.Page) http.Handler {
+func plansOf(t *testing.T, all ...render.Page) http.Handler {
 	t.Helper()
 	h, _ := healthy(t)
 	return Handler(Config{Health: h, Board: board(t), Plans: plans(t, all...), Metrics: http.NotFoundHandler()})
 }
 
 // proposal is a plan with a long text.
-func proposal() review.Page {
-	return review.Page{
+func proposal() render.Page {
+	return render.Page{
 		Cluster: ha, Head: commit, Base: strings.Repeat("b", 40), Branch: "main", Pull: 7, Risk: "in place", Text: "in place: 2 create",
 		Notes: []string{"The branch has changed this cluster."}, Plan: "create vpc/" + ha + strings.Repeat(" and more", 40) + "\n", Digest: strings.Repeat("1", 64), Seen: strings.Repeat("2", 64), At: noon,
 	}

@@ -9,11 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/render"
-	"github.com/quorate/quorate/sync/review"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
@@ -34,7 +33,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"zoneLossColumns": zoneloss.Columns,
 	"join":            strings.Join,
 	"trim":            func(name, cluster string) string { return strings.TrimSuffix(name, "."+cluster) },
-	"class":           func(state any) string { return strings.ReplaceAll(fmt.Sprint(state), " ", "-") },
+	"class":           func(state any) string { return strings.ToLower(fmt.Sprint(state)) },
 }).ParseFS(files, "pages/*.html"))
 
 func lasting(d time.Duration) string {
@@ -118,16 +117,16 @@ func (b *Board) index() page {
 	}{append([]Cluster{}, all...), heads, others}}
 }
 
-// urgent counts the clusters that need a person most urgently, or are at least not ready. They stand first.
+// urgent counts the clusters that need a person most urgently, or are at least not synced. They stand first.
 func urgent(all []Cluster) string {
 	n := 0
-	for n < len(all) && all[n].State == all[0].State {
+	for n < len(all) && all[n].Tone() == all[0].Tone() {
 		n++
 	}
-	if n == 0 || all[0].State == condition.Ready {
+	if n == 0 || all[0].Tone() == string(status.Synced) {
 		return ""
 	}
-	return fmt.Sprintf("%d %s", n, all[0].State)
+	return fmt.Sprintf("%d %s", n, all[0].Tone())
 }
 
 // latest are how many runs and plans the page of a cluster lists.
@@ -144,10 +143,10 @@ func (b *Board) ofCluster(cluster string, plans *Plans) (page, bool) {
 	if h := slices.IndexFunc(heads, func(h Head) bool { return slices.Contains(h.clusters, cluster) }); h >= 0 {
 		warning = heads[h].Warning
 	}
-	return page{Title: cluster, State: string(all[i].State), Path: []crumb{{Name: cluster}}, Data: struct {
+	return page{Title: cluster, State: all[i].Tone(), Path: []crumb{{Name: cluster}}, Data: struct {
 		Cluster
 		Runs    []Run         `json:"runs,omitempty"`
-		Plans   []review.Page `json:"plans,omitempty"`
+		Plans   []render.Page `json:"plans,omitempty"`
 		Warning *Warning      `json:"warning,omitempty"`
 	}{all[i], b.shelf.runs(cluster, latest), plans.about(cluster), warning}}, true
 }

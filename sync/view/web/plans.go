@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/sync/review"
+	"github.com/quorate/quorate/render"
 )
 
 const (
@@ -46,7 +46,7 @@ func (s *Plans) file(head, cluster string) (string, error) {
 
 // Keep makes it the plan that is shown. One that cannot be kept is logged and stops nothing: it is on the pull
 // request, too.
-func (s *Plans) Keep(p review.Page) {
+func (s *Plans) Keep(p render.Page) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.keep(p); err != nil {
@@ -54,7 +54,7 @@ func (s *Plans) Keep(p review.Page) {
 	}
 }
 
-func (s *Plans) keep(p review.Page) error {
+func (s *Plans) keep(p render.Page) error {
 	file, err := s.file(p.Head, p.Cluster)
 	if err != nil {
 		return err
@@ -95,19 +95,19 @@ func byAge(files []string) []string {
 	return files
 }
 
-func (s *Plans) read(head, cluster string) (p review.Page, found bool) {
+func (s *Plans) read(head, cluster string) (p render.Page, found bool) {
 	file, err := s.file(head, cluster)
 	found = err == nil && durable.ReadJSON(file, &p) == nil && p.Head == head && p.Cluster == cluster
 	return p, found
 }
 
 // of are the plans of a commit, by cluster.
-func (s *Plans) of(head string) []review.Page {
+func (s *Plans) of(head string) []render.Page {
 	if !commitName.MatchString(head) {
 		return nil
 	}
 	files, _ := filepath.Glob(filepath.Join(s.dir, head, "*.json")) // the pattern is a good one
-	var all []review.Page
+	var all []render.Page
 	for _, file := range files {
 		if p, ok := s.read(head, strings.TrimSuffix(filepath.Base(file), ".json")); ok {
 			all = append(all, p)
@@ -117,14 +117,14 @@ func (s *Plans) of(head string) []review.Page {
 }
 
 // about are the newest plans of a cluster, one of each pull request.
-func (s *Plans) about(cluster string) []review.Page {
+func (s *Plans) about(cluster string) []render.Page {
 	if s == nil || !clusterName.MatchString(cluster) {
 		return nil
 	}
 	files, _ := filepath.Glob(filepath.Join(s.dir, "*", cluster+".json")) // the pattern is a good one
-	var all []review.Page
+	var all []render.Page
 	for _, file := range slices.Backward(byAge(files)) {
-		if p, found := s.read(filepath.Base(filepath.Dir(file)), cluster); found && !slices.ContainsFunc(all, func(newer review.Page) bool { return newer.Pull == p.Pull }) {
+		if p, found := s.read(filepath.Base(filepath.Dir(file)), cluster); found && !slices.ContainsFunc(all, func(newer render.Page) bool { return newer.Pull == p.Pull }) {
 			p.Plan = "" // which is long
 			all = append(all, p)
 		}

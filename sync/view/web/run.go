@@ -1,13 +1,10 @@
 package web
 
 import (
-	"cmp"
 	"slices"
 
-	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
@@ -28,7 +25,7 @@ type Run struct {
 func (r Run) Done() int {
 	n := 0
 	for _, s := range r.Record.Steps {
-		if s.State == string(apply.Done) {
+		if s.State == "done" {
 			n++
 		}
 	}
@@ -38,7 +35,7 @@ func (r Run) Done() int {
 // Led is what it came to in a sentence: why it ended so, or what the first step waits for that does.
 func (r Run) Led() string {
 	for _, s := range r.Record.Steps {
-		if r.Record.Reason == "" && s.State == string(apply.Waiting) {
+		if r.Record.Reason == "" && s.State == "waiting" {
 			return s.Reason
 		}
 	}
@@ -48,25 +45,8 @@ func (r Run) Led() string {
 // Running reports that it goes on.
 func (r Run) Running() bool { return r.Record.Result == "" }
 
-// sentence names the commit: the page stays when a later one breaks the manifest, or takes it away.
-func sentence(commit string, r reconcile.Result, why condition.Condition) string {
-	switch {
-	case r.Err == nil && r.Planned.Gone():
-		return r.Planned.Ended()
-	case r.Converged() && len(r.Planned.DeregisteredImages()) > 0:
-	case r.Converged() && why.Code == condition.Paused:
-		return "In sync with commit " + short(commit) + ", and " + why.String() + "."
-	case r.Converged() && len(r.Planned.Notices()) > 0:
-		return "In sync with commit " + short(commit) + "; " + condition.Join(r.Planned.Notices()).String() + "."
-	case r.Converged():
-		return "In sync with commit " + short(commit) + " and healthy."
-	}
-	return cmp.Or(why.String(), "Changes were applied. The next reconcile verifies them.")
-}
-
 // take writes the outcome of a step into the run.
-func (r *Run) take(o apply.Outcome) {
-	step := audit.StepOf(o, false)
+func (r *Run) take(step audit.Step) {
 	if i := slices.IndexFunc(r.Record.Steps, func(s audit.Step) bool { return s.Ref == step.Ref }); i >= 0 {
 		r.Record.Steps[i] = step
 	}
@@ -82,13 +62,13 @@ func (r Run) repeats(before Run) bool {
 }
 
 // planOf is what is told of a plan: counts, the class of its risk, and why steps stand where they stand.
-func planOf(p reconcile.Planned) Run {
-	run := Run{Plan: p.Render().Summary(), Risk: p.Plan.Risk().String(), Why: map[string]string{}}
-	if p.Plan.Risk() == diff.RiskNothing {
-		run.Risk = ""
+func planOf(p render.Plan) Run {
+	run := Run{Plan: p.Summary(), Why: map[string]string{}}
+	if p.Risk != diff.RiskNothing {
+		run.Risk = p.Risk.String()
 	}
-	for _, s := range p.Steps {
-		run.Why[s.Change.Ref.String()] = s.Why
+	for _, line := range p.Lines {
+		run.Why[line.Change.Ref.String()] = line.Why
 	}
 	return run
 }

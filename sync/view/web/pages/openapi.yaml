@@ -122,16 +122,46 @@ components:
     Cluster:
       type: object
       additionalProperties: false
-      required: [name, state, text, commit]
+      required: [name, health, sync, applied, commit]
       properties:
         name: {type: string}
         region: {type: string}
         kubernetes: {type: string, description: The version that the manifest asks for}
-        state:
-          type: string
-          enum: [blocked, unknown, in progress, ready]
-          description: blocked until a person acts; unknown if it could not be observed; in progress if it goes on by itself; ready if it is as its manifest says, and works
-        text: {type: string}
+        health:
+          type: object
+          additionalProperties: false
+          required: [state]
+          properties:
+            state: {type: string, enum: [Down, Unknown, Degraded, Healthy]}
+            expected: {type: boolean, description: "The state alarms no one, for example because the cluster is being created"}
+            starting: {type: boolean, description: "The cluster has not been healthy since it was created, started or restored"}
+            findings: {type: array, description: Why it is not healthy, items: {$ref: "#/components/schemas/Condition"}}
+            pending: {type: array, description: Nodes and pods that are starting or being replaced, items: {$ref: "#/components/schemas/Condition"}}
+            observedAt: {type: string, format: date-time}
+            etcd:
+              type: array
+              items:
+                type: object
+                additionalProperties: false
+                required: [name, voters, healthy, majority]
+                properties: {name: {type: string}, voters: {type: integer}, healthy: {type: integer}, majority: {type: integer}}
+        sync: {type: string, enum: [Blocked, Failed, Paused, Waiting, Progressing, Synced]}
+        applied: {type: boolean, description: The manifests are fully applied and verified}
+        conditions: {type: array, description: "Why it is not synced, the most important first", items: {$ref: "#/components/schemas/Condition"}}
+        notices: {type: array, items: {$ref: "#/components/schemas/Condition"}}
+        operation:
+          type: object
+          description: What is running or queued
+          additionalProperties: false
+          properties:
+            kind: {type: string, enum: [deletion, restore, stop, drift correction, rollout, update, repair]}
+            inFlight: {type: boolean}
+            stepsDone: {type: integer}
+            steps: {type: integer}
+            upgradeStep: {type: string}
+            restore: {$ref: "#/components/schemas/Condition"}
+            halted: {type: boolean}
+            halt: {$ref: "#/components/schemas/Condition"}
         pause:
           type: object
           description: Set while an operator has paused the cluster by the command, the button or a comment
@@ -141,17 +171,7 @@ components:
             reason: {type: string}
             by: {type: string}
             since: {type: string, format: date-time}
-        waiting: {type: array, items: {$ref: "#/components/schemas/Condition"}}
         commit: {$ref: "#/components/schemas/Commit"}
-        observed: {type: string, format: date-time}
-        asked: {type: string, format: date-time, description: "When etcd and the control plane were asked; earlier than observed if a plan was refused at once"}
-        etcd:
-          type: array
-          items:
-            type: object
-            additionalProperties: false
-            required: [name, voters, healthy, majority, text]
-            properties: {name: {type: string}, voters: {type: integer}, healthy: {type: integer}, majority: {type: integer}, text: {type: string}}
         controlPlane: {type: array, items: {$ref: "#/components/schemas/Node"}}
         workers:
           type: array
@@ -241,6 +261,7 @@ components:
         ended: {type: string, format: date-time}
         instances: {type: integer, description: How many instances are to be replaced in all}
         replaced: {type: integer}
+        removes: {type: boolean, description: The instances get no successors}
         remaining: {type: array, items: {type: string}, description: IDs of the instances that are still to be replaced}
         lowestQuorum: {type: object, required: [healthy, members], properties: {healthy: {type: integer}, members: {type: integer}}}
         rollbacks: {type: array, items: {type: string}, description: Auto Scaling groups that were rolled back}
@@ -278,6 +299,7 @@ components:
       required: [what, code]
       properties:
         what: {type: string}
+        cause: {type: string, description: "`what` without the remedy, which is in `action`"}
         code: {type: string, description: "docs/conditions.md has them"}
         about: {type: string}
         who: {type: string, description: "Who can unblock it: AWS, quorate, author, reviewer, operator, or an owner in the cluster"}

@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -100,6 +101,8 @@ func (r *Reconciler) run(ctx context.Context, req Request) Result {
 		result, attempt, usable := r.reconcileAt(ctx, req, freshness)
 		if attempt.End(); usable {
 			r.watchEtcd(ctx, req, &result)
+			result = result.WithStatus()
+			result.Status.Name = req.Cluster.Name
 			result.Cached = freshness != awsapi.FreshAll
 			result.Memo = req.Memo.update(result, freshness, attempt.Needs(), attempt.Changed(), began)
 			return result
@@ -112,30 +115,59 @@ func (r *Reconciler) run(ctx context.Context, req Request) Result {
 func (r *Reconciler) reconcileAt(ctx context.Context, req Request, freshness awsapi.Freshness) (result Result, attempt *awsapi.Attempt, usable bool) {
 	ctx, attempt = req.Memo.responses.Begin(ctx, freshness)
 	if freshness == awsapi.FreshAll {
-		return r.reconcile(ctx, req), attempt, true
+		result, facts := r.reconcile(ctx, req)
+		r.health.put(req.Cluster, facts)
+		return result, attempt, true
 	}
 	silent := *r
-	silent.cfg.OnPlan, silent.cfg.OnStep = func(Planned) {}, func(string, apply.Outcome) {}
+	silent.cfg.OnPlan = func(Planned) {}
+	silent.cfg.OnStep = func(string, apply.Outcome) {}
 	memo := *req.Memo
-	memo.checked, req.Memo = new(*memo.checked), &memo // a check of a plan from cached responses must not count
-	w, result := silent.plan(ctx, req, func(p Planned) bool { return attempt.Needs() == freshness && req.Memo.matches(p) })
-	if result.Mode, result.Hold = decideMode(result, true); result.Mode != Apply {
+	memo.checked = new(*memo.checked) // a check of a plan from cached responses must not count
+	req.Memo = &memo
+	req.cached = &cachedAttempt{attempt, freshness}
+
+	lastState := r.health.get(req.Cluster).report.State
+	result, facts := silent.reconcile(ctx, req)
+	if result.Err != nil {
 		return result, attempt, false
 	}
-	// A poll can change nothing, so it needs no audit record.
-	if freshness != awsapi.Poll && w.prepare(ctx, result) != nil {
-		return result, attempt, false
-	}
-	w.apply(ctx, &result)
+	isComplete := attempt.Needs() == freshness && waitsForInstances(result)
 	if freshness == awsapi.Poll {
+		isComplete = isComplete && facts.report.State == lastState // the list of instances may be old
 		for i := range result.Report.Outcomes {
 			result.Report.Outcomes[i].Acted = false // a step of workers always says that it acted
 		}
 	}
-	if usable = attempt.Needs() == freshness && result.waitsForInstances() || result.needsAudit(attempt.Changed()); usable {
+	if usable = isComplete || needsAudit(result, attempt.Changed()); usable {
+		r.health.put(req.Cluster, facts)
 		r.notifyListeners(result)
 	}
 	return result, attempt, usable
+}
+
+// A cachedAttempt is a reconcile that reads some of AWS from a memo. Its methods accept nil, which reads everything.
+type cachedAttempt struct {
+	*awsapi.Attempt
+	freshness awsapi.Freshness
+}
+
+var errNeedsFreshReads = errors.New("the plan needs a fresh observation")
+
+// suffices reports that a plan from cached responses has nothing that the last full plan did not have.
+func (a *cachedAttempt) suffices(m *Memo, p Planned) bool {
+	if a == nil {
+		return true
+	}
+	if a.Needs() != a.freshness || !p.compared || p.incomplete {
+		return false
+	}
+	return m.planned.covers(changesOf(p))
+}
+
+// mayWrite is false for a poll, which can change nothing, and for an attempt that is about to be discarded.
+func (a *cachedAttempt) mayWrite(mode Mode) bool {
+	return a == nil || a.freshness != awsapi.Poll && mode == Apply
 }
 
 // notifyListeners reports a result that was computed with the listeners turned off.
@@ -148,14 +180,9 @@ func (r *Reconciler) notifyListeners(result Result) {
 	}
 }
 
-// matches reports that a plan from cached responses has nothing that the last full plan did not have.
-func (m *Memo) matches(p Planned) bool {
-	return p.compared && !p.incomplete && m.planned.covers(changesOf(p))
-}
-
 // update records a reconcile. It returns nil if nothing may be carried over.
 func (m *Memo) update(r Result, freshness, needs awsapi.Freshness, changed awsapi.Changed, began time.Time) *Memo {
-	if r.Mode != Apply || !r.InProgress() {
+	if r.Mode != Apply || isHeld(r.Decision) || !r.Status.Operation.InFlight {
 		return nil
 	}
 	m.rolls = m.rolls || slices.ContainsFunc(r.Planned.Plan.Changes, func(c diff.Change) bool { return c.Effect == diff.Roll && len(c.Old) > 0 })
@@ -175,12 +202,12 @@ func (m *Memo) update(r Result, freshness, needs awsapi.Freshness, changed awsap
 	default:
 		m.next = awsapi.Poll
 	}
-	why := r.Why()
+	why := r.Status.SyncReason()
 	m.unchanged++
 	if changed.AWS || changed.State || !why.Same(m.why) { // an eviction that a budget refuses again and again is no progress
 		m.why, m.unchanged = why, 0
 	}
-	if !r.waitsForInstances() {
+	if !waitsForInstances(r) {
 		m.responses, m.unchanged = nil, 0
 	}
 	return m
@@ -191,10 +218,10 @@ var configurationWaits = []condition.Code{condition.ContentUnknown, condition.No
 
 // waitsForInstances reports that only rolls had their turn, and that they, or the cluster's health, are waited for.
 // It is false for success and for drift, which are therefore never reported from cached responses.
-func (r Result) waitsForInstances() bool {
+func waitsForInstances(r Result) bool {
 	drift := r.Planned.Drift
 	noRollout := drift != nil && drift.Known && (drift.Fixing()+r.Planned.countReportedDrift() > 0 || r.Planned.Plan.Empty())
-	if r.Report.State() != apply.Waiting || !r.InProgress() || r.Planned.incomplete || noRollout {
+	if r.Report.State() != apply.Waiting || !r.Status.Operation.InFlight || r.Planned.incomplete || noRollout {
 		return false
 	}
 	return !slices.ContainsFunc(r.Report.Outcomes, func(o apply.Outcome) bool {
@@ -203,7 +230,7 @@ func (r Result) waitsForInstances() bool {
 }
 
 // needsAudit reports that a step or a repair changed something. A repair also says that it acted if its change was refused.
-func (r Result) needsAudit(changed awsapi.Changed) bool {
+func needsAudit(r Result, changed awsapi.Changed) bool {
 	if !changed.AWS && !changed.Cluster {
 		return false
 	}

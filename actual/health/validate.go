@@ -1,4 +1,4 @@
-package validation
+package health
 
 import (
 	"cmp"
@@ -38,29 +38,29 @@ type Failure struct {
 // left out, and so is everything on an instance that is terminating.
 func Validate(c Cluster) []Failure {
 	var failures []Failure
-	for _, m := range c.members() {
+	for _, m := range c.Members() {
 		if failure, failed := c.validateNode(m); failed {
 			failures = append(failures, failure)
 		}
 	}
-	ready := c.readyNodes()
-	for _, pod := range slices.Concat(c.missingPods(), c.Pods) {
+	ready := c.ReadyNodes()
+	for _, pod := range slices.Concat(c.MissingPods(), c.Pods) {
 		if m, runs := ready[pod.Node]; pod.Critical && pod.Problem != "" && (runs || pod.Node == "") {
-			failures = append(failures, podFailure(pod, m))
+			failures = append(failures, PodFailure(pod, m))
 		}
 	}
 	return failures
 }
 
-// members are the instances that should be nodes.
-func (c Cluster) members() []topology.Instance {
+// Members are the instances that should be nodes.
+func (c Cluster) Members() []topology.Instance {
 	return slices.DeleteFunc(slices.Clone(c.Instances), func(m topology.Instance) bool { return m.Role == topology.Bastion || m.Gone() || m.Warm() })
 }
 
-// readyNodes returns their instances by node name.
-func (c Cluster) readyNodes() map[string]topology.Instance {
+// ReadyNodes returns their instances by node name.
+func (c Cluster) ReadyNodes() map[string]topology.Instance {
 	ready := map[string]topology.Instance{}
-	for _, m := range c.members() {
+	for _, m := range c.Members() {
 		if node := c.Nodes[m.ID]; node.Ready {
 			ready[node.Name] = m
 		}
@@ -88,9 +88,10 @@ func (c Cluster) validateNode(m topology.Instance) (Failure, bool) {
 // missing is the state of a static pod that a control-plane node does not have.
 const missing = "missing"
 
-func (c Cluster) missingPods() []kube.Pod {
+// MissingPods stand for the static pods that control-plane nodes lack.
+func (c Cluster) MissingPods() []kube.Pod {
 	var pods []kube.Pod
-	for _, m := range c.members() {
+	for _, m := range c.Members() {
 		if m.Role != topology.ControlPlane {
 			continue
 		}
@@ -107,7 +108,8 @@ func (c Cluster) missingPods() []kube.Pod {
 	return pods
 }
 
-func podFailure(pod kube.Pod, m topology.Instance) Failure {
+// PodFailure describes a pod that has a problem. m is its instance, or zero.
+func PodFailure(pod kube.Pod, m topology.Instance) Failure {
 	namespace, name, _ := strings.Cut(pod.Name, "/")
 	where := ""
 	if pod.Node != "" && !strings.HasSuffix(name, pod.Node) { // the name of a static pod says it

@@ -1,4 +1,4 @@
-package explain
+package checkup
 
 import (
 	"context"

@@ -1,0 +1,48 @@
+package reconcile
+
+import (
+	"context"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/status"
+)
+
+// An Inspection is what a command sees of a cluster without changing it.
+type Inspection struct {
+	// Planned is from [Planner.Inspect].
+	Planned Planned
+	// Report has what a reconcile would find before its first step.
+	Report apply.Report
+	// Unattended is set if there is work to do, and no process to do it.
+	Unattended condition.Condition
+	// LastHealth is the running service's, or zero. It tells since when a finding exists.
+	LastHealth health.Report
+}
+
+// InspectStatus builds the status of an inspection in the same way as that of a reconcile.
+func (p Planner) InspectStatus(ctx context.Context, in Inspection) status.Status {
+	r := Result{Planned: in.Planned, Report: in.Report, Mode: Apply}
+	if failure := in.Planned.PlanFailure; failure.Code != "" {
+		r.Err = condition.Fail(failure)
+	}
+	r.Decision = requireConfirmation(Operator{}, in.Planned)
+	for _, why := range []condition.Condition{in.Planned.unconfirmedFirstPlan(), in.Unattended} {
+		if r.Decision == nil && why.Code != "" {
+			r.Decision = &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: why}}
+		}
+	}
+	r.Mode, r.Hold = decideMode(r, true)
+	if r.Hold.Code == condition.Paused {
+		r.Report.Paused = r.Hold
+	}
+	facts, ok := p.assessResult(ctx, r, healthFacts{report: in.LastHealth})
+	if r.Status.Health = facts.report; !ok {
+		why := condition.Of(condition.ClusterUnreachable, "what", "the control plane", "why", "it cannot be read from AWS")
+		r.Status.Health = health.Unobserved(why, p.Now())
+	}
+	return r.WithStatus().Status
+}

@@ -1,0 +1,273 @@
+package status
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/render"
+)
+
+// Reconcile is what one reconcile did, for the scheduler, the metrics and the rollout records.
+type Reconcile struct {
+	Outcome Outcome
+	Requeue Requeue
+	// RequeueAt is when the rules answer otherwise. It is set only with [RequeueNever].
+	RequeueAt time.Time
+
+	// PlanDone means that no change is left, whether the cluster works or not.
+	PlanDone bool
+	// Held means that the rules or a missing confirmation kept the plan from running. Refused means that waiting does
+	// not help that, or that the plan has a forbidden change.
+	Held, Refused bool
+	// Stuck means that Quorate can do no more: a rollout has halted, an image is deregistered, etcd is full, or the
+	// resources of others block a deletion.
+	Stuck bool
+	// Observed means that AWS was read, so that Paused and Stopped are known.
+	Observed, Paused, Stopped, Gone bool
+
+	// Steps are those that had their turn, and Waits the codes of all that was waited for.
+	Steps []Step
+	Waits []condition.Code
+	// Drift counts the drifted resources by the risk of correcting them.
+	Drift           map[diff.Risk]int
+	Images          Images
+	EtcdUsage       []EtcdUsage
+	EtcdMaintenance []EtcdAction
+	Change          Change
+}
+
+// An Outcome is a reconcile in one word.
+type Outcome string
+
+// The outcomes. A reconcile has the first that fits.
+const (
+	OutcomeLocked    Outcome = "locked"    // another process had the cluster's lease
+	OutcomeError     Outcome = "error"     // it could not observe or plan
+	OutcomeRefused   Outcome = "refused"   // the plan has a forbidden change
+	OutcomeFailed    Outcome = "failed"    // AWS refused a step, or did not answer
+	OutcomeConverged Outcome = "converged" // AWS matches the manifests, and works
+	OutcomeChanged   Outcome = "changed"   // something was changed; there may be more
+	OutcomeWaiting   Outcome = "waiting"   // nothing could be done yet
+)
+
+// Requeue says when the next reconcile is needed.
+type Requeue int
+
+// The values.
+const (
+	// RequeueNever leaves it to the next commit, drift check or change of health.
+	RequeueNever Requeue = iota
+	RequeueSoon
+	// RequeueUnreachable and RequeueFailed wait longer each time.
+	RequeueUnreachable
+	RequeueFailed
+)
+
+// A Step is the effect of one step of the plan, and how it ended: done, waiting, failed or refused.
+type Step struct{ Effect, State string }
+
+// Images counts the instance groups whose AMI has a successor, or no longer exists.
+type Images struct{ Outdated, Deregistered int }
+
+// EtcdUsage is how full one etcd cluster is, in bytes.
+type EtcdUsage struct {
+	Name               string
+	File, InUse, Quota int64
+	NoSpace            bool
+}
+
+// An EtcdAction is a compaction, a defragmentation or the disarming of an alarm.
+type EtcdAction struct {
+	Etcd, Operation string
+	Failed          bool
+}
+
+// EtcdOperations are the values of [EtcdAction.Operation].
+func EtcdOperations() []string { return controlplane.MaintenanceOperations }
+
+// A Change is what a rollout record needs to know of a reconcile.
+type Change struct {
+	// Render is nil if there is no plan, or if it is empty.
+	Render func() render.Plan
+	// Proceeds says that the plan was carried out.
+	Proceeds bool
+	// Maintenance says that no commit asked for it. CorrectsDrift says that it undoes a change made outside Git.
+	Maintenance, CorrectsDrift bool
+	// OnlyRemoves says that none of the instances that go gets a successor.
+	OnlyRemoves bool
+	Approval    Approval
+	// Running has the IDs of the instances that are not terminated; nil if AWS was not observed.
+	Running map[string]bool
+	// Quorums are the counts of healthy etcd members that were seen, or that the gate allowed.
+	Quorums []health.Quorum
+	// RolledBack names the Auto Scaling groups that returned to their previous launch template version.
+	RolledBack []string
+}
+
+// Approval is who allowed a change.
+type Approval struct {
+	// Approvers are user names, separated by commas. Override is the reason for overriding the rules.
+	Approvers, Override string
+	// PullRequest is a URL.
+	PullRequest string
+}
+
+func (in Input) describeReconcile(s Status) Reconcile {
+	r := Reconcile{
+		Outcome:  in.outcome(s),
+		Requeue:  in.requeue(),
+		PlanDone: in.isPlanDone(),
+		Held:     in.Hold.Active,
+		Refused:  in.isRefused() || in.Hold.Refused,
+		Stuck:    in.isStuck(),
+		Observed: !in.hasFailure() || in.State.Topology.Len() > 0,
+		Paused:   in.Pause.Code != "",
+		Stopped:  in.Stopped,
+		Gone:     in.Gone,
+		Drift:    in.countDrift(),
+		Images:   in.Images,
+		Change:   in.describeChange(),
+	}
+	if r.Requeue == RequeueNever && !in.isIdle() {
+		r.RequeueAt = in.Hold.Until
+	}
+	for _, o := range in.Report.Outcomes {
+		switch {
+		case !o.Behind.IsZero():
+		case o.Refused():
+			r.Steps = append(r.Steps, Step{o.Effect.String(), "refused"})
+		default:
+			r.Steps = append(r.Steps, Step{o.Effect.String(), string(o.State)})
+		}
+	}
+	for _, wait := range in.Report.Waits() {
+		r.Waits = append(r.Waits, wait.Code)
+	}
+	if seen := in.Report.Status; seen != nil {
+		for _, u := range seen.EtcdUsage() {
+			r.EtcdUsage = append(r.EtcdUsage, EtcdUsage{u.Name, u.File, u.InUse, u.Quota, u.NoSpace})
+		}
+	}
+	for _, a := range in.Report.Maintenance.Actions {
+		r.EtcdMaintenance = append(r.EtcdMaintenance, EtcdAction{a.Etcd, a.Operation, a.Failed})
+	}
+	return r
+}
+
+func (in Input) outcome(s Status) Outcome {
+	switch {
+	case in.Locked:
+		return OutcomeLocked
+	case in.hasFailure():
+		return OutcomeError
+	case in.isRefused():
+		return OutcomeRefused
+	case in.Report.State() == apply.Failed:
+		return OutcomeFailed
+	case s.Converged:
+		return OutcomeConverged
+	case in.Report.Acted():
+		return OutcomeChanged
+	}
+	return OutcomeWaiting
+}
+
+func (in Input) requeue() Requeue {
+	switch {
+	case in.isIdle():
+		return RequeueNever
+	case in.isUnreachable():
+		return RequeueUnreachable
+	case in.Locked, in.isInFlight():
+		return RequeueSoon
+	case in.hasFailure(), in.Report.State() == apply.Failed:
+		return RequeueFailed
+	}
+	return RequeueNever
+}
+
+func (in Input) isStuck() bool {
+	isEtcdFull := func(r controlplane.Repair) bool {
+		return r.Reason.Code == condition.EtcdFull || r.Reason.Code == condition.EtcdNeedsRoute
+	}
+	switch {
+	case len(in.deletionBlockers()) > 0 && !in.Report.Acted():
+		return true
+	case slices.ContainsFunc(in.Report.Repairs, isEtcdFull):
+		return true
+	}
+	return in.isBlockedByImage() || in.isHaltedForGood()
+}
+
+// countDrift counts what is corrected and what is left to a person. On the way to another commit, only the latter is known.
+func (in Input) countDrift() map[diff.Risk]int {
+	var drifted diff.Plan
+	if in.Drift.Known {
+		drifted = in.Plan
+	}
+	drifted.Changes = slices.Concat(drifted.Changes, in.Drift.Uncorrected)
+	return drifted.Risks()
+}
+
+// rollbackCodes are the reasons of the repairs that return a group to its previous launch template version.
+var rollbackCodes = []condition.Code{condition.GroupStepsBack, condition.InstanceStepsBack, condition.WorkersStepBack}
+
+func (in Input) describeChange() Change {
+	c := Change{
+		Proceeds:      in.Proceeds,
+		Maintenance:   in.Drift.Known,
+		CorrectsDrift: in.Drift.Correcting,
+		OnlyRemoves:   in.onlyRemovesInstances(),
+		Approval:      in.Approval,
+		Quorums:       in.listQuorums(),
+	}
+	if !in.hasFailure() && !in.Plan.Empty() {
+		c.Render = in.Render
+	}
+	if !in.hasFailure() && in.State.Topology.Len() > 0 {
+		c.Running = map[string]bool{}
+		for _, instance := range in.State.Instances {
+			c.Running[instance.ID] = !instance.Gone()
+		}
+	}
+	for _, r := range in.Report.Repairs {
+		if slices.Contains(rollbackCodes, r.Reason.Code) && r.Err == nil {
+			c.RolledBack = append(c.RolledBack, r.Group.Name)
+		}
+	}
+	return c
+}
+
+func (in Input) onlyRemovesInstances() bool {
+	surplus, going := 0, 0
+	for _, c := range in.Plan.Changes {
+		surplus += len(c.Surplus())
+	}
+	for _, stage := range in.Rollout.Stages {
+		going += len(stage.Instances)
+	}
+	return going > 0 && surplus >= going
+}
+
+func (in Input) listQuorums() (all []health.Quorum) {
+	seen := in.Report.Status
+	for _, v := range in.Report.Etcd {
+		// A probe that timed out says nothing of the members.
+		if v.Reason.Code != condition.EtcdHealthUnknown || seen != nil && seen.IsLeaderless(v.Cluster) {
+			all = append(all, health.Quorum{Name: v.Cluster, Voters: v.Margin.Voters, Healthy: v.Margin.HealthyNow, Majority: v.Margin.Majority})
+		}
+	}
+	// A member can leave and return between two reconciles, so the gate's own count is taken as well.
+	for _, o := range in.Report.Outcomes {
+		if v := o.Verdict; v != nil && v.Answer == quorum.Proceed && o.Acted {
+			all = append(all, health.Quorum{Name: v.Cluster, Voters: v.Margin.Voters, Healthy: v.Margin.HealthyAfter, Majority: v.Margin.Majority})
+		}
+	}
+	return all
+}

@@ -1,0 +1,168 @@
+// Package status defines the one value that says how a cluster is, and the one function that builds it.
+//
+// [Build] turns the facts of a reconcile into a [Status]. Commit statuses, comments, the CLI, the UI, metrics and the audit
+// log only format that value. [Incidents.Observe] finds the changes of it that people are notified of.
+package status
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/condition"
+)
+
+// Sync says how AWS compares with the manifests, and what happens next. It is independent of health.
+type Sync string
+
+// The values.
+const (
+	// Blocked means that a person must act.
+	Blocked Sync = "Blocked"
+	// Failed means that a request failed. It is retried.
+	Failed Sync = "Failed"
+	// Paused means that an operator has stopped all changes.
+	Paused Sync = "Paused"
+	// Waiting ends by itself, for example when a maintenance window opens.
+	Waiting Sync = "Waiting"
+	// Progressing means that a change or a repair is running.
+	Progressing Sync = "Progressing"
+	// Synced means that AWS matches the manifests.
+	Synced Sync = "Synced"
+)
+
+// Syncs lists the values, the most urgent first.
+func Syncs() []Sync { return []Sync{Blocked, Failed, Paused, Waiting, Progressing, Synced} }
+
+// A Status is how one cluster is at one moment.
+type Status struct {
+	Name   string `json:"name"`
+	Region string `json:"region,omitempty"`
+	// Kubernetes is the version in the manifests, without the v.
+	Kubernetes string `json:"kubernetes,omitempty"`
+	// Commit is the hash of the commit that the manifests were read from; empty if that is unknown.
+	Commit string `json:"commit,omitempty"`
+
+	Health health.Report `json:"health"`
+	Sync   Sync          `json:"sync"`
+	// Conditions are why it is not synced, the most important first.
+	Conditions []condition.Condition `json:"conditions,omitempty"`
+	// Notices block nothing: the cluster is stopped, or a newer image exists.
+	Notices   []condition.Condition `json:"notices,omitempty"`
+	Operation Operation             `json:"operation,omitzero"`
+
+	// Applied means that the manifests are fully applied and verified. Drift that is only reported may remain.
+	Applied bool `json:"applied"`
+	// Converged is Applied without such drift.
+	Converged bool `json:"-"`
+	// Summary says what the reconcile did, if none of its steps waits or has failed.
+	Summary string `json:"-"`
+
+	Layout
+	// Reconcile is zero in a status that was stored, or read from a service.
+	Reconcile Reconcile `json:"-"`
+}
+
+// An Operation is what is running or queued.
+type Operation struct {
+	// Kind is empty if there is none.
+	Kind OperationKind `json:"kind,omitempty"`
+	// InFlight means that it has started, and that the next reconciles continue it.
+	InFlight bool `json:"inFlight,omitempty"`
+	// StepsDone of Steps were finished in the latest reconcile.
+	StepsDone int `json:"stepsDone,omitempty"`
+	Steps     int `json:"steps,omitempty"`
+	// UpgradeStep is set for an upgrade over several minor versions, as in "upgrade step 1 of 2, to 1.35.4".
+	UpgradeStep string `json:"upgradeStep,omitempty"`
+	// Restore is set while a restore of etcd is running or confirmed.
+	Restore condition.Condition `json:"restore,omitzero"`
+	// Halted is set from the halt of a rollout until a commit, a confirmation or a recovery ends it.
+	Halted bool `json:"halted,omitempty"`
+	// Halt is the cause and the remedy of that. It is zero for one reconcile, until the ID of a retry is known.
+	Halt condition.Condition `json:"halt,omitzero"`
+}
+
+// An OperationKind names an operation for people.
+type OperationKind string
+
+// The kinds, in their order of precedence.
+const (
+	Teardown        OperationKind = "deletion"
+	Restore         OperationKind = "restore"
+	Stop            OperationKind = "stop"
+	DriftCorrection OperationKind = "drift correction"
+	Rollout         OperationKind = "rollout"
+	Update          OperationKind = "update"
+	Repair          OperationKind = "repair"
+)
+
+// SyncReason is the most important condition; zero if there is none.
+func (s Status) SyncReason() condition.Condition {
+	if len(s.Conditions) == 0 {
+		return condition.Condition{}
+	}
+	return s.Conditions[0]
+}
+
+// Why is the one reason to show for the cluster. Bad health comes before the sync.
+func (s Status) Why() condition.Condition {
+	lacksAccess := s.Health.Why().Code == condition.HealthNoAccess && s.Sync == Synced
+	if s.Health.NeedsAttention() && len(s.Health.Findings) > 0 || lacksAccess {
+		return s.Health.Why()
+	}
+	return s.SyncReason()
+}
+
+// Compare orders clusters for a list: the one that needs a person most urgently comes first.
+func Compare(a, b Status) int {
+	return cmp.Or(cmp.Compare(a.healthRank(), b.healthRank()), cmp.Compare(slices.Index(Syncs(), a.Sync), slices.Index(Syncs(), b.Sync)))
+}
+
+func (s Status) healthRank() int {
+	if !s.Health.NeedsAttention() {
+		return slices.Index(health.States(), health.Healthy)
+	}
+	return slices.Index(health.States(), s.Health.State)
+}
+
+// NotReconciled is the status of a cluster before its first reconcile since the service started.
+func NotReconciled(name string) Status {
+	first := condition.Of(condition.FirstReconcile)
+	return Status{Name: name, Health: health.Unobserved(first, time.Time{}), Sync: Waiting, Conditions: []condition.Condition{first}}
+}
+
+// WithHealth returns the status with a later observation. An earlier one is ignored.
+func (s Status) WithHealth(report health.Report) Status {
+	if report.State != "" && !report.ObservedAt.Before(s.Health.ObservedAt) {
+		s.Health = report
+	}
+	return s
+}
+
+// WithRepositoryFailure returns the status while Git cannot be read: a newer commit may exist.
+func (s Status) WithRepositoryFailure(why condition.Condition) Status {
+	switch {
+	case why.Code == "", s.SyncReason().Code == condition.RepositoryUnavailable:
+	case s.Sync == Synced:
+		s.Sync = Failed
+		s.Conditions = slices.Concat([]condition.Condition{why}, s.Conditions)
+	default:
+		s.Conditions = append(slices.Clip(s.Conditions), why)
+	}
+	return s
+}
+
+// Document is the name of a [Stored] status in a cluster's folder of Quorate's state.
+const Document = "status.json"
+
+// Stored is the service's status of a cluster in the state store. It lets a command without --server give the same
+// answer. No decision about the cluster depends on it.
+type Stored struct {
+	Status Status `json:"status"`
+	// Digest is that of the manifests; empty if the service has no valid ones.
+	Digest string `json:"manifestDigest,omitempty"`
+	Paused bool   `json:"paused,omitempty"`
+	// Service names the folder with the leader's lease, which tells whether the service is still running.
+	Service string `json:"service"`
+}

@@ -1,0 +1,175 @@
+package statustext
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/status"
+)
+
+// Table writes one line for each cluster. The last column is never cut.
+func Table(w io.Writer, all []status.Status, now time.Time) error {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "CLUSTER\tREGION\tKUBERNETES\tCOMMIT\tETCD\tHEALTH\tSYNC\tOBSERVED\tWHO\tWHY")
+	for _, s := range all {
+		cells := []string{
+			s.Name, s.Region, s.Kubernetes, fmt.Sprintf("%.7s", s.Commit), describeQuorum(s.Health), string(s.Health.State), string(s.Sync),
+			describeAge(s.Health, now), string(s.Why().Who), Reason(s),
+		}
+		for i := range cells {
+			cells[i] = cmp.Or(printable.Line(cells[i]), "-")
+		}
+		fmt.Fprintln(table, strings.Join(cells, "\t"))
+	}
+	return table.Flush()
+}
+
+// Reason is the cause of the most important condition, or else the notices. A restore that is queued comes first.
+func Reason(s status.Status) string {
+	var parts []string
+	if restore := s.Operation.Restore; restore.Code == condition.RestoreWaits {
+		parts = append(parts, restore.Cause())
+	}
+	switch why := s.Why(); {
+	case why.Code != "":
+		parts = append(parts, why.Cause())
+	case len(s.Notices) > 0:
+		parts = append(parts, condition.Join(s.Notices).String())
+	}
+	return strings.Join(parts, "; ")
+}
+
+// describeQuorum counts the members of the etcd cluster that has the fewest to spare.
+func describeQuorum(report health.Report) string {
+	if len(report.Etcd) == 0 {
+		return ""
+	}
+	worst := slices.MinFunc(report.Etcd, func(a, b health.Quorum) int { return cmp.Compare(a.Margin(), b.Margin()) })
+	if worst.Healthy == 0 && report.State == health.Unknown {
+		return ""
+	}
+	return fmt.Sprintf("%d/%d", worst.Healthy, worst.Voters)
+}
+
+func describeAge(report health.Report, now time.Time) string {
+	if report.ObservedAt.IsZero() {
+		return ""
+	}
+	return max(now.Sub(report.ObservedAt), 0).Truncate(time.Second).String()
+}
+
+// Details writes all of one cluster's status: what is running or queued, what is wrong, and who must do what.
+func Details(w io.Writer, s status.Status, now time.Time) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Cluster:    %s\n", printable.Line(s.Name))
+	if operation := describeOperation(s.Operation); operation != "" {
+		fmt.Fprintf(&b, "Operation:  %s\n", printable.Line(operation))
+	}
+	writeConditions(&b, now, s.Operation.Restore)
+
+	fmt.Fprintf(&b, "Health:     %s\n", printable.Line(describeHealth(s.Health, now)))
+	if s.Health.Expected {
+		writeCauses(&b, "", s.Health.Findings)
+	} else {
+		writeConditions(&b, now, s.Health.Findings...)
+	}
+	writeCauses(&b, "starting or being replaced: ", s.Health.Pending)
+
+	fmt.Fprintf(&b, "Sync:       %s\n", printable.Line(string(s.Sync)))
+	writeConditions(&b, now, s.Conditions...)
+	for _, notice := range s.Notices {
+		fmt.Fprintf(&b, "  note: %s\n", printable.Line(notice.String()))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func describeOperation(o status.Operation) string {
+	var state string
+	switch {
+	case o.Kind == "":
+		return ""
+	case o.Halted:
+		state = "halted"
+	case o.InFlight:
+		state = "running"
+	default:
+		state = "not running"
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%s, %s; %s", o.Kind, state, o.UpgradeStep), "; ")
+}
+
+func describeHealth(report health.Report, now time.Time) string {
+	text := string(report.State)
+	if report.Expected {
+		text += ", as expected"
+	}
+	if age := describeAge(report, now); age != "" {
+		text += " (observed " + age + " ago)"
+	}
+	return text
+}
+
+// maxListed bounds each list. A large cluster can have hundreds of failing nodes, for one reason.
+const maxListed = 10
+
+func writeCauses(b *strings.Builder, prefix string, conditions []condition.Condition) {
+	for _, c := range conditions[:min(len(conditions), maxListed)] {
+		fmt.Fprintf(b, "  %s%s\n", prefix, printable.Line(c.Cause()))
+	}
+	writeMore(b, len(conditions))
+}
+
+func writeMore(b *strings.Builder, total int) {
+	if total > maxListed {
+		fmt.Fprintf(b, "  %s\n", printable.More(total-maxListed))
+	}
+}
+
+func writeConditions(b *strings.Builder, now time.Time, conditions ...condition.Condition) {
+	for _, c := range conditions[:min(len(conditions), maxListed)] {
+		if c.Code == "" {
+			continue
+		}
+		fmt.Fprintf(b, "  %s\n", printable.Line(c.Cause()))
+		for _, line := range describeCondition(c, now) {
+			fmt.Fprintf(b, "    %s\n", printable.Line(line))
+		}
+	}
+	writeMore(b, len(conditions))
+}
+
+func describeCondition(c condition.Condition, now time.Time) (lines []string) {
+	if !c.Since.IsZero() {
+		lines = append(lines, fmt.Sprintf("since %s (%s)", formatClock(c.Since, now), printable.Duration(now.Sub(c.Since))))
+	}
+	if c.Until.After(now) {
+		lines = append(lines, "no action needed before "+formatClock(c.Until, now))
+	}
+	if c.Who.Person() {
+		lines = append(lines, "who must act: "+string(c.Who))
+	} else {
+		lines = append(lines, "waits for: "+string(c.Who))
+	}
+	if remedy := c.Remedy(); remedy != "" {
+		lines = append(lines, "next: "+remedy)
+	}
+	return append(lines, "code: "+string(c.Code))
+}
+
+// formatClock is a local time, with its date unless that is today.
+func formatClock(t, now time.Time) string {
+	t, now = t.Local(), now.Local()
+	if t.YearDay() == now.YearDay() && t.Year() == now.Year() {
+		return t.Format("15:04")
+	}
+	return t.Format("2006-01-02 15:04")
+}
