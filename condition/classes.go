@@ -16,3 +16,12 @@ var usuallyTransient = []Code{ChangeGated, CheckUnknown, CommitUnconfirmed, Drai
 func (c Condition) NeedsPerson() bool {
 	return c.Who.Person() && !c.Unseen() && !slices.Contains(usuallyTransient, c.Code)
 }
+
+// pointingToCheck are the codes whose remedy is only to run quorate check.
+var pointingToCheck = []Code{
+	ControlPlaneVacant, EtcdDefragWaits, EtcdHealthUnknown, EtcdMemberUnhealthy, EtcdMemberUnknown, EtcdNearQuota, EtcdReadOnly,
+	EtcdTooFewHealthy, GroupShort, LastToServe,
+}
+
+// PointsToCheck reports that the remedy tells a reader of quorate check nothing.
+func (c Condition) PointsToCheck() bool { return slices.Contains(pointingToCheck, c.Code) }

@@ -174,7 +174,7 @@ func (c Condition) Cause() string {
 // WithRemedy is the cause, followed by the remedy if a person must act.
 func (c Condition) WithRemedy() string {
 	r := table[c.Code]
-	quotesError := r.says == "{why}" && r.who != Author && !strings.Contains(r.do, "{") // it says more than the general remedy
+	quotesError := r.says == "{why}" && !strings.Contains(r.do, "{") // it says more than the general remedy
 	switch {
 	case strings.HasSuffix(r.says, "{do}"), !c.Who.Person(), c.Remedy() == "", quotesError:
 		return c.String()

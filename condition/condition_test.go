@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-	"unicode/utf8"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/conditions.md")
@@ -69,41 +68,15 @@ func TestACauseStandsWithoutItsRemedy(t *testing.T) {
 	}
 }
 
-func TestADecodedConditionGetsItsSentenceAgain(t *testing.T) {
+func TestADecodedConditionKeepsItsSentences(t *testing.T) {
 	sent := Of(ControlPlaneStuck, "zone", "a", "missing", Of(NodeNotJoined, "instance", "i-1"), "instance", "i-1", "limit", time.Hour).Prefix("1/3: ").Suffix("!")
 	text, err := json.Marshal(sent)
 	var got Condition
 	if err := errors.Join(err, json.Unmarshal(text, &got)); err != nil {
 		t.Fatal(err)
 	}
-	if short := got.Worded(sent.String()).Within(10); short != sent.Within(10) {
-		t.Errorf("it says %q, want %q", short, sent.Within(10))
-	}
-	if other := got.Worded("words of another version"); other.Within(10) != "words of another version" || other.Who != Operator {
-		t.Errorf("%q is for the %s", other.Within(10), other.Who)
-	}
-}
-
-func TestWhatToDoComesFirstWhereThePlaceIsShort(t *testing.T) {
-	c := Of(SubnetImmutable).Prefix("subnet/a: ")
-	whole := c.String()
-	if got := c.Within(utf8.RuneCountInString(whole)); got != whole {
-		t.Errorf("it has room, and says %q", got)
-	}
-	if cause, what, _ := strings.Cut(whole, "; "); c.Cause() != cause || c.Remedy() != what {
-		t.Errorf("%q is told as %q and %q", whole, c.Cause(), c.Remedy())
-	}
-	if got := c.Within(80); !strings.HasPrefix(got, "subnet/a: add a subnet with a new name") || !strings.HasSuffix(got, ": AWS cannot change it on a subnet") {
-		t.Errorf("it has no room, and says %q", got)
-	}
-}
-
-func TestWhatCouldNotBeObservedIsNeitherReadyNorBlocked(t *testing.T) {
-	boots, unseen, paused := Of(ControlPlaneRecovers), Of(ControlPlaneNoAnswer), Of(Paused)
-	for want, waiting := range map[State][]Condition{Ready: nil, InProgress: {boots}, Unknown: {boots, unseen}, Blocked: {unseen, boots, paused}} {
-		if state, why := Foremost(waiting); state != want || len(waiting) > 0 && !why.Same(waiting[len(waiting)-1]) {
-			t.Errorf("%s for %s, want %s", state, why, want)
-		}
+	if got.WithRemedy() != sent.WithRemedy() || got.Cause() != sent.Cause() || got.Who != Operator {
+		t.Errorf("it says %q to the %s, want %q", got.WithRemedy(), got.Who, sent.WithRemedy())
 	}
 }
 
@@ -114,36 +87,21 @@ func TestAConditionKeepsItsParameters(t *testing.T) {
 		t.Error("another number is another reason, or another code is not")
 	}
 	text, err := json.Marshal(c)
-	const want = `{"what":"2 of 3 instances are ready, and 0 may be unavailable; waiting before replacing the next","code":"PaceWaits","who":"quorate",` +
+	const want = `{"what":"2 of 3 instances are ready, and 0 may be unavailable; waiting before replacing the next",` +
+		`"cause":"2 of 3 instances are ready, and 0 may be unavailable; waiting before replacing the next","code":"PaceWaits","who":"quorate",` +
 		`"since":"2026-03-01T12:00:00Z","args":{"desired":3,"missing":0,"working":2}}`
 	if err != nil || string(text) != want {
 		t.Errorf("%s, %v", text, err)
 	}
 }
 
-func TestAPersonIsToldTheRemedyHoweverLongTheCauseIs(t *testing.T) {
+func TestAPersonIsToldTheRemedy(t *testing.T) {
 	for code, r := range table {
 		if !r.who.Person() || r.says == "{why}" {
 			continue
 		}
-		if short, long := Of(code).Within(1), Of(code).Within(1000); !strings.HasPrefix(short, r.do) || !strings.HasSuffix(long, r.do) {
-			t.Errorf("%s says %q without room, and %q with room", code, short, long)
-		}
-	}
-}
-
-func TestAProblemThatIsCutOffSaysWhereToReadTheRest(t *testing.T) {
-	c := Of(ManifestInvalid, "why", "a.yaml:1:1: no plugin; write one")
-	if short, long := c.Within(20), c.Within(140); short != "run quorate validate: "+long || long != c.String() {
-		t.Errorf("it says %q without room, and %q with room", short, long)
-	}
-}
-
-func TestALongParameterIsShortenedBeforeTheRemedyTakesItsPlace(t *testing.T) {
-	c := Of(ManifestInvalid, "why", Long{"a.yaml:1:1: spec.networking: no plugin", "a.yaml:1:1: no plugin"})
-	for room, want := range map[int]string{38: c.String(), 37: "a.yaml:1:1: no plugin", 20: "run quorate validate: a.yaml:1:1: no plugin"} {
-		if got := c.Within(room); got != want {
-			t.Errorf("in %d characters it says %q, want %q", room, got, want)
+		if got := Of(code).WithRemedy(); !strings.HasSuffix(got, r.do) {
+			t.Errorf("%s says %q", code, got)
 		}
 	}
 }

@@ -71,7 +71,7 @@ func parseDrift(value string) (modes map[string]DriftMode, complaint string) {
 		case mode == "ask":
 			return nil, "ask was replaced by report, which prints an ID for " + confirm.Annotation + "; write report"
 		case !slices.Contains(driftModeNames, mode):
-			return nil, unknownWord("way to treat drift", mode, driftModeNames)
+			return nil, unknownWord("drift policy", mode, driftModeNames)
 		case twice && named:
 			return nil, strconv.Quote(class) + " is listed twice; keep one of the two"
 		case twice:
@@ -83,11 +83,11 @@ func parseDrift(value string) (modes map[string]DriftMode, complaint string) {
 }
 
 func unknownWord(what, word string, known []string) string {
-	text := fmt.Sprintf("%q is no %s", word, what)
+	text := fmt.Sprintf("%q is not a %s", word, what)
 	if meant, ok := kopsspec.Nearest(word, slices.Values(known)); ok {
 		return text + "; did you mean " + meant + "?"
 	}
-	return text + "; they are " + strings.Join(known, ", ")
+	return text + "; use one of " + strings.Join(known, ", ")
 }
 
 // leastDriftPause is the shortest time between two checks for drift: each costs AWS some 45 calls.

@@ -26,10 +26,10 @@ func TestADriftPolicyGivesEachClassItsMode(t *testing.T) {
 func TestABadDriftPolicyIsRefusedWithWhatToWrite(t *testing.T) {
 	for value, want := range map[string]string{
 		"":                            "it says nothing; write fix or report",
-		"fixed":                       `"fixed" is no way to treat drift; did you mean fix?`,
-		"fix, roling=report":          `"roling" is no class of changes; did you mean rolling?`,
-		"fix, rolling=":               `"" is no way to treat drift; they are fix, report`,
-		"fix, =report":                `"" is no class of changes; they are metadata, in place`,
+		"fixed":                       `"fixed" is not a drift policy; did you mean fix?`,
+		"fix, roling=report":          `"roling" is not a class of changes; did you mean rolling?`,
+		"fix, rolling=":               `"" is not a drift policy; use one of fix, report`,
+		"fix, =report":                `"" is not a class of changes; use one of metadata, in place`,
 		"rolling=report, rolling=fix": `"rolling" is listed twice`,
 		"fix, rolling=ask":            "ask was replaced by report",
 		"fix, report":                 "two words are for all classes",

@@ -116,7 +116,7 @@ func isHealthSubjects(_ manifest, value string) string {
 
 func isMoment(_ manifest, value string) string {
 	if _, err := time.Parse(time.RFC3339, value); err != nil {
-		return strconv.Quote(value) + ` is no moment; write one with its zone, such as "2026-11-21T22:00:00Z" or "2026-11-21T23:00:00+01:00"`
+		return strconv.Quote(value) + ` is not a valid time; write one with its zone, such as "2026-11-21T22:00:00Z" or "2026-11-21T23:00:00+01:00"`
 	}
 	return ""
 }

@@ -131,7 +131,7 @@ soak_takeover() { long_test -run='^TestScript$/^(a-leader-is-killed-ten-times|on
 # create SEEDS (20) clusters while AWS's reads lag by up to five minutes
 soak_stale-reads() { long_test -run='^TestStaleReadsCreateNothingTwice$' ./sync/reconcile -args -stale-seeds "${SEEDS:-20}"; }
 
-# ROLLOUTS (100) rollouts with an autoscaler, spot interruptions and unrelated failing pods, of which none may halt
+# ROLLOUTS (100) rollouts with an autoscaler, spot interruptions and unrelated failing pods, of which none may halt or alarm
 soak_no-false-halts() { long_test -run='^TestChurn' ./sync/reconcile -args -rollouts "${ROLLOUTS:-100}"; }
 
 # measure a rollout in simulated minutes, against the least that is possible

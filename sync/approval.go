@@ -22,7 +22,7 @@ func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, wa
 	if ctx.Err() != nil {
 		return // what a stopping service did not see to its end says nothing about the cluster
 	}
-	if r.Decision != nil && r.Decision.Override != "" && !r.Status.Reconcile.Held {
+	if r.Decision != nil && r.Decision.Override != "" && !r.Status.Reconcile.Gated {
 		s.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: rulesContext, State: commitstatus.Success, Description: r.Decision.Reason.String()})
 		s.rollUpStale.Store(true)
 	}

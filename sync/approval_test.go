@@ -48,7 +48,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var rewrite = flag.Bool("rewrite", false, "rewrite what the service says in the conversations")
+var update = flag.Bool("update", false, "rewrite what the service says in the conversations")
 
 // TestConversationsWithTheRules pushes what each file says to a service with real passes over a pretended AWS,
 // and compares what it posts. A line that is not indented is what people and time do; those below it are the
@@ -94,7 +94,7 @@ func converse(t *testing.T, file string) {
 		}
 	}
 	k.halt()
-	if *rewrite {
+	if *update {
 		archive.Files[last].Data = []byte(said.String())
 		if err := os.WriteFile(file, txtar.Format(archive), 0o600); err != nil {
 			t.Fatal(err)
@@ -612,7 +612,7 @@ func (g *pretended) roll(in apply.Input) apply.Report {
 	case in.Paused.Code != "":
 		return g.waits(in, in.Paused, false)
 	case g.unhealthy != "":
-		return apply.Report{Halted: true, Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Waiting, Reason: because("halted: " + g.unhealthy)}}}
+		return apply.Report{Halted: true, Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Waiting, Reason: because("halted: " + g.unhealthy).By(condition.Author)}}}
 	}
 	g.out = time.Now().Add(10 * time.Minute)
 	return g.waits(in, because(fmt.Sprintf("zone %d of 3 is taken out", g.rolled+1)), true)

@@ -92,7 +92,7 @@ func TestAReconcileIsRecordedIfItChangedOrRefusedAnything(t *testing.T) {
 			audit.Changed, "done refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			record, tells := recordOf(c.result)
+			record, tells := recordOf(c.result.WithStatus())
 			var states []string
 			for _, s := range record.Steps {
 				states = append(states, s.State)
@@ -147,7 +147,7 @@ func TestOnlyARepairThatChangedSomethingIsAStepInTheTrail(t *testing.T) {
 		"waiting": {controlplane.Repair{Advice: advice}, audit.Record{}},
 		"denied":  {controlplane.Repair{Advice: advice, Acted: true, Err: errors.New("denied")}, audit.Record{Result: audit.Failed, Reason: step.Reason, Code: step.Code}},
 	} {
-		record, tells := recordOf(reconcile.Result{Report: apply.Report{Repairs: []controlplane.Repair{c.repair}}})
+		record, tells := recordOf(reconcile.Result{Report: apply.Report{Repairs: []controlplane.Repair{c.repair}}}.WithStatus())
 		if d := cmp.Diff(c.want, record); d != "" || tells != (c.want.Result != "") {
 			t.Errorf("%s: recorded: %t (-want +got):\n%s", name, tells, d)
 		}
@@ -186,7 +186,7 @@ func TestAReconcileThatGoesOnIsOnRecordWithWhoIsBehindIt(t *testing.T) {
 		Planned:  reconcile.Planned{Steps: []order.Step{{Change: diff.Change{Ref: vpc, Effect: diff.Create}}}},
 		Decision: &promotion.Decision{PullRequest: "https://git.example.com/pulls/7", Approvers: "ada, eve", Override: "it burns (ada)"},
 	}
-	if r := startRecord(of, "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.PullRequest != of.Decision.PullRequest || r.Approver != "ada, eve" || r.Override != "it burns (ada)" {
+	if r := startRecord(of.WithStatus(), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.PullRequest != of.Decision.PullRequest || r.Approver != "ada, eve" || r.Override != "it burns (ada)" {
 		t.Errorf("begun as %+v", r)
 	}
 }

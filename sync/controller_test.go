@@ -228,7 +228,7 @@ func after(t *testing.T, w *world, d time.Duration, want ...string) {
 
 // because is a reason that only has words, and is another one if more than their numbers are.
 func because(text string) condition.Condition {
-	c := condition.Of(condition.RequestFailed, "why", text)
+	c := condition.Of(condition.RequestFailed, "why", text).By(condition.AWS)
 	c.About = strings.Join(strings.FieldsFunc(text, unicode.IsDigit), "")
 	return c
 }
@@ -283,7 +283,7 @@ func TestAServiceThatStartsDoesNotTakeBackWhatWasSaid(t *testing.T) {
 // TestAHaltedRollIsAFailureUntilTheNextCommit posts it once its group has recovered on the old template, and leaves it.
 func TestAHaltedRollIsAFailureUntilTheNextCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		halted := apply.Report{Halted: true, Repairs: []controlplane.Repair{{Advice: repair.Advice{Verb: repair.Wait, Reason: because("halted: zone a")}}}}
+		halted := apply.Report{Halted: true, Repairs: []controlplane.Repair{{Advice: repair.Advice{Verb: repair.Wait, Reason: because("halted: zone a").By(condition.Author)}}}}
 		back := halted
 		back.Repairs = []controlplane.Repair{{Advice: repair.Advice{Verb: repair.End, Reason: because("halted: going back").By(condition.Service)}, Acted: true}}
 		reports := []apply.Report{back, back, halted, halted, halted}

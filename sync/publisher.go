@@ -178,9 +178,10 @@ func (p *publisher) recordEvent(ctx context.Context, s status.Status, e status.E
 	if r.service.cfg.PlanOnly || s.Commit == "" { // a record belongs to a commit
 		return
 	}
+	prefix := string(e.Kind) + ": "
 	record := audit.Record{
 		Cluster: s.Name, Commit: s.Commit, Result: audit.StatusChanged, Maintenance: true,
-		Reason: string(e.Kind) + ": " + e.Cause, Code: string(e.Code), Began: e.Since, Ended: time.Now(),
+		Reason: prefix + strings.TrimPrefix(e.Cause, prefix), Code: string(e.Code), Began: e.Since, Ended: time.Now(),
 	}
 	if err := r.auditLog.Append(record); err != nil {
 		r.log.Warn("a change of status is not in the state store yet", "cluster", s.Name, "error", err)

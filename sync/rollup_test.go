@@ -100,7 +100,7 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 		expect("a superseded commit", "d", "success: no longer in progress; commit eeeeeeeeee has the current state", states{"apply/" + one: "success"})
 		w.branch.push("f", maps.Clone(files))
 		for _, commit := range []string{"e", "f"} {
-			expect("a rollout goes on", commit, "pending: in progress: "+one+"; 39 clusters up to date", states{"apply/" + one: "pending"})
+			expect("a rollout goes on", commit, "pending: not applied yet: "+one+"; 39 clusters up to date", states{"apply/" + one: "pending"})
 		}
 		answer(one, healthy)
 		expect("it ends", "f", fine, states{"apply/" + one: "success", "drift/" + one: "success"})

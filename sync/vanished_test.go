@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/view/statustext"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -50,7 +51,7 @@ func TestTheFolderOfADeletedClusterMayGo(t *testing.T) {
 		text  string
 	}{
 		"after the end":  {nil, commitstatus.Success, "deleted; 1 snapshots of its etcd volumes are kept; left to you: volume vol-9"},
-		"before the end": {[]topology.Resource{topology.VPC{Name: "ha.example.com", Ownership: topology.Owned}}, commitstatus.Failure, "restore the folder to finish it: its manifest is gone before its deletion was finished: 1 resources and 0 instances… [DeletionUnfinished]"},
+		"before the end": {[]topology.Resource{topology.VPC{Name: "ha.example.com", Ownership: topology.Owned}}, commitstatus.Failure, "its manifest is gone before its deletion was finished: 1 resources and 0 instances…; restore the folder to finish it [DeletionUnfinished]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -70,7 +71,7 @@ func TestTheFolderOfADeletedClusterMayGo(t *testing.T) {
 }
 
 func TestTheEndOfAClusterIsToldWithWhatIsKept(t *testing.T) {
-	state, text := reconcile.Result{Planned: endOf(t)}.Status(0)
+	state, text := statustext.CommitStatus(reconcile.Result{Planned: endOf(t)}.WithStatus().Status, 0)
 	if want := "deleted; 1 snapshots of its etcd volumes are kept; left to you: volume vol-9; remove the folder"; state != commitstatus.Success || text != want {
 		t.Errorf("%s: %s", state, text)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -58,7 +59,7 @@ func (a *assessment) reportDowntime() Report {
 }
 
 func (a *assessment) reportMissingControlPlane() Report {
-	isNew := a.mayBeStarting()
+	isNew := a.mayBeStarting() && (a.Intent.Changing || len(a.Members()) == 0)
 	missing := a.withSince(condition.Of(condition.ControlPlaneMissing))
 	return Report{State: Down, Expected: isNew, Starting: isNew, Findings: []condition.Condition{missing}, ObservedAt: a.At}
 }
@@ -76,6 +77,8 @@ func (a *assessment) report() Report {
 			r.Etcd = append(r.Etcd, etcd.Quorum)
 		}
 	}
+	r.hadAccess = a.previous.hadAccess || !a.NoEtcdAccess && !a.NoKubernetesAccess
+	r.HasNewNodes = a.hasNewNodes()
 	r.Starting = !r.IsSteady() && a.isStarting()
 	r.Expected = r.State != Healthy && (r.Starting || a.replacesOnlyNode() || a.neverHadAccess(r))
 	return r
@@ -117,13 +120,27 @@ func (a *assessment) replacesOnlyNode() bool {
 		return false
 	}
 	n := a.ControlPlane[0]
+	if !n.Leaving.IsZero() {
+		return a.At.Sub(n.Leaving) < a.limitOf(n.Group)
+	}
 	return a.isPlanned(n, a.withSince(nodeDown(n, condition.Condition{})))
 }
 
 // neverHadAccess is false for credentials that were withdrawn.
-func (a *assessment) neverHadAccess(r Report) bool {
-	onlyLacksAccess := !slices.ContainsFunc(r.Findings, func(c condition.Condition) bool { return c.Code != condition.HealthNoAccess })
-	return onlyLacksAccess && (a.previous.State == "" || a.previous.Expected)
+func (a *assessment) neverHadAccess(r Report) bool { return r.OnlyLacksAccess() && !r.hadAccess }
+
+// hasNewNodes finds the failures that [Validate] skips because their instances were launched after AWS was read.
+func (a *assessment) hasNewNodes() bool {
+	known := map[string]bool{"": true} // a pod that is not scheduled has no node
+	for _, m := range a.Instances {
+		known[a.Nodes[m.ID].Name] = true
+	}
+	for _, node := range a.Nodes {
+		if !known[node.Name] && !node.Ready {
+			return true
+		}
+	}
+	return slices.ContainsFunc(a.Pods, func(pod kube.Pod) bool { return pod.Critical && pod.Problem != "" && !known[pod.Node] })
 }
 
 func (a *assessment) seesKubernetes() bool { return !a.NoKubernetesAccess && a.KubernetesError == "" }
@@ -169,7 +186,10 @@ func (a *assessment) checkEtcd() {
 			lost("its members have no leader")
 		case etcd.NoSpace:
 			a.add(Down, condition.Of(condition.EtcdRejectsWrites, "etcd", etcd.Name).On(about(etcd.Name)))
-		case etcd.Unreachable != "" && !a.NoEtcdAccess:
+		case etcd.Unreachable == "", a.NoEtcdAccess:
+		case etcd.Margin() >= 0 && slices.ContainsFunc(a.ControlPlane, hasSilentMember): // that node has the finding
+		case a.KubernetesError != "" && a.hasWorkingNode(): // etcd is reached through the API, which has the finding
+		default:
 			a.add(Unknown, condition.Of(condition.ClusterUnreachable, "what", "etcd "+etcd.Name, "why", etcd.Unreachable).On(about(etcd.Name)))
 		}
 	}
@@ -178,15 +198,20 @@ func (a *assessment) checkEtcd() {
 	}
 }
 
+func hasSilentMember(n ControlPlaneNode) bool { return n.SilentIn != "" }
+
+func (a *assessment) hasWorkingNode() bool {
+	return slices.ContainsFunc(a.ControlPlane, func(n ControlPlaneNode) bool { return len(n.Faults) == 0 })
+}
+
 func (a *assessment) checkKubernetesAPI() {
-	hasWorkingNode := slices.ContainsFunc(a.ControlPlane, func(n ControlPlaneNode) bool { return len(n.Faults) == 0 })
 	switch {
 	case a.NoKubernetesAccess:
 		a.add(Unknown, condition.Of(condition.HealthNoAccess, "what", "Kubernetes").On(about("Kubernetes")))
 	case a.KubernetesError == "", len(a.findings[Down]) > 0: // an API without etcd is no news
-	case hasWorkingNode:
+	case a.hasWorkingNode():
 		unreachable := condition.Of(condition.ClusterUnreachable, "what", "the Kubernetes API", "why", printable.WithoutDialErrors(a.KubernetesError))
-		a.findings[Unknown] = slices.Insert(a.findings[Unknown], 0, a.withSince(unreachable)) // etcd is reached through it
+		a.findings[Unknown] = slices.Insert(a.findings[Unknown], 0, a.withSince(unreachable))
 	default:
 		a.add(Down, condition.Of(condition.APIDown, "why", a.ControlPlane[0].Faults[0]))
 	}
@@ -201,6 +226,8 @@ func (a *assessment) checkControlPlaneNodes() {
 		failed := slices.IndexFunc(a.failures, func(f Failure) bool { return f.Pod.Name == "" && f.Instance.ID == n.Instance })
 		var finding condition.Condition
 		switch {
+		case n.IsNew && !a.Intent.ReplacesControlPlane:
+			continue // the commit that adds it is not applied yet
 		case n.Instance == "":
 			finding = nodeDown(n, "it has no running instance")
 		case len(n.Faults) > 0:
@@ -209,6 +236,8 @@ func (a *assessment) checkControlPlaneNodes() {
 			finding = nodeDown(n, a.failures[failed].Summary)
 		case !n.Leaving.IsZero():
 			finding = nodeDown(n, "it is being taken out of service")
+		case hasSilentMember(n):
+			finding = nodeDown(n, "its member of etcd "+n.SilentIn+" does not answer")
 		default:
 			continue
 		}
@@ -267,6 +296,8 @@ func (a *assessment) listReadyInstances() map[string]bool {
 
 func isControlPlane(g topology.AutoScalingGroup) bool { return g.Role == topology.ControlPlane }
 
+func needsWorkers(g topology.AutoScalingGroup) bool { return g.Role == topology.Worker && g.Min > 0 }
+
 func isWorker(m topology.Instance) bool { return m.Role != topology.ControlPlane }
 
 func (a *assessment) checkWorkers() {
@@ -284,8 +315,13 @@ func (a *assessment) checkWorkers() {
 		a.add(Degraded, finding)
 	}
 	hasReadyWorker := slices.ContainsFunc(a.Members(), func(m topology.Instance) bool { return isWorker(m) && a.Nodes[m.ID].Ready })
-	if len(down) > 0 && !hasReadyWorker {
+	before := find(a.previous.Findings, condition.Condition{Code: condition.NoWorkerReady})
+	switch {
+	case hasReadyWorker:
+	case len(down) > 0:
 		a.add(Down, condition.Of(condition.NoWorkerReady, "why", down[0].Summary, "remedy", down[0].Remedy))
+	case before.Code != "" && slices.ContainsFunc(a.Groups, needsWorkers):
+		a.add(Down, condition.Of(condition.NoWorkerReady, "why", "their successors are not ready yet", "remedy", "kubectl get nodes"))
 	}
 }
 
@@ -326,8 +362,10 @@ func (a *assessment) isPodStarting(f Failure, failingSince time.Time) bool {
 		return true
 	case pod.IsCrashing():
 		return false
-	case pod.PerNode:
-		return a.isYoung(f.Instance)
+	case pod.PerNode && a.isYoung(f.Instance):
+		return true
+	case pod.PerNode && pod.Created.IsZero():
+		return false // a static pod that is missing
 	}
 	age := a.At.Sub(cmp.Or(pod.Created, failingSince))
 	return age < podStartLimit && (a.Intent.Changing || a.hasReadyPod(pod.Workload))

@@ -50,6 +50,10 @@ type ControlPlaneNode struct {
 	Leaving time.Time
 	// Faults are what AWS and etcd know to be wrong with it. A member whose health is unknown is no fault.
 	Faults []condition.Condition
+	// IsNew says that only the manifests have it: it has no instance, and etcd lists none of its members.
+	IsNew bool
+	// SilentIn names an etcd cluster that has quorum, and whose member on this node does not answer.
+	SilentIn string
 }
 
 // An EtcdCluster is main, events or cilium.

@@ -35,12 +35,16 @@ type Report struct {
 	Findings []condition.Condition `json:"findings,omitempty"`
 	// Pending are the nodes and pods that are starting or being replaced. Each becomes a finding at its time limit.
 	Pending []condition.Condition `json:"pending,omitempty"`
-	// Etcd has the etcd clusters of which something is known, sorted by name.
+	// Etcd has the etcd clusters of which something is known, main first.
 	Etcd       []Quorum  `json:"etcd,omitempty"`
 	ObservedAt time.Time `json:"observedAt,omitzero"`
 	// Starting is set from the creation, start or restore of a cluster until it is first healthy.
 	Starting bool `json:"starting,omitempty"`
+	// HasNewNodes is set if a node is failing, or has a failing system pod, whose instance the observation lacks.
+	HasNewNodes bool `json:"-"`
 
+	// hadAccess is set once the cluster has been observed with credentials for both etcd and Kubernetes.
+	hadAccess bool
 	// readyInstances are the young instances that have been ready nodes. Such an instance is not booting.
 	readyInstances map[string]bool
 }
@@ -66,6 +70,16 @@ func (r Report) NeedsAttention() bool { return r.State != Healthy && !r.Expected
 
 // IsSteady reports that the cluster is healthy, and that nothing is starting or being replaced.
 func (r Report) IsSteady() bool { return r.State == Healthy && len(r.Pending) == 0 }
+
+// OnlyLacksAccess reports that the only findings are missing credentials.
+func (r Report) OnlyLacksAccess() bool {
+	return len(r.Findings) > 0 && !slices.ContainsFunc(r.Findings, func(c condition.Condition) bool { return c.Code != condition.HealthNoAccess })
+}
+
+// IsAboutAccess reports that a finding is about Quorate's view of the cluster, and not about the cluster.
+func IsAboutAccess(c condition.Condition) bool {
+	return slices.Contains([]condition.Code{condition.HealthNoAccess, condition.HealthStale, condition.ClusterUnreachable}, c.Code)
+}
 
 // Why is the worst finding; zero if there is none.
 func (r Report) Why() condition.Condition {

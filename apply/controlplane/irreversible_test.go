@@ -46,7 +46,7 @@ func (s *scene) wantHaltWithoutRollback(letter string) {
 	s.reach(func() bool { return s.marks(letter).Halt.Set() })
 	broken := s.sites[letter].id
 	reason := reasonOf(s.minutes(30))
-	if site := s.sites[letter]; site.id != broken || site.pinned != "2" || !strings.Contains(reason.Within(100), "fix forward") {
+	if site := s.sites[letter]; site.id != broken || site.pinned != "2" || !strings.Contains(reason.WithRemedy(), "fix forward") {
 		s.t.Errorf("it says %q\n%s", reason, s.world)
 	}
 }

@@ -60,15 +60,41 @@ func (s Status) Observation() health.Observation {
 	for _, n := range s.Nodes {
 		o.ControlPlane = append(o.ControlPlane, health.ControlPlaneNode{
 			Group: n.Group, Zone: n.Zone, Instance: n.Instance, Launched: n.Launched, Leaving: n.Leaving, Faults: n.Faults,
+			IsNew: s.isNew(n), SilentIn: s.findSilentMember(n),
 		})
 	}
 	for _, report := range s.Etcd {
 		o.Etcd = append(o.Etcd, summarizeEtcd(report))
 	}
+	if i := slices.IndexFunc(o.Etcd, func(e health.EtcdCluster) bool { return e.Name == "main" }); i > 0 {
+		o.Etcd[0], o.Etcd[i] = o.Etcd[i], o.Etcd[0] // its findings matter most
+	}
 	if s.ReadOnly() {
 		o.KubernetesError = condition.Of(condition.EtcdReadOnly).String() // its nodes cannot report
 	}
 	return o
+}
+
+// isNew is false unless etcd has answered.
+func (s Status) isNew(n Node) bool {
+	for _, report := range s.Etcd {
+		isListed := func(m Member) bool { return m.Etcd == report.Name && slices.Contains(report.Listed, m.Name) }
+		if report.Listed == nil || slices.ContainsFunc(n.Members, isListed) {
+			return false
+		}
+	}
+	return n.Instance == "" && len(s.Etcd) > 0
+}
+
+// findSilentMember names an etcd cluster that has quorum, and whose member on the node does not answer.
+func (s Status) findSilentMember(n Node) string {
+	for _, report := range s.Etcd {
+		isSilent := func(m Member) bool { return m.Etcd == report.Name && report.Silent[m.Name] }
+		if summarizeEtcd(report).Margin() >= 0 && slices.ContainsFunc(n.Members, isSilent) {
+			return report.Name
+		}
+	}
+	return ""
 }
 
 func summarizeEtcd(report etcdclient.Report) health.EtcdCluster {

@@ -97,7 +97,7 @@ webhook:
     tlsSecret: ""
     annotations: {}
 
-# A Secret that says in a file who is told when a cluster needs action: docs/notifications.md.
+# A Secret that says in a file who is told when a cluster is unhealthy or blocked: docs/notifications.md.
 notifications:
   secret: ""
   key: notify
@@ -108,7 +108,7 @@ serviceMonitor:
   interval: ""
   labels: {}
 
-# Alerts for it: rules.yaml of the chart, explained in docs/alerts.md.
+# Alerts for it: rules.yaml of the chart, explained in docs/on-call.md.
 prometheusRule:
   enabled: false
   labels: {}

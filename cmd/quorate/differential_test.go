@@ -155,7 +155,7 @@ func (f rolloutFault) prepare(env *testscript.Env) error {
 		}
 	}
 	for key, value := range map[string]string{
-		"CLUSTER": name + ".example.com", "API": "/_kubernetes/" + name + ".example.com", "KOPS_STATE_STORE": "s3://state.example.com",
+		"CLUSTER": name + ".example.com", "API": "/_kubernetes/" + name + ".example.com",
 		"ROLES": roles, "FAULTS": f.faults, "KOPS_SAYS": f.kopsSays, "QUORATE_SAYS": f.quorateSays,
 	} {
 		env.Setenv(key, value)

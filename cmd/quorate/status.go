@@ -124,7 +124,7 @@ func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, 
 		for _, s := range all {
 			if key := fmt.Sprint(s.Health.State, s.Sync, s.Why().Code); !isReady(s) && key != printed[s.Name] {
 				printed[s.Name] = key
-				fmt.Fprintln(w, printable.Line(strings.TrimSuffix(fmt.Sprintf("%s is %s and %s: %s", s.Name, s.Health.State, s.Sync, statustext.Reason(s)), ": ")))
+				fmt.Fprintln(w, statustext.Line(s))
 			}
 		}
 		if areReady(all) || time.Now().After(end) {

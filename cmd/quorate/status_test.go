@@ -11,9 +11,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/web"
 	"github.com/quorate/quorate/topology"
 )
@@ -28,19 +31,20 @@ func threeClusters(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == "/broken/api/clusters" {
 		head.Problems = []string{"a.yaml:4:3: no such field"}
 	}
-	cluster := func(name string, healthy int, waiting ...condition.Condition) web.Cluster {
-		state, why := condition.Foremost(waiting)
-		return web.Cluster{
-			Name: name, Region: "eu-west-1", Kubernetes: "1.34.2", Commit: head.Commit, State: state, Waiting: waiting, Text: why.String(),
-			Etcd:   []web.Etcd{{Voters: 3, Healthy: 3, Majority: 2}, {Voters: 3, Healthy: healthy, Majority: 2}},
-			Stages: []render.Stage{{Group: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}, Role: topology.Worker}},
+	cluster := func(name string, healthy int, sync status.Sync, waiting ...condition.Condition) web.Cluster {
+		report := health.Report{State: health.Healthy, ObservedAt: time.Now(), Etcd: []health.Quorum{{Voters: 3, Healthy: 3, Majority: 2}, {Voters: 3, Healthy: healthy, Majority: 2}}}
+		if name == "lab" && r.URL.Path == "/outage/api/clusters" {
+			report.State, report.Findings = health.Down, []condition.Condition{condition.Of(condition.QuorumLost, "etcd", "main", "why", "2 of 3 members are down")}
 		}
+		s := status.Status{Name: name, Region: "eu-west-1", Kubernetes: "1.34.2", Health: report, Sync: sync, Conditions: waiting}
+		s.Stages = []render.Stage{{Group: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}, Role: topology.Worker}}
+		return web.Cluster{Status: s, Commit: head.Commit}
 	}
 	_ = json.NewEncoder(w).Encode(map[string]any{"heads": []web.Head{head}, "clusters": []web.Cluster{
-		cluster("shop", 3, condition.Of(condition.Paused, "why", "sale")),
-		cluster("edge", 2, condition.Of(condition.InstanceGoes, "instance", "i-0b").Prefix("control plane 1/3: ")),
-		cluster("dev", 3),
-		cluster("lab", 2, condition.Of(condition.NodeHangsAgain, "zone", "eu-west-1a", "before", "i-0a", "instance", "i-0b", "why", "its member is down")),
+		cluster("shop", 3, status.Paused, condition.Of(condition.Paused, "why", "sale")),
+		cluster("edge", 2, status.Progressing, condition.Of(condition.InstanceGoes, "instance", "i-0b").Prefix("control plane 1/3: ")),
+		cluster("dev", 3, status.Synced),
+		cluster("lab", 2, status.Blocked, condition.Of(condition.NodeHangsAgain, "zone", "eu-west-1a", "before", "i-0a", "instance", "i-0b", "why", "its member is down")),
 	}})
 }
 
@@ -55,10 +59,11 @@ func TestStatusAsksARunningService(t *testing.T) {
 		token, args, want string
 		fails             bool
 	}{
-		"all clusters":            {"hush", "/", `shop +eu-west-1 +1.34.2 +9f2c41d +3/3 +blocked +operator +paused: sale; run quorate resume, .*\nedge .* 2/3 +in progress .*i-0b.*\ndev .* ready +\n`, false},
-		"the remedy first":        {"hush", "/ --cluster lab", `operator +commit a fix, or terminate the instance: two instances`, false},
+		"all clusters":            {"hush", "/", `shop +eu-west-1 +1.34.2 +9f2c41d +3/3 +Healthy +Paused +\d+s +operator +paused: sale\nedge .* 2/3 +Healthy +Progressing .*i-0b.*\ndev .* Healthy +Synced .*\n`, false},
+		"the whole cause":         {"hush", "/ --cluster lab", `operator +two instances in a row .* has stopped replacing them\n`, false},
+		"an outage":               {"hush", "/outage --cluster lab", ` Down +Blocked .* etcd main has lost quorum`, true},
 		"one cluster":             {"hush", "/ --cluster dev --wait 1h", `WHY\ndev `, false},
-		"not ready in time":       {"hush", "/ --wait 1ns", `shop is blocked: paused: sale`, true},
+		"not ready in time":       {"hush", "/ --wait 1ns", `shop is Healthy and Paused: paused: sale`, true},
 		"whole sentences in JSON": {"hush", "/ -o json", `"what": "control plane 1/3: `, false},
 		"a token in a file":       {"stale", "/ --token-file " + file, `shop`, false},
 		"no token":                {"", "/", `401.*sign in first; give an ID token`, true},
@@ -89,7 +94,7 @@ func TestStatusSendsNoSecretInTheClear(t *testing.T) {
 		{"https://quorate.example.com", "hush", "canceled"},
 	} {
 		t.Setenv("QUORATE_TOKEN", c.token)
-		if got := fmt.Sprint(remote{url: c.url}.get(ctx, nil)); !strings.Contains(got, c.want) || strings.Contains(got, "hush") {
+		if got := fmt.Sprint((&remote{url: c.url}).get(ctx, nil)); !strings.Contains(got, c.want) || strings.Contains(got, "hush") {
 			t.Errorf("%s with token %q: %s, want %q", c.url, c.token, got, c.want)
 		}
 	}

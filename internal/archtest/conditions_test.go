@@ -104,6 +104,7 @@ var mayRead = map[string]string{
 	"internal/awsapi/errors.go":              "it classifies AWS's errors",
 	"internal/awsapi/explain.go":             "it renders AWS's errors",
 	"preflight/launches.go":                  "EC2 names what it refused only in its message",
+	"sync/publisher.go":                      "it does not write \"halted\" twice",
 	"sync/git/gitrepo/errors.go":             "Git servers and SSH report errors as text",
 	"sync/hosts/commitstatus/status.go":      "it shortens a sentence without cutting its remedy",
 }
@@ -171,7 +172,7 @@ func (s sentences) has(e ast.Expr) bool {
 		return slices.Contains([]string{"Cause", "Description", "Reason", "Remedy", "Sentence", "Trouble", "Why"}, e.Sel.Name) || e.Sel.Name == "String" && s.has(e.X)
 	case *ast.CallExpr:
 		f, is := e.Fun.(*ast.SelectorExpr)
-		return is && (s.has(f) || slices.Contains([]string{"Error", "Explain", "Within"}, f.Sel.Name) ||
+		return is && (s.has(f) || slices.Contains([]string{"Error", "Explain", "WithRemedy"}, f.Sel.Name) ||
 			slices.Contains([]string{"aws", "fmt", "printable", "strings"}, types.ExprString(f.X)) && slices.ContainsFunc(e.Args, s.has))
 	}
 	return false
@@ -209,7 +210,7 @@ func TestAReasonThatIsReadWouldBeFound(t *testing.T) {
 		`digits.ReplaceAllString(r.Reason(), "")`:    true,
 		`m.Why == older`:                             true,
 		`said := c.Cause(); _ = said == last`:        true,
-		`strings.HasPrefix(c.Within(9), "x")`:        true,
+		`strings.HasPrefix(c.WithRemedy(), "x")`:     true,
 		`strings.ToLower(err.Error()) == "x"`:        true,
 		`switch o.Reason.String() {}`:                true,
 		`aws.ToString(s.Description) == draining`:    true,

@@ -77,6 +77,8 @@ func violations(pkg string, imports []string) []string {
 			wrong = append(wrong, pkg+" must not import "+inside+", which it is a part of: doors only go down")
 		case ours && strings.HasPrefix(pkg, "apply/operation/") && strings.HasPrefix(inside, "apply/operation/"):
 			wrong = append(wrong, pkg+" must not import "+inside+": no operation imports another")
+		case ours && strings.HasPrefix(pkg, "sync/view/") && covers([]string{"apply/...", "sync/reconcile/..."}, inside):
+			wrong = append(wrong, pkg+" must not import "+inside+": "+aView)
 		case ours && !covers(r.imports, inside):
 			wrong = append(wrong, pkg+" must not import "+inside+": "+r.why)
 		case !ours && strings.Contains(path, ".") && slices.Contains(pure, pkg):
@@ -109,6 +111,8 @@ func TestTheTableNoticesWhatItIsFor(t *testing.T) {
 		"a stage imports the loop":      {"diff", module + "sync", "diff must not import sync"},
 		"a subfolder imports its stage": {"apply/order", module + "apply", "apply/order must not import apply, which it is a part of"},
 		"an operation imports another":  {"apply/operation/stop", module + "apply/operation/repair", "no operation imports another"},
+		"a view imports the reconcile":  {"sync/view/notify", module + "sync/reconcile", "a view formats a status"},
+		"a view imports apply":          {"sync/view/audit", module + "apply/controlplane", "a view formats a status"},
 		"apply reads a plan":            {"apply", module + "diff", ""},
 		"sync joins the stages":         {"sync", module + "sync/reconcile", ""},
 		"a pattern is no prefix":        {"cmd/quorate", module + "applying", "cmd/quorate must not import applying"},

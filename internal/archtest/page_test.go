@@ -23,10 +23,10 @@ const (
 	end   = "<!-- The end of what is written -->\n"
 )
 
-// asked is how the documentation of every package begins.
-var asked = regexp.MustCompile(`^(?:Package|Command) [\w-]+ answers(?: one question)?: (.+?\?)`)
+// asked matches the first sentence of a package's documentation, without its subject.
+var asked = regexp.MustCompile(`^(?:Package|Command) [\w-]+ (?:answers(?: one question)?: )?(.+?[.?])(?: |$)`)
 
-// questions are what the packages answer, in their own words.
+// questions are the purposes of the packages, in their own words.
 func questions(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -37,7 +37,7 @@ func questions(t *testing.T) map[string]string {
 		}
 		found := asked.FindStringSubmatch(p.Doc)
 		if found == nil {
-			t.Errorf("%s: begin its documentation with the question that it answers: Package x answers: …?", pkg)
+			t.Errorf("%s: begin its documentation with a sentence: Package x …", pkg)
 			continue
 		}
 		all[pkg] = found[1]
@@ -78,7 +78,7 @@ func written(from map[string][]string, questions map[string]string) string {
 			fmt.Fprintf(b, "  %s --> %s\n", room, below)
 		}
 	}
-	b.WriteString("```\n\n| package | question it answers |\n| --- | --- |\n")
+	b.WriteString("```\n\n| package | purpose |\n| --- | --- |\n")
 	for _, room := range rooms {
 		for _, pkg := range slices.Sorted(maps.Keys(questions)) {
 			if roomOf(pkg) == room {

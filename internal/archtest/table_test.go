@@ -10,6 +10,7 @@ type row struct {
 const (
 	pureStage   = "it is a function from values to values; what it needs to know comes in as an argument"
 	anOperation = "an operation works through the scope, so that it can be added or removed alone"
+	aView       = "a view formats a status, and does not classify a reconcile itself"
 	noSibling   = "stages do not import each other, so that each can be read, tested and replaced alone"
 )
 
@@ -30,6 +31,7 @@ var table = map[string]row{
 	"desired/terraform":    {[]string{"topology"}, "it converts text to values"},
 
 	"actual":           {[]string{"condition", "desired/instancetype", "internal/awsapi", "internal/durable", "internal/kopsstore", "topology"}, noSibling},
+	"actual/health":    {[]string{"condition", "internal/kube", "internal/printable", "topology"}, pureStage},
 	"actual/history":   {[]string{"internal/awsapi"}, "it tells who did something, and knows neither kinds nor plans"},
 	"actual/inventory": {[]string{"condition", "internal/awsapi", "topology"}, "it says that something has changed, and no plan can be made from it"},
 	"actual/vitals":    {[]string{"internal/awsapi", "topology"}, "it reads what no plan asks for, so no plan can come to depend on it"},
@@ -42,9 +44,9 @@ var table = map[string]row{
 	},
 
 	"apply":                       {[]string{"apply/controlplane", "apply/controlplane/repair", "internal/kube", "apply/monitor", "apply/operation/...", "apply/order", "apply/resource", "apply/scope", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm", "topology"}, "it orders the operations, and makes no call itself"},
-	"apply/scope":                 {[]string{"apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/monitor", "apply/node", "apply/order", "apply/resource", "apply/restore", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/keysample", "topology"}, "it holds what operations share, and knows none of them"},
-	"apply/step":                  {[]string{"apply/controlplane", "apply/controlplane/quorum", "apply/order", "apply/validation", "condition", "diff", "internal/awsapi", "topology"}, "it runs steps without knowing what they do"},
-	"apply/monitor":               {[]string{"apply/controlplane/repair", "internal/kube", "apply/validation", "condition", "internal/awsapi", "topology"}, "it does the I/O of apply/validation, and changes nothing of the cluster"},
+	"apply/scope":                 {[]string{"actual/health", "apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/monitor", "apply/node", "apply/order", "apply/resource", "apply/restore", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/keysample", "topology"}, "it holds what operations share, and knows none of them"},
+	"apply/step":                  {[]string{"internal/kube", "apply/controlplane", "apply/controlplane/quorum", "apply/order", "apply/validation", "condition", "diff", "internal/awsapi", "topology"}, "it runs steps without knowing what they do"},
+	"apply/monitor":               {[]string{"apply/controlplane/repair", "apply/validation", "condition", "internal/awsapi", "internal/kube", "topology"}, "it does the I/O of apply/validation, and changes nothing of the cluster"},
 	"apply/node":                  {[]string{"apply/controlplane", "apply/disruption", "internal/kube", "apply/monitor", "apply/pace", "apply/resource", "apply/validation", "condition", "diff", "internal/awsapi", "topology"}, "it removes nodes for any operation, and knows none of them"},
 	"apply/resource":              {[]string{"apply/controlplane", "apply/controlplane/repair", "apply/creation", "apply/order", "condition", "diff", "internal/awsapi", "internal/kopskeys", "internal/launchtemplate", "internal/printable", "topology"}, "it makes AWS calls, and decides nothing. Of the keysets that it writes it publishes the half that is no secret"},
 	"apply/operation/teardown":    {[]string{"apply/disruption", "apply/order", "apply/scope", "apply/step", "condition", "diff", "topology"}, anOperation},
@@ -55,14 +57,14 @@ var table = map[string]row{
 	"apply/operation/maintenance": {[]string{"apply/scope", "apply/step"}, anOperation},
 	"apply/operation/rollout":     {[]string{"apply/controlplane/repair", "apply/disruption", "internal/kube", "apply/order", "apply/resource", "apply/scope", "apply/step", "condition", "diff", "internal/awsapi", "topology"}, anOperation},
 	"apply/controlplane": {
-		[]string{"apply/controlplane/...", "apply/disruption", "internal/kube", "apply/order", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/printable", "topology"},
+		[]string{"actual/health", "apply/controlplane/...", "apply/disruption", "internal/kube", "apply/order", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/printable", "topology"},
 		"it guards quorum and can be read alone: of the plan it knows what is replaced, of Kubernetes the nodes, and of AWS how long a permit is valid",
 	},
-	"apply/controlplane/etcdclient": {[]string{"apply/controlplane/quorum", "condition", "internal/keysample"}, "it observes, in the words of the gate, and decides nothing"},
+	"apply/controlplane/etcdclient": {[]string{"internal/printable", "apply/controlplane/quorum", "condition", "internal/keysample"}, "it observes, in the words of the gate, and decides nothing"},
 	"internal/kube":                 {[]string{"condition", "internal/printable", "topology"}, "it knows Kubernetes and no AWS: which instance a node is, is all that they share"},
 	"apply/disruption":              {[]string{"condition", "diff", "internal/awsapi", "topology"}, "it classifies changes and issues permits; the checks behind a permit are its callers'"},
 	"apply/order":                   {[]string{"apply/disruption", "diff", "internal/printable", "topology"}, pureStage},
-	"apply/validation":              {[]string{"internal/kube", "condition", "internal/confirm", "internal/printable", "topology"}, pureStage},
+	"apply/validation":              {[]string{"actual/health", "condition", "internal/confirm", "internal/kube", "internal/printable", "topology"}, pureStage},
 	"apply/creation":                {[]string{"topology"}, pureStage},
 	"apply/restore":                 {[]string{"condition", "internal/confirm", "internal/keysample", "topology"}, pureStage},
 	"apply/pace":                    {[]string{"condition", "topology"}, pureStage},
@@ -71,12 +73,12 @@ var table = map[string]row{
 	"apply/controlplane/quorum":     {[]string{"condition"}, "the one door that matters is small enough to be checked exhaustively, and stays so"},
 
 	"sync": {
-		[]string{"actual/inventory", "apply", "sync/checkup", "condition", "desired", "desired/kopsbin", "desired/templates", "explain", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/prices", "internal/printable", "sync/...", "topology"},
+		[]string{"actual/health", "render", "actual/inventory", "apply", "sync/checkup", "condition", "desired", "desired/kopsbin", "desired/templates", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/prices", "internal/printable", "sync/...", "topology"},
 		"it builds the service from its parts; AWS, etcd and Kubernetes are reached through sync/access",
 	},
 	"sync/access": {
 		[]string{
-			"actual/...", "apply", "apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/quorum", "internal/kube", "apply/validation", "sync/checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "explain", "internal/durable",
+			"sync/leader", "sync/status", "actual/...", "apply", "apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/quorum", "internal/kube", "apply/validation", "sync/checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "internal/durable",
 			"internal/awsapi", "internal/etcdbackup", "internal/keysample", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/queue", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
@@ -93,7 +95,7 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual", "actual/inventory", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "internal/kube", "apply/order", "apply/restore", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/confirm", "internal/prices", "internal/printable",
+			"actual/health", "sync/status", "actual", "actual/inventory", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "internal/kube", "apply/order", "apply/restore", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/confirm", "internal/prices", "internal/printable",
 			"internal/awsapi", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/zoneloss", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
@@ -130,18 +132,21 @@ var table = map[string]row{
 		"it knows how far a change has come and who agreed to it; what a reconcile is stays unknown to it",
 	},
 
-	"sync/view/audit": {[]string{"apply", "internal/batch", "internal/printable", "sync/state"}, "it writes down what it is told; what it needs of a repository is an interface beside it"},
+	"sync/status": {[]string{"actual", "actual/health", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/rollout", "condition", "desired", "diff", "internal/printable", "internal/zoneloss", "render", "topology"}, "it classifies the facts of a reconcile once, so that no output has to"},
+
+	"sync/view/statustext": {[]string{"actual/health", "condition", "internal/printable", "sync/hosts/commitstatus", "sync/status"}, aView},
+	"sync/view/audit":      {[]string{"internal/batch", "internal/printable", "sync/state"}, "it writes down what it is told; what it needs of a repository is an interface beside it"},
 	"sync/view/rollouts": {
-		[]string{"apply/controlplane/quorum", "condition", "diff", "internal/printable", "render", "sync/hosts/commitstatus", "sync/reconcile", "sync/reconcile/lease", "sync/state"},
-		"it summarizes the results of reconciles, and knows none of the places where that is shown",
+		[]string{"condition", "diff", "internal/printable", "render", "sync/state", "sync/status"},
+		"it summarizes statuses into rollout records, and knows none of the places where those are shown",
 	},
 	"sync/view/metrics": {
-		[]string{"apply", "apply/controlplane", "desired/kopsbin", "diff", "sync/reconcile", "sync/reconcile/lease", "sync/view/notify"},
-		"it counts what reconciles come to; requests to AWS are told to it by whoever made the clients",
+		[]string{"actual/health", "desired/kopsbin", "diff", "sync/status"},
+		aView,
 	},
 	"sync/view/notify": {
-		[]string{"apply", "condition", "internal/printable", "sync/reconcile", "sync/reconcile/lease", "sync/state", "sync/view/rollouts"},
-		"it says what reconciles come to, and to whom that is new; it changes nothing",
+		[]string{"condition", "internal/printable", "sync/state", "sync/status", "sync/view/rollouts"},
+		aView,
 	},
 	"sync/review": {
 		[]string{
@@ -151,25 +156,14 @@ var table = map[string]row{
 		"it joins what a plan is with what a Git host is; observing AWS is handed in, and cannot change anything",
 	},
 	"sync/view/web": {
-		[]string{
-			"apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/rollout", "condition", "diff", "internal/durable", "internal/printable", "internal/zoneloss", "render",
-			"sync/git/manifests", "sync/hosts/commitstatus", "sync/reconcile", "sync/state", "sync/view/audit", "sync/review", "sync/view/rollouts", "topology",
-		},
-		"it shows what reconciles come to and the plans of pull requests, asks AWS nothing however many browsers watch, and can change nothing",
+		[]string{"actual/health", "condition", "diff", "internal/durable", "internal/printable", "internal/zoneloss", "render", "sync/git/manifests", "sync/hosts/commitstatus", "sync/state", "sync/status", "sync/view/audit", "sync/view/rollouts"},
+		"it shows statuses and the plans of pull requests, and asks AWS nothing however many browsers watch",
 	},
 
 	"sync/checkup": {
-		[]string{
-			"actual", "actual/vitals", "apply", "apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/quorum", "apply/controlplane/repair", "internal/kube", "apply/order", "apply/validation",
-			"condition", "desired", "diff", "internal/printable", "internal/zoneloss", "sync/reconcile", "sync/reconcile/backups", "topology",
-		},
+		[]string{"actual", "actual/health", "actual/vitals", "apply", "apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/order", "condition", "desired", "diff", "internal/kube", "internal/printable", "internal/zoneloss", "sync/reconcile", "sync/reconcile/backups", "sync/status", "sync/view/statustext", "topology"},
 		"it judges facts of all stages in one place; who asks for them is handed in",
 	},
-	"explain": {
-		[]string{"apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "internal/kube", "apply/order", "sync/checkup", "condition", "desired", "diff", "internal/printable", "topology"},
-		"it says in words what a plan and a check of the control plane show",
-	},
-
 	"internal/awsapi":    {[]string{"condition", "internal/printable"}, "it knows AWS and no kind"},
 	"internal/archtest":  {nil, "it only looks"},
 	"internal/confirm":   {nil, "every stage that needs a confirmation imports it, so it may import nobody"},
@@ -196,7 +190,7 @@ var table = map[string]row{
 	},
 	"sim/chaos": {
 		[]string{
-			"actual", "apply/...", "desired/...", "sync/...",
+			"internal/kube", "actual", "apply/...", "desired/...", "sync/...",
 			"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sim/chaos/observer",
 		},
 		"it wires the service as the command line does, and everything that can go wrong around it",
@@ -264,7 +258,7 @@ var table = map[string]row{
 
 	"cmd/quorate": {
 		[]string{
-			"actual/vitals", "apply/...", "sync/checkup", "condition", "desired/...", "diff", "explain", "internal/confirm", "render", "sync/...", "topology",
+			"actual/vitals", "apply/...", "sync/checkup", "condition", "desired/...", "diff", "internal/confirm", "render", "sync/...", "topology",
 			"internal/awsapi", "internal/cli", "internal/durable", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/pricelist", "internal/prices", "internal/printable",
 		},
 		"it has flags, output and exit codes, and nobody imports it",

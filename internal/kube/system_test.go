@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -53,7 +54,7 @@ func TestKubernetesTellsHowItsOwnPodsAre(t *testing.T) {
 		return err == nil && find("coredns").Ready && find("kube-apiserver-one").Ready && find("homeless").Problem != "is pending", err
 	})
 	want := kube.Pod{Name: "kube-system/kube-apiserver-one", Node: "one", Workload: "kube-system/Pod/kube-apiserver-one", Component: "kube-apiserver", Critical: true, Ready: true}
-	if diff := cmp.Diff(want, find("kube-apiserver-one")); diff != "" {
+	if diff := cmp.Diff(want, find("kube-apiserver-one"), cmpopts.IgnoreFields(kube.Pod{}, "Created")); diff != "" {
 		t.Errorf("pod (-want +got):\n%s", diff)
 	}
 	if !strings.HasPrefix(got.Version, "v") || find("indifferent").Critical { // built from source, it does not know which

@@ -126,7 +126,11 @@ var observing = []grant{
 	{id: "ReadState", actions: "s3:GetObject", on: inStore([]string{
 		"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*", "config", "igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
 		"pki/issued/*", "pki/ssh/public/*",
-	}, []string{"drift.json", "identity.json", "lease.json", "pause.json", "pki/*", "rendering.json", "restore.json", "rollout.json", "settings.json"})},
+	}, []string{"drift.json", "identity.json", "lease.json", "pause.json", "pki/*", "rendering.json", "restore.json", "rollout.json", "settings.json", "status.json"})},
+	{id: "ReadLeader", actions: "s3:GetObject", on: within("s3", func(c Cluster) []string {
+		_, kept := c.store()
+		return []string{path.Join(path.Dir(kept), "services/*/leader.json")}
+	})},
 	{id: "ReadBackupVerifications", actions: "s3:GetObject", on: within("s3", Cluster.verifications)},
 	{id: "ReadElsewhere", actions: "s3:GetObject", on: within("s3", func(c Cluster) []string { return c.elsewhere("cluster-*") })},
 }

@@ -3,6 +3,7 @@ package printable_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"io"
 	"log/slog"
 	"net/http"
@@ -15,11 +16,12 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/explain"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/notify"
+	"github.com/quorate/quorate/sync/view/statustext"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -34,7 +36,7 @@ var sinks = map[string]func(t *testing.T) string{
 		slog.New(slog.NewTextHandler(&b, nil)).Info(hostile, "author", hostile, hostile, 1)
 		return b.String()
 	},
-	"a status": func(t *testing.T) string {
+	"a commit status": func(t *testing.T) string {
 		s, err := commitstatus.Status{Commit: strings.Repeat("a", 40), Context: "quorate/plan", State: commitstatus.Failure, Description: hostile}.Normal()
 		if err != nil {
 			t.Fatal(err)
@@ -70,9 +72,11 @@ var sinks = map[string]func(t *testing.T) string{
 		}
 		return b.String()
 	},
-	"an explanation": func(t *testing.T) string {
+	"a status": func(t *testing.T) string {
 		var b bytes.Buffer
-		if err := explain.Text(&b, explain.Report{Cluster: "ha", Waiting: []condition.Condition{condition.Of(condition.DrainBlocked, "node", hostile, "by", hostile, "how", hostile).By(hostile)}}, explain.Plain); err != nil {
+		why := []condition.Condition{condition.Of(condition.DrainBlocked, "node", hostile, "by", hostile, "how", hostile).By(hostile)}
+		s := status.Status{Name: hostile, Sync: status.Sync(hostile), Conditions: why, Notices: why}
+		if err := errors.Join(statustext.Details(&b, s, time.Time{}), statustext.Table(&b, []status.Status{s}, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 		return b.String()
@@ -101,7 +105,7 @@ func notified(t *testing.T, kind string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := receivers[0].Send(t.Context(), notify.Notice{Cluster: "ha.example.com", Kind: notify.Failed, Sentence: hostile, Since: time.Unix(0, 0)}); err != nil {
+	if err := receivers[0].Send(t.Context(), notify.Notice{Cluster: "ha.example.com", Kind: notify.Finished, Sentence: hostile, Since: time.Unix(0, 0)}); err != nil {
 		t.Fatal(err)
 	}
 	var value any

@@ -228,7 +228,7 @@ func rollAll(t *testing.T, d *day, k8s *kubetest.ControlPlane, text string) {
 			t.Logf("%8s %s %s", time.Since(d.began).Round(time.Second), r.Report.State(), reason)
 		}
 		switch {
-		case r.Converged():
+		case r.Status.Converged:
 			return
 		case r.Err != nil, r.Report.State() == apply.Failed, time.Now().After(deadline):
 			t.Fatalf("the roll does not end: %v %s", r.Err, last)

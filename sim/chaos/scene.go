@@ -181,7 +181,7 @@ func tableManifest(types []string, workers int) string {
 	return strings.Replace(text, "  minSize: 0\n  maxSize: 1\n", fmt.Sprintf("  minSize: %d\n  maxSize: %d\n", workers, max(workers, 1)), 1)
 }
 
-func (t *table) well() bool { return t.last.Converged() }
+func (t *table) well() bool { return t.last.Status.Converged }
 
 func (t *table) rolls(ctx context.Context) error {
 	t.text = t.large()

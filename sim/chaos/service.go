@@ -95,7 +95,7 @@ func (a assignment) serve(ctx context.Context, out *json.Encoder) error {
 	}
 	env := a.Kops.environment(a.Kops.renderer(), dial, clock.now)
 	report := func(_ schedule.Reason, c desired.Cluster, r reconcile.Result) {
-		t := told{Commit: c.Digest, Converged: r.Converged()}
+		t := told{Commit: c.Digest, Converged: r.Status.Converged}
 		if r.Err != nil {
 			t.Err = r.Err.Error()
 		} else {
@@ -137,7 +137,7 @@ func (a assignment) apply(ctx context.Context, env access.Environment, report fu
 		for done := false; !done && ctx.Err() == nil; wait(ctx, reconcilePause) {
 			r := session.Reconcile(ctx, c, c.Digest, reconcile.Operator{})
 			report("", c, r)
-			done = !r.InProgress()
+			done = !r.Status.Operation.InFlight
 		}
 		_ = session.Close(ctx) // a lease that cannot be released expires
 	}

@@ -198,7 +198,7 @@ func (s *Stage) Build(ctx context.Context, text string) error {
 			return fmt.Errorf("the region does not become what the manifest says: %s", last)
 		case r.Err != nil:
 			return fmt.Errorf("build the cluster: %w", r.Err)
-		case r.Converged():
+		case r.Status.Converged:
 			return nil
 		case r.Report.State() == apply.Failed:
 			return fmt.Errorf("build the cluster: %s", r.Report.Reason())

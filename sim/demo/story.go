@@ -149,7 +149,7 @@ func (s *story) play(ctx context.Context) (Summary, error) {
 	if err := s.stage.repo.push(manifest, "Add the ha cluster"); err != nil {
 		return Summary{}, err
 	}
-	built, err := s.until(ctx, "the cluster is built", func(r result) bool { return r.Converged() })
+	built, err := s.until(ctx, "the cluster is built", func(r result) bool { return r.Status.Converged })
 	if err != nil {
 		return Summary{}, err
 	}
@@ -167,7 +167,7 @@ func (s *story) play(ctx context.Context) (Summary, error) {
 	if err := s.stage.repo.push(manifest, "Give the control-plane nodes m5.large"); err != nil {
 		return Summary{}, err
 	}
-	if _, err := s.until(ctx, "the control-plane nodes are rolled", func(r result) bool { return r.Converged() && len(s.zones()) == 3 }); err != nil {
+	if _, err := s.until(ctx, "the control-plane nodes are rolled", func(r result) bool { return r.Status.Converged && len(s.zones()) == 3 }); err != nil {
 		return Summary{}, err
 	}
 	s.tell("Rolled one zone at a time: %s.", strings.Join(s.zones(), ", "))
@@ -185,7 +185,7 @@ func (s *story) play(ctx context.Context) (Summary, error) {
 	for _, what := range drifted {
 		s.tell("By hand: %s.", what)
 	}
-	whole := func(r result) bool { return r.Converged() && len(s.drift()) >= len(drifted) }
+	whole := func(r result) bool { return r.Status.Converged && len(s.drift()) >= len(drifted) }
 	if _, err := s.until(ctx, "the drift is corrected", whole); err != nil {
 		return Summary{}, err
 	}
@@ -242,7 +242,7 @@ func (s *story) until(ctx context.Context, what string, enough func(result) bool
 				s.wait(reason)
 			}
 			s.noteDrift(r)
-			if r.Converged() {
+			if r.Status.Converged {
 				s.done()
 			}
 			if enough(r) {

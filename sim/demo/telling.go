@@ -106,8 +106,8 @@ func (s *story) stay(ctx context.Context) {
 		case r := <-s.results:
 			switch {
 			case r.Err != nil:
-				s.wait(r.Reason())
-			case r.Converged():
+				s.wait(r.Status.SyncReason().String())
+			case r.Status.Converged:
 				s.done()
 			default:
 				s.wait(r.Report.Reason())

@@ -28,7 +28,7 @@ func (s *story) loseZone(ctx context.Context, manifest string) (string, error) {
 	}
 	moved, err := s.until(ctx, "the control-plane node has moved", func(r result) bool {
 		inSpareZone := func(v topology.Volume) bool { return v.Zone == spareZone }
-		return r.Converged() && slices.ContainsFunc(topology.EtcdVolumes(r.Planned.State.Topology), inSpareZone)
+		return r.Status.Converged && slices.ContainsFunc(topology.EtcdVolumes(r.Planned.State.Topology), inSpareZone)
 	})
 	if err != nil {
 		return "", err

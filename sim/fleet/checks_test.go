@@ -60,7 +60,7 @@ func TestAQuickCheckThatFindsAnUnreadyNodeLeadsToAReconcile(t *testing.T) {
 				t.Fatalf("a quick check has overlooked %s: %s", node, e)
 			case e.Type == Reconciled && !e.Quick && !slices.Contains(broken, e.Cluster):
 				t.Errorf("a healthy cluster was reconciled: %s", e)
-			case e.Type == Posted && isBroken && strings.HasPrefix(e.Text, "pending") && strings.Contains(e.Text, node):
+			case e.Type == Posted && isBroken && !strings.HasPrefix(e.Text, "success") && strings.Contains(e.Text, node):
 				delete(unreported, e.Cluster)
 			}
 			return len(unreported) == 0

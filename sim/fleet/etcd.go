@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/peer"
 )
 
-// etcdMember answers as a healthy voter of the members a, b and c, of which a leads.
+// etcdMember answers as a voter of the members a, b and c, of which the first that runs leads.
 type etcdMember struct {
 	etcdserverpb.UnimplementedClusterServer
 	etcdserverpb.UnimplementedMaintenanceServer
@@ -37,9 +37,13 @@ func (etcdMember) MemberList(ctx context.Context, _ *etcdserverpb.MemberListRequ
 // Status reports the quota, as etcd does since 3.6. Older members cost the service one more connection each.
 func (etcdMember) Status(ctx context.Context, _ *etcdserverpb.StatusRequest) (*etcdserverpb.StatusResponse, error) {
 	const index = 1000
+	var leader uint64
+	if name := endpointOf(ctx).cluster.currentFaults().leader(); name != "" {
+		leader = memberID(name)
+	}
 	return &etcdserverpb.StatusResponse{
 		Header:  &etcdserverpb.ResponseHeader{ClusterId: 1, MemberId: memberID(endpointOf(ctx).member), Revision: index},
-		Version: "3.6.5", Leader: memberID("a"), RaftIndex: index, RaftAppliedIndex: index,
+		Version: "3.6.5", Leader: leader, RaftIndex: index, RaftAppliedIndex: index,
 		DbSize: 20 << 20, DbSizeInUse: 16 << 20, DbSizeQuota: 2 << 30,
 	}, nil
 }

@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v4"
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
@@ -29,16 +31,22 @@ func (s *servers) routeKubernetes() http.Handler {
 	mux := http.NewServeMux()
 	for pattern, handle := range map[string]func(*cluster, *http.Request) (any, error){
 		"GET /version": func(*cluster, *http.Request) (any, error) { return version.Info{GitVersion: kubernetesVersion}, nil }, //nolint:unparam // the type of the table
-		"GET /api/v1/namespaces/kube-system/pods/{name}/proxy/readyz": func(*cluster, *http.Request) (any, error) { return "ok", nil },
+		"GET /api/v1/namespaces/kube-system/pods/{name}/proxy/readyz": (*cluster).getReadiness,
 		"GET /api/v1/namespaces/kube-system":                          (*cluster).getNamespace,
 		"GET /api/v1/nodes":                                           (*cluster).getNodes,
 		"GET /api/v1/nodes/{name}":                                    (*cluster).getNode,
 		"PATCH /api/v1/nodes/{name}":                                  (*cluster).patchNode,
+		"GET /api/v1/namespaces/shop/pods/{name}":                     (*cluster).getWorkloadPod,
+		"GET /apis/apps/v1/namespaces/shop/replicasets/{name}":        func(*cluster, *http.Request) (any, error) { return struct{}{}, nil },
 		"GET /api/v1/pods":                                            (*cluster).getPods,
 		"GET /api/v1/namespaces/kube-system/pods":                     (*cluster).getPods,
-		"GET /apis/policy/v1/poddisruptionbudgets":                    func(*cluster, *http.Request) (any, error) { return struct{}{}, nil },
+		"GET /apis/policy/v1/poddisruptionbudgets":                    (*cluster).getBudgets,
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			if clusterOf(r).currentFaults().leader() == "" {
+				writeError(w, apierrors.NewInternalError(errors.New("etcdserver: no leader")))
+				return
+			}
 			object, err := handle(clusterOf(r), r)
 			if err != nil {
 				http.Error(w, err.Error(), http.StatusNotFound)
@@ -49,6 +57,7 @@ func (s *servers) routeKubernetes() http.Handler {
 		})
 	}
 	mux.HandleFunc("/api/v1/namespaces/kube-system/pods/{name}/portforward", s.forwardPorts)
+	mux.HandleFunc("POST /api/v1/namespaces/shop/pods/{name}/eviction", refuseEviction)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		s.t.Errorf("the fleet's API servers lack %s %s", r.Method, r.URL)
 		http.NotFound(w, r)
@@ -102,6 +111,15 @@ func listAddons(t testing.TB, channel string) map[string]string {
 	return annotations
 }
 
+func (c *cluster) getReadiness(r *http.Request) (any, error) {
+	for _, n := range c.listNodes() {
+		if strings.Contains(r.PathValue("name"), n.host.InstanceID) && c.currentFaults().isDead(n.member) {
+			return nil, errRefused
+		}
+	}
+	return "ok", nil
+}
+
 func (c *cluster) getNamespace(*http.Request) (any, error) {
 	return corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: metav1.NamespaceSystem, Annotations: c.addons}}, nil
 }
@@ -121,7 +139,7 @@ func newNodeObject(host awssim.Guest) *corev1.Node {
 func (c *cluster) getNodes(*http.Request) (any, error) {
 	var list corev1.NodeList
 	for _, n := range c.listNodes() {
-		if list.Items = append(list.Items, *n.object); n.object.Spec.Unschedulable {
+		if list.Items = append(list.Items, c.currentFaults().applyToNode(n)); n.object.Spec.Unschedulable {
 			group := n.host.Tags["aws:autoscaling:groupName"]
 			instanceGroup, _, _ := strings.Cut(group, ".")
 			_ = n.host.Complete(group, instanceGroup+"-NTHLifecycleHook", n.host.InstanceID) // refused until the hook waits
@@ -134,7 +152,7 @@ func (c *cluster) getNode(r *http.Request) (any, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n := c.nodes[r.PathValue("name")]; n != nil {
-		return n.object, nil
+		return c.currentFaults().applyToNode(*n), nil
 	}
 	return nil, fmt.Errorf("node %s not found", r.PathValue("name"))
 }
@@ -173,8 +191,11 @@ func (c *cluster) getPods(r *http.Request) (any, error) {
 		if n.member != "" && !c.hidesEtcdPods.Load() {
 			components = append(components, "etcd-manager-main", "etcd-manager-events")
 		}
+		pods := c.currentFaults().listPods(n)
 		for _, component := range components {
-			pod := newStaticPod(component, n.host.InstanceID)
+			pods = append(pods, newStaticPod(component, n.host.InstanceID))
+		}
+		for _, pod := range pods {
 			if byLabel.Matches(labels.Set(pod.Labels)) && byField.Matches(fields.Set{"spec.nodeName": pod.Spec.NodeName}) {
 				list.Items = append(list.Items, pod)
 			}

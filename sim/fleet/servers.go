@@ -38,6 +38,7 @@ type cluster struct {
 	// addons are the annotations of the namespace kube-system.
 	addons      map[string]string
 	unreachable atomic.Bool
+	faults      atomic.Pointer[Faults]
 	// hidesEtcdPods leaves a client no pod to forward a port to.
 	hidesEtcdPods atomic.Bool
 
@@ -200,7 +201,7 @@ func (s *servers) connectEtcd(n *node, port string) (net.Conn, error) {
 		return nil, errRefused
 	default:
 	}
-	if n.member == "" || etcdAtPort[port] == "" {
+	if n.member == "" || etcdAtPort[port] == "" || n.cluster.currentFaults().isDead(n.member) {
 		return nil, errRefused
 	}
 	return s.connect(endpoint{n.cluster, etcdAtPort[port], n.member}, "*.internal."+n.cluster.name)
@@ -272,6 +273,8 @@ func (c serverConn) Read(b []byte) (int, error) {
 		switch {
 		case err != nil:
 			return 0, err
+		case c.at.cluster.currentFaults().isDead(c.at.member):
+			return 0, io.ErrUnexpectedEOF
 		case c.at.cluster.unreachable.Load():
 		case lost:
 			return 0, io.ErrUnexpectedEOF // the stream has a gap

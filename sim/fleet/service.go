@@ -212,8 +212,10 @@ func newServiceConfig(template *Template, repository, stateDir string, emit func
 		Repository: repositories.Repository{Git: gitrepo.Config{URL: repository, Branch: "main"}},
 		Schedule:   schedule.Config{Rollout: schedule.RolloutInterval},
 		StateDir:   stateDir,
-		Access:     access.Config{UseKeys: true, Environment: access.Environment{Renderer: renderer}},
-		Log:        slog.New(slog.NewTextHandler(logWriter(stamp), &slog.HandlerOptions{Level: slog.LevelWarn})),
+		// The figures of a fleet exclude probes of health. A test that wants them sets zero.
+		HealthInterval: 10_000 * time.Hour,
+		Access:         access.Config{UseKeys: true, Environment: access.Environment{Renderer: renderer}},
+		Log:            slog.New(slog.NewTextHandler(logWriter(stamp), &slog.HandlerOptions{Level: slog.LevelWarn})),
 		Listeners: sync.Listeners{
 			OnResult: func(reason schedule.Reason, c desired.Cluster, r reconcile.Result) {
 				stamp(describeResult(reason, c.Name, r))
@@ -227,7 +229,7 @@ func newServiceConfig(template *Template, repository, stateDir string, emit func
 }
 
 func describeResult(reason schedule.Reason, cluster string, r reconcile.Result) Event {
-	e := Event{Type: Reconciled, Cluster: cluster, Reason: reason, Text: r.Reason(), Converged: r.Converged(), Quick: r.Unchanged, Healthy: r.HealthKnown() && r.Report.Status.Ready()}
+	e := Event{Type: Reconciled, Cluster: cluster, Reason: reason, Text: r.Status.SyncReason().String(), Converged: r.Status.Converged, Quick: r.Unchanged, Healthy: (r.Report.Status != nil) && r.Report.Status.Ready()}
 	for _, c := range r.Planned.Plan.Changes {
 		e.Changes = append(e.Changes, c.Ref)
 	}

@@ -148,7 +148,7 @@ func shrinkWithCrashes(t *testing.T, s *chaos.Stage, manifest string) {
 		if a, b := controlPlaneIn(s, "us-east-1a"), controlPlaneIn(s, "us-east-1b"); len(a)+len(b) == 0 {
 			t.Fatal("two nodes are gone at once")
 		}
-		return r.Converged()
+		return r.Status.Converged
 	})
 	if got := replaced(before, members(t, s)); !slices.Equal(got, []string{"events/a", "events/b", "main/a", "main/b"}) {
 		t.Errorf("the members %v were replaced; want those named a and b", got)
@@ -180,7 +180,7 @@ func reconcileUntil(t *testing.T, s *chaos.Stage, manifest string, done func(rec
 // converge also checks that both etcd clusters have three members that serve.
 func converge(t *testing.T, s *chaos.Stage, manifest string) {
 	t.Helper()
-	reconcileUntil(t, s, manifest, reconcile.Result.Converged)
+	reconcileUntil(t, s, manifest, func(r reconcile.Result) bool { return r.Status.Converged })
 	if all := members(t, s); len(all["main"]) != 3 || len(all["events"]) != 3 {
 		t.Fatalf("the members that serve are %v", all)
 	}

@@ -98,7 +98,7 @@ func shrink(t *testing.T, s *chaos.Stage) {
 	refused := slices.ContainsFunc(r.Planned.Plan.Changes, func(c diff.Change) bool {
 		return c.Effect == diff.Forbid && strings.Contains(c.Reason.String(), "etcd-manager removes members at random")
 	})
-	if !refused || r.Converged() {
+	if !refused || r.Status.Converged {
 		t.Errorf("it is not refused: %s", r.Report.Reason())
 	}
 	if len(changes) > 0 {

@@ -68,10 +68,11 @@ func (p *Provider) kubernetes(ctx context.Context, cluster desired.Cluster) (*ku
 // keyError is nil for a role that may not open keys and was not told to: the caller that needs them says what they are for. Else it
 // names the flag that asked for them, unless AWS would have answered nothing else either.
 func (p *Provider) keyError(err error) error {
-	if _, denied := awsapi.Denied(err); denied && !p.cfg.RequireKeys {
+	_, denied := awsapi.Denied(err)
+	if denied && !p.cfg.RequireKeys {
 		return nil
 	}
-	if awsapi.BadCredentials(err) {
+	if awsapi.BadCredentials(err) || !denied && awsapi.Code(err) != "" {
 		return condition.Fail(awsapi.Reason(err))
 	}
 	return condition.Fail(awsapi.Reason(err).Prefix("--keys-from-state: "))

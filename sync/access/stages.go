@@ -166,7 +166,7 @@ func (p *Provider) checkPause(ctx context.Context, cluster desired.Cluster) erro
 	case err != nil:
 		return &condition.WaitError{Reason: condition.Of(condition.StateUnreadable, "why", awsapi.Explain(err)), Idle: true}
 	case pause != nil:
-		return &condition.WaitError{Reason: condition.Of(condition.Paused, "why", pause), Idle: true}
+		return &condition.WaitError{Reason: condition.Of(condition.Paused, "why", pause, "cluster", cluster.Name), Idle: true}
 	}
 	return nil
 }

@@ -6,6 +6,9 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
+// followRepair is the remedy for a control-plane node that Quorate may be replacing already.
+const followRepair = "if Sync above shows no replacement, follow docs/on-call.md#a-control-plane-node-is-down"
+
 // controlPlane asks what AWS misses of the control plane: instances in service, volumes attached where they should
 // be, targets healthy. How the etcd members on them are is etcd's.
 func controlPlane(f Facts) []Finding {
@@ -20,7 +23,7 @@ func controlPlane(f Facts) []Finding {
 			age = fmt.Sprintf(" (launched %s ago)", printable.Age(f.At.Sub(n.Launched)))
 		}
 		for _, missing := range n.Missing {
-			found = append(found, failure(n.Group.Name, missing.String()+age, "").of(missing))
+			found = append(found, failure(n.Group.Name, missing.String()+age, followRepair).of(missing))
 		}
 	}
 	if len(found) == 0 && len(nodes) > 0 {

@@ -49,7 +49,7 @@ func members(r etcdclient.Report) []Finding {
 			}
 			found = append(found, finding)
 		case m.Health == quorum.Unhealthy:
-			found = append(found, failure(subject, "the member is unhealthy: "+reason, ""))
+			found = append(found, failure(subject, "the member is unhealthy: "+reason, followRepair))
 		case m.Learner:
 			found = append(found, warning(subject, "it is a learner and has no vote yet", "it becomes a voter when it has caught up"))
 		default:

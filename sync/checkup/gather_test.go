@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -39,7 +40,7 @@ func silent(f Facts) Sources {
 			return controlplane.Status{}, nil, no
 		},
 		Groups:    func(context.Context, string) ([]vitals.Group, error) { return nil, no },
-		Holder:    func(context.Context, desired.Cluster) (string, error) { return "", no },
+		Holder:    func(context.Context, desired.Cluster) (Holder, error) { return Holder{}, no },
 		Snapshots: func(context.Context, []string) ([]vitals.Snapshot, error) { return nil, no },
 		Backups:   func(context.Context, desired.Settings) ([]backups.Status, error) { return nil, no },
 		Authority: func(context.Context, desired.Cluster) ([]*x509.Certificate, error) { return nil, no },
@@ -67,7 +68,7 @@ func TestWhatGetsNoAnswerIsUnknownAndNeverOK(t *testing.T) {
 	}
 	r := Judge(got)
 	for _, finding := range r.Findings {
-		if finding.Severity == OK && finding.Check != "manifest" && finding.Check != "dns" { // these the plan knows
+		if finding.Severity == OK && !slices.Contains([]string{"manifest", "dns", drainsCheck}, finding.Check) { // these need no answer
 			t.Errorf("ok without an answer: %+v", finding)
 		}
 	}
@@ -132,10 +133,10 @@ func TestAReportReadsAsATable(t *testing.T) {
 	const want = `STATE    CHECK          SUBJECT   FINDING
 warning  manifest       -         1 change to AWS to be made
                                   → see what with quorate plan; the service, or quorate apply, makes them
-ok       lease          -         no service works on it
+ok       lease          -         no process is changing the cluster
 ok       instances      -         2 instances of 1 group in service
 failure  control-plane  master-b  volume/b.etcd-main is not attached to instance i-b yet (launched 1 h ago)
-                                  → quorate explain says what it waits for, and until when
+                                  → if Sync above shows no replacement, follow docs/on-call.md#a-control-plane-node-is-down
 ok       etcd           events    a, b, c vote and are healthy, a leads; 1 more may fail
 ok       etcd           events    the largest database takes 100 MiB of 2.0 GiB (5%); defragmenting would free 10 MiB
 ok       etcd           main      a, b, c vote and are healthy, a leads; 1 more may fail
@@ -146,11 +147,12 @@ ok       launches       -         the latest activity of every group succeeded
 ok       dns            -         2 records there, and none is a placeholder
 unknown  kubernetes     -         nodes, pods and versions are unknown: there is no access to Kubernetes
                                   → give access (--kubeconfig, --keys-from-state), or leave the check out (--without kubernetes)
+ok       drains         -         no node is known to be draining
 ok       backups        events    the newest copy is 10 min old: a backup in s3://state/backups/events
 ok       backups        main      the newest copy is 10 min old: a backup in s3://state/backups/main
 ok       certificates   -         4 certificates checked, the first ends in 365 days
 
-ha.example.com is not healthy: 1 failure, 1 unknown, 1 warning
+ha.example.com is not ready: 1 failure, 1 unknown, 1 warning
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

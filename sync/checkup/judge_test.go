@@ -216,7 +216,6 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 			node(f, "i-1", func(n *kube.Node) { n.Ready, n.Reason = false, "its kubelet stopped reporting" })
 		}, "failure kubernetes node-i-1: the node is not ready: its kubelet stopped reporting"},
 		"a node is cordoned":      {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Schedulable = false }) }, "warning kubernetes node-i-1: the node was cordoned, and not by Quorate"},
-		"a node is being drained": {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Draining = moment.Add(-time.Minute) }) }, "warning kubernetes node-i-1: the node is being drained since 1 min"},
 		"a static pod is missing": {func(f *Facts) { f.Kubernetes.Value.System.Pods = slices.Delete(f.Kubernetes.Value.System.Pods, 5, 6) }, "failure kubernetes node-i-b: the control-plane node has no pod of kube-scheduler"},
 		"a pod of the system is unhealthy": {func(f *Facts) {
 			f.Kubernetes.Value.System.Pods = append(f.Kubernetes.Value.System.Pods, kube.Pod{Name: "kube-system/dns", Critical: true, Problem: "is pending"})
@@ -309,7 +308,7 @@ func TestOnlyAnEtcdClusterWithoutALeaderPointsToTheStepsForLostQuorum(t *testing
 		f := healthy(t)
 		etcd := &f.Control.Value.Status.Etcd[0]
 		etcd.Leader, etcd.Members[1].Health = leader, quorum.Unknown
-		if got := slices.ContainsFunc(Judge(f).Findings, func(f Finding) bool { return strings.Contains(f.Action, "restoring.md") }); got != want {
+		if got := slices.ContainsFunc(Judge(f).Findings, func(f Finding) bool { return strings.Contains(f.Action, "#quorum-is-lost") }); got != want {
 			t.Errorf("leader %q: %t, want %t", leader, got, want)
 		}
 	}

@@ -42,7 +42,7 @@ func (s Sources) statusOf(ctx context.Context, f Facts) status.Status {
 	}
 	own := s.InspectStatus(ctx, in)
 	if !f.isServiceCurrent() {
-		if f.Service.Stopped && in.Unattended.Code == "" {
+		if f.Service.Stopped && in.Unattended.Code != condition.ServiceNotRunning {
 			own.Notices = append(own.Notices, condition.Of(condition.ServiceNotRunning, "what", "its service has stopped"))
 		}
 		return own
@@ -78,7 +78,7 @@ func (f Facts) expectedReport() apply.Report {
 	return report
 }
 
-// unattended is set if work waits only for a process: what no process is working on is not in progress.
+// unattended is what the cluster waits for while no process works on it. Such a cluster is not in progress.
 func (f Facts) unattended() condition.Condition {
 	if f.Service.Running || f.Holder.Value.Text != "" || f.Cluster.Policy.Paused != "" {
 		return condition.Condition{}
@@ -94,6 +94,9 @@ func (f Facts) unattended() condition.Condition {
 		if wait.Who == condition.Service && !wait.Unseen() {
 			return condition.Of(condition.ServiceNotRunning, "what", wait)
 		}
+	}
+	if len(waits) > 0 {
+		return waits[0]
 	}
 	return condition.Condition{}
 }

@@ -2,7 +2,6 @@ package checkup
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/order"
@@ -19,21 +17,15 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
-
-var moment = time.Date(2026, 8, 6, 7, 14, 0, 0, time.UTC)
-
-func ref(name string) topology.Ref {
-	return topology.Ref{Kind: topology.KindAutoScalingGroup, Name: name}
-}
 
 // calm is a cluster of three control-plane nodes and two workers that waits for nothing.
 func calm(t *testing.T) Facts {
 	t.Helper()
-	f := Facts{Facts: checkup.Facts{At: moment, Cluster: desired.Cluster{Name: "ha.example.com"}}}
+	f := Facts{At: moment, Cluster: desired.Cluster{Name: "ha.example.com"}}
 	var groups []topology.Resource
 	add := func(name string, role topology.Role, instances ...string) {
 		groups = append(groups, topology.AutoScalingGroup{Name: name, Role: role, Template: "new", Min: len(instances), Zones: []string{"us-east-1" + name[len(name)-1:]}, Ownership: topology.Owned})
@@ -74,16 +66,16 @@ func (f *Facts) notBack(launched time.Duration, sentences ...string) {
 	m := &f.Control.Value.Status.Nodes[1]
 	m.Launched = moment.Add(-launched)
 	for _, s := range sentences {
-		m.NotReady = append(m.NotReady, because(s))
+		m.NotReady = append(m.NotReady, awsWait(s))
 	}
 }
 
-func because(text string) condition.Condition {
+func awsWait(text string) condition.Condition {
 	return condition.Condition{Code: "Invented", Who: condition.AWS, Before: text}
 }
 
-// told is a condition as people read it.
-type told struct {
+// shownWait is a condition as people read it.
+type shownWait struct {
 	What         string
 	Who          condition.Actor
 	Action       string
@@ -98,14 +90,56 @@ func draining(change func(*Drain)) func(*Facts) {
 	}
 }
 
-func TestACalmClusterWaitsForNothing(t *testing.T) {
-	r := Of(calm(t))
-	var b strings.Builder
-	if err := Text(&b, r, Plain); err != nil || b.String() != "ha.example.com waits for nothing: it is as its manifest says, and works\n" {
-		t.Errorf("%v: %s", err, b.String())
+// waitsOf is all that a status is told to wait for.
+func waitsOf(f Facts) []condition.Condition {
+	all := f.expectedReport().Waits()
+	if why := f.unattended(); why.Code != "" && len(all) == 0 {
+		return []condition.Condition{why}
 	}
-	if text, err := json.Marshal(r); err != nil || !strings.Contains(string(text), `"waiting":[]`) {
-		t.Errorf("%v: %s", err, text)
+	return all
+}
+
+func TestACalmClusterWaitsForNothing(t *testing.T) {
+	if waits := waitsOf(calm(t)); len(waits) > 0 {
+		t.Errorf("it waits for %v", waits)
+	}
+}
+
+func TestWorkThatNoProcessDoesIsNotInProgress(t *testing.T) {
+	for name, c := range map[string]struct {
+		happens func(*Facts)
+		want    condition.Code
+	}{
+		"no process":    {func(*Facts) {}, condition.ServiceNotRunning},
+		"the service":   {func(f *Facts) { f.Service.Running = true }, ""},
+		"quorate apply": {func(f *Facts) { f.Holder.Value.Text = "quorate apply" }, ""},
+		"a pause":       {func(f *Facts) { f.Cluster.Policy.Paused = "the sale" }, ""},
+	} {
+		f := calm(t)
+		f.toRoll("nodes")
+		if c.happens(&f); f.unattended().Code != c.want {
+			t.Errorf("%s: got %q, want %q", name, f.unattended().Code, c.want)
+		}
+	}
+}
+
+func TestTheServicesSyncCountsWhileItIsAboutTheSameManifests(t *testing.T) {
+	for name, c := range map[string]struct {
+		happens func(*Facts)
+		want    bool
+	}{
+		"the same manifests":    {func(*Facts) {}, true},
+		"it has no valid ones":  {func(f *Facts) { f.Service.Digest = "" }, true},
+		"other manifests":       {func(f *Facts) { f.Digest = "2" }, false},
+		"it is dead":            {func(f *Facts) { f.Service.Running = false }, false},
+		"it found no change":    {func(f *Facts) { f.Service.Status.Sync = status.Synced }, false},
+		"it misses a pause":     {func(f *Facts) { f.Cluster.Policy.Paused = "the sale" }, false},
+		"quorate apply is busy": {func(f *Facts) { f.Holder.Value.ByCommand = true }, false},
+	} {
+		f := Facts{Digest: "1", Service: Service{Running: true, Stored: status.Stored{Digest: "1", Status: status.Status{Sync: status.Blocked}}}}
+		if c.happens(&f); f.isServiceCurrent() != c.want {
+			t.Errorf("%s: want %t", name, c.want)
+		}
 	}
 }
 
@@ -115,43 +149,34 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 	stuck := kube.Obstacle{Budget: "shop/web", Pods: []string{"shop/web-1"}, Never: true, Reason: "it wants 2 of 2 pods healthy at all times"}
 	for name, c := range map[string]struct {
 		happens func(*Facts)
-		want    []told
+		want    []shownWait
 	}{
-		"paused": {func(f *Facts) { f.Cluster.Policy.Paused = "the sale"; f.toRoll("nodes") }, []told{
-			{What: "paused: the sale", Who: condition.Operator, Action: "run quorate resume, or remove quorate.dev/paused"},
-			{What: "workers: 0 of 2 instances are up to date", Who: condition.Service},
-		}},
-		"forbidden": {func(f *Facts) {
-			f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "it would destroy")}}
-		}, []told{
-			{What: "forbidden: autoscaling-group/nodes: it would destroy", Who: condition.Author, Action: "run quorate plan"},
-		}},
 		"a control-plane node boots": {func(f *Facts) {
 			f.notBack(2*time.Minute, "volume/b.etcd-main is not attached to instance i-b yet", "member b of etcd main is unhealthy")
-		}, []told{
+		}, []shownWait{
 			{What: "control plane in us-east-1b: volume/b.etcd-main is not attached to instance i-b yet; member b of etcd main is unhealthy",
 				Since: moment.Add(-2 * time.Minute), Until: moment.Add(13 * time.Minute), Who: condition.Service},
 		}},
-		"a control-plane node does not come back": {func(f *Facts) { f.notBack(20*time.Minute, "member b of etcd main is unhealthy") }, []told{
+		"a control-plane node does not come back": {func(f *Facts) { f.notBack(20*time.Minute, "member b of etcd main is unhealthy") }, []shownWait{
 			{What: "control plane in us-east-1b: member b of etcd main is unhealthy", Since: moment.Add(-20 * time.Minute), Who: condition.Operator,
 				Action: "instance i-b is not ready after 15 min; read its boot log: aws ec2 get-console-output --latest --instance-id i-b"},
 		}},
 		"a control-plane node has no instance": {func(f *Facts) {
 			f.Control.Value.Status.Nodes[1] = controlplane.Node{Group: ref("master-b"), Zone: "us-east-1b", NotReady: []condition.Condition{condition.Of(condition.InstancesMiscounted, "group", ref("master-b"), "count", 0)}}
-		}, []told{{What: "control plane in us-east-1b: autoscaling-group/master-b has 0 instances instead of one", Who: condition.AWS, Action: "see the group's recent activity: quorate check"}}},
+		}, []shownWait{{What: "control plane in us-east-1b: autoscaling-group/master-b has 0 instances instead of one", Who: condition.AWS, Action: "see the group's recent activity: quorate check"}}},
 		"a roll has halted": {func(f *Facts) {
 			f.notBack(time.Hour, "member b of etcd main is unhealthy")
-			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Wait, Group: ref("master-b"), Reason: because("halted: us-east-1b did not recover").By(condition.Author).Begun(moment.Add(-time.Hour))}}
-		}, []told{{What: "halted: us-east-1b did not recover", Since: moment.Add(-time.Hour), Who: condition.Author}}},
+			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Wait, Group: ref("master-b"), Reason: awsWait("halted: us-east-1b did not recover").By(condition.Author).Begun(moment.Add(-time.Hour))}}
+		}, []shownWait{{What: "halted: us-east-1b did not recover", Since: moment.Add(-time.Hour), Who: condition.Author}}},
 		"quorate is about to repair it": {func(f *Facts) {
-			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Detach, Group: ref("master-b"), Reason: because("volume/b is still attached to instance i-0: it is detached").By(condition.Service).Lasting(time.Time{}, moment.Add(time.Minute))}}
-		}, []told{{What: "volume/b is still attached to instance i-0: it is detached", Until: moment.Add(time.Minute), Who: condition.Service}}},
+			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Detach, Group: ref("master-b"), Reason: awsWait("volume/b is still attached to instance i-0: it is detached").By(condition.Service).Lasting(time.Time{}, moment.Add(time.Minute))}}
+		}, []shownWait{{What: "volume/b is still attached to instance i-0: it is detached", Until: moment.Add(time.Minute), Who: condition.Service}}},
 		"several versions are to go": {func(f *Facts) {
 			f.Plan.UpgradeStep = &diff.UpgradeStep{Number: 1, Of: 2, Version: "1.35.4", Next: []string{"1.36.3"}}
-		}, []told{
+		}, []shownWait{
 			{What: "Kubernetes upgrades one minor version at a time: upgrade step 1 of 2: 1.35.4 now, then 1.36.3", Who: condition.Service},
 		}},
-		"nobody can look": {func(f *Facts) { f.Control.Unknown = "AWS is throttling" }, []told{
+		"nobody can look": {func(f *Facts) { f.Control.Unknown = "AWS is throttling" }, []shownWait{
 			{What: "the control plane cannot be observed: AWS is throttling", Who: condition.Operator, Action: giveAccess},
 		}},
 		"nobody can ask etcd": {func(f *Facts) {
@@ -160,57 +185,48 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 				n.NotReady = []condition.Condition{condition.Of(condition.EtcdMemberUnknown, "member", n.Zone[9:], "etcd", "main", "why", ": no route to host")}
 				f.Control.Value.Advice = append(f.Control.Value.Advice, repair.Advice{Verb: repair.Wait, Group: n.Group, Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", n.NotReady[0]).On(n.Group)})
 			}
-		}, []told{
+		}, []shownWait{
 			{What: "the control plane cannot be observed: the health of member a of etcd main is unknown: no route to host", Who: condition.Operator, Action: giveAccess},
 		}},
-		"pods end": {draining(func(*Drain) {}), []told{{What: "the drain of node node-1: its pods are terminating", Since: moment.Add(-10 * time.Minute), Who: condition.Service}}},
-		"a budget blocks for ever": {draining(func(d *Drain) { d.Obstacles, d.Owners = []kube.Obstacle{stuck}, []string{"Deployment/web"} }), []told{
+		"pods end": {draining(func(*Drain) {}), []shownWait{{What: "the drain of node node-1: its pods are terminating", Since: moment.Add(-10 * time.Minute), Who: condition.Service}}},
+		"a budget blocks for ever": {draining(func(d *Drain) { d.Obstacles, d.Owners = []kube.Obstacle{stuck}, []string{"Deployment/web"} }), []shownWait{
 			{What: "the drain of node node-1 is blocked by PodDisruptionBudget shop/web (pods shop/web-1): it wants 2 of 2 pods healthy at all times", Since: moment.Add(-10 * time.Minute),
 				Who: "Deployment/web", Action: "let its owner run more pods, or allow one to be unavailable"},
 		}},
 		"a pod that nobody makes again": {draining(func(d *Drain) {
 			d.Obstacles = []kube.Obstacle{{Pods: []string{"shop/lonely"}, Never: true, Reason: "no controller would recreate it elsewhere"}}
-		}), []told{{What: "the drain of node node-1 is blocked by pod shop/lonely: no controller would recreate it elsewhere", Since: moment.Add(-10 * time.Minute), Who: condition.Operator, Action: "let its owner move or delete the pod"}}},
+		}), []shownWait{{What: "the drain of node node-1 is blocked by pod shop/lonely: no controller would recreate it elsewhere", Since: moment.Add(-10 * time.Minute), Who: condition.Operator, Action: "let its owner move or delete the pod"}}},
 		"a drain that ends by force": {func(f *Facts) {
 			draining(func(*Drain) {})(f)
 			f.Cluster.Rolling = map[topology.Ref]topology.RollingUpdate{ref("nodes"): {ForceAfter: time.Hour}}
-		}, []told{{What: "the drain of node node-1: its pods are terminating; then it is drained by force (quorate.dev/drain-force-after)", Since: moment.Add(-10 * time.Minute), Until: moment.Add(50 * time.Minute), Who: condition.Service}}},
-		"a node that was set aside": {draining(func(d *Drain) { d.Node.Draining, d.Node.SetAside = time.Time{}, true }), []told{
+		}, []shownWait{{What: "the drain of node node-1: its pods are terminating; then it is drained by force (quorate.dev/drain-force-after)", Since: moment.Add(-10 * time.Minute), Until: moment.Add(50 * time.Minute), Who: condition.Service}}},
+		"a node that was set aside": {draining(func(d *Drain) { d.Node.Draining, d.Node.SetAside = time.Time{}, true }), []shownWait{
 			{What: "the drain of node node-1 was postponed, because pods could not be evicted; other nodes go first", Who: condition.Service},
 		}},
 		"workers that start": {func(f *Facts) {
 			f.State.Instances[3].Lifecycle, f.State.Instances[3].Launched = "Pending", moment.Add(-time.Minute)
-		}, []told{
+		}, []shownWait{
 			{What: "nodes has 1 of at least 2 instances in service", Since: moment.Add(-time.Minute), Until: moment.Add(14 * time.Minute), Who: condition.AWS},
 		}},
-		"workers that do not": {func(f *Facts) { f.State.Instances = f.State.Instances[:4] }, []told{
+		"workers that do not": {func(f *Facts) { f.State.Instances = f.State.Instances[:4] }, []shownWait{
 			{What: "nodes has 1 of at least 2 instances in service", Who: condition.AWS, Action: "see the group's recent activity: quorate check"},
 		}},
-		"only changes": {func(f *Facts) { f.Steps = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}} }, []told{
-			{What: "1 change is to be made: autoscaling-group/nodes; no service is applying changes now", Who: condition.Service, Action: "a service applies them unless its rules or drift policy block them: quorate status --server URL; without a service: quorate apply"},
+		"only changes": {func(f *Facts) { f.Steps = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}} }, []shownWait{
+			{What: "1 change is to be made: autoscaling-group/nodes; no service is running for this cluster", Who: condition.Operator, Action: "start the service, or run quorate apply"},
 		}},
-		"changes that a service may not make": {func(f *Facts) {
-			f.Steps, f.Holder.Value = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}}, "the service holds the lease"
-			f.Blockers = []condition.Condition{condition.Of(condition.DirectPush, "commit", "9f2c")}
-		}, []told{
-			{What: "1 change is to be made: autoscaling-group/nodes; 9f2c is a direct push", Who: condition.Author, Action: "revert it, or approve a new pull request"},
-		}},
-		"the bucket is away": {func(f *Facts) { f.Holder.Unknown = "S3 is throttling" }, []told{
+		"the bucket is away": {func(f *Facts) { f.Holder.Unknown = "S3 is throttling" }, []shownWait{
 			{What: "the cluster's lease cannot be read, so nothing is changed: S3 is throttling", Who: condition.Operator, Action: "make its lease in the state store readable: docs/permissions.md"},
 		}},
 		"somebody is at work": {func(f *Facts) {
-			f.Steps, f.Holder.Value = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}, {}}, "quorate apply on a (process 4711) holds the lease"
-		}, []told{{What: "2 changes are to be made, first autoscaling-group/nodes; quorate apply on a (process 4711) holds the lease", Who: condition.Service}}},
+			f.Steps, f.Holder.Value.Text = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}, {}}, "quorate apply on a (process 4711) holds the lease"
+		}, []shownWait{{What: "2 changes are to be made, first autoscaling-group/nodes; quorate apply on a (process 4711) holds the lease", Who: condition.Service}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := calm(t)
 			c.happens(&f)
-			var got []told
-			for _, w := range Of(f).Waiting {
-				got = append(got, told{w.String(), w.Who, w.Remedy(), w.Since, w.Until})
-			}
-			if name == "paused" {
-				got = got[:2]
+			var got []shownWait
+			for _, w := range waitsOf(f) {
+				got = append(got, shownWait{w.String(), w.Who, w.Remedy(), w.Since, w.Until})
 			}
 			if d := cmp.Diff(c.want, got); d != "" {
 				t.Errorf("(-want +got):\n%s", d)
@@ -224,14 +240,14 @@ func TestARollTellsHowFarItIsAndWhatTheGateSays(t *testing.T) {
 	f.toRoll("master-b")
 	f.toRoll("master-c")
 	f.toRoll("nodes")
-	got := Of(f).Waiting
+	got := waitsOf(f)
 	if !strings.HasPrefix(got[0].String(), "control plane: 1 of 3 instances are up to date; cannot replace us-east-1b: ") {
 		t.Errorf("%q", got[0].String()) // no standing of any etcd cluster was taken here, so the gate is shut
 	}
 	if !got[0].Who.Person() || got[0].Remedy() == "" {
 		t.Errorf("time does not open the gate, and %s is to do %q", got[0].Who, got[0].Remedy())
 	}
-	if got[1].String() != "workers: 0 of 2 instances are up to date" || len(got) != 3 {
+	if got[1].String() != "workers: 0 of 2 instances are up to date" || len(got) != 2 {
 		t.Errorf("%v", got)
 	}
 }
@@ -240,54 +256,9 @@ func TestTheZoneIsNamedThatThePlanTakesNext(t *testing.T) {
 	f := calm(t)
 	f.toRoll("master-c") // the leader is on a
 	f.toRoll("master-a")
-	if got := Of(f).Waiting[0].String(); !strings.HasPrefix(got, "control plane: 1 of 3 instances are up to date; cannot replace us-east-1c: ") {
+	if got := waitsOf(f)[0].String(); !strings.HasPrefix(got, "control plane: 1 of 3 instances are up to date; cannot replace us-east-1c: ") {
 		t.Errorf("%q", got)
 	}
-}
-
-func TestTheFutureIsNotAgo(t *testing.T) {
-	var b strings.Builder
-	if err := Text(&b, Report{At: moment, Waiting: []condition.Condition{because("it boots").Begun(moment.Add(time.Hour))}}, Plain); err != nil || !strings.Contains(b.String(), "(0 s)") {
-		t.Errorf("%v: %s", err, b.String())
-	}
-}
-
-func TestTheStoryReadsLikeOne(t *testing.T) {
-	f := calm(t)
-	f.notBack(2*time.Minute, "member b of etcd main is unhealthy: it is 900 log entries behind")
-	draining(func(d *Drain) {
-		d.Obstacles, d.Owners = []kube.Obstacle{{Budget: "shop/web", Pods: []string{"shop/web-1"}, Reason: "1 of 2 pods are healthy"}}, []string{"Deployment/web"}
-	})(&f)
-	var b strings.Builder
-	if err := Text(&b, Of(f), Plain); err != nil {
-		t.Fatal(err)
-	}
-	want := `ha.example.com waits for 2 things
-
-  control plane in us-east-1b: member b of etcd main is unhealthy: it is 900 log entries behind
-    since 07:12 (2 min)
-    no action needed before 07:27
-    who can unblock it: quorate, by itself
-    code: ControlPlaneRecovers
-
-  the drain of node node-1 is blocked by PodDisruptionBudget shop/web (pods shop/web-1): 1 of 2 pods are healthy
-    since 07:04 (10 min)
-    who can unblock it: Deployment/web: let its owner run more pods, or allow one to be unavailable; it goes on by itself when they are healthy
-    code: DrainBlocked
-`
-	if d := cmp.Diff(inUTC(want), b.String()); d != "" {
-		t.Errorf("(-want +got):\n%s", d)
-	}
-}
-
-// inUTC turns the times of a text into those of this computer's zone.
-func inUTC(text string) string {
-	for _, hour := range []string{"07:12", "07:27", "07:04"} {
-		at, _ := time.Parse("15:04", hour)
-		local := time.Date(2026, 8, 6, at.Hour(), at.Minute(), 0, 0, time.UTC).Local()
-		text = strings.ReplaceAll(text, hour, local.Format("15:04"))
-	}
-	return text
 }
 
 // fakeKubernetes has one node that is being drained, and one that is not.
@@ -308,32 +279,13 @@ func (fakeKubernetes) Owners(_ context.Context, pods []string) ([]string, error)
 }
 
 func TestDrainsAreGatheredWithTheirOwners(t *testing.T) {
-	calm := calm(t)
-	s := checkup.Sources{
-		Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
-			return reconcile.Planned{State: calm.State}, nil
-		},
-		Advise: func(context.Context, apply.Input) (controlplane.Status, []repair.Advice, error) {
-			return controlplane.Status{}, nil, errors.New("nobody answers")
-		},
-		Kubernetes: fakeKubernetes{}, Holder: func(context.Context, desired.Cluster) (string, error) { return "a", errors.New("b") }, Now: func() time.Time { return moment },
+	planned := reconcile.Planned{State: calm(t).State}
+	got := Sources{Kubernetes: fakeKubernetes{}}.drains(t.Context(), planned)
+	if len(got) != 1 || got[0].Node.Name != "one" || got[0].Group != ref("nodes") || !slices.Equal(got[0].Owners, []string{"Deployment/one"}) {
+		t.Errorf("drains: %+v", got)
 	}
-	f, err := Gather(t.Context(), s, calm.Cluster)
-	if err != nil || f.Control.Unknown != "nobody answers" || f.Holder.Unknown != "b" || !f.At.Equal(moment) {
-		t.Errorf("%+v, %v", f, err)
-	}
-	if len(f.Drains) != 1 || f.Drains[0].Node.Name != "one" || f.Drains[0].Group != ref("nodes") || !slices.Equal(f.Drains[0].Owners, []string{"Deployment/one"}) {
-		t.Errorf("drains: %+v", f.Drains)
-	}
-	s.Kubernetes = fakeKubernetes{errors.New("it is down")}
-	if f, err = Gather(t.Context(), s, calm.Cluster); err != nil || f.Drains[0].Unseen != "it is down" {
-		t.Errorf("%+v, %v", f.Drains, err)
-	}
-	s.Plan = func(context.Context, desired.Cluster) (reconcile.Planned, error) {
-		return reconcile.Planned{}, errors.New("no credentials")
-	}
-	if _, err := Gather(t.Context(), s, calm.Cluster); err == nil {
-		t.Error("a cluster was explained that nobody saw")
+	if got = (Sources{Kubernetes: fakeKubernetes{errors.New("it is down")}}).drains(t.Context(), planned); got[0].Unseen != "it is down" {
+		t.Errorf("drains: %+v", got)
 	}
 }
 
@@ -341,13 +293,13 @@ func TestWhatDrainsIsMissedOnlyWhereKubernetesCouldTell(t *testing.T) {
 	f := calm(t)
 	f.Drains = []Drain{{Unseen: "no route to host"}}
 	unseen := func(c condition.Condition) bool { return c.Code == condition.DrainsUnseen }
-	if all := Of(f).Waiting; !slices.ContainsFunc(all, unseen) {
+	if all := waitsOf(f); !slices.ContainsFunc(all, unseen) {
 		t.Errorf("nobody says that Kubernetes does not answer: %v", all)
 	}
 	for i := range f.Control.Value.Status.Nodes {
-		f.Control.Value.Status.Nodes[i].NotReady = []condition.Condition{because("it boots")}
+		f.Control.Value.Status.Nodes[i].NotReady = []condition.Condition{awsWait("it boots")}
 	}
-	if all := Of(f).Waiting; slices.ContainsFunc(all, unseen) || len(all) == 0 {
+	if all := waitsOf(f); slices.ContainsFunc(all, unseen) || len(all) == 0 {
 		t.Errorf("of a control plane that boots it is said: %v", all)
 	}
 }

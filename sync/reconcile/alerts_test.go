@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -43,7 +44,13 @@ func (s *scraper) copied() {
 
 // reconciled hears how a reconcile ended, in a service that checks for drift every ten minutes.
 func (s *scraper) reconciled(r reconcile.Result) {
-	s.services[0].Reconciler(its, r, time.Second, s.at, s.at.Add(10*time.Minute))
+	if r.Status.Sync == "" {
+		r.Planned.Cluster.Name = its
+		r.Status.Health.State = health.Healthy
+		r = r.WithStatus()
+	}
+	s.services[0].SetStatus(r.Status)
+	s.services[0].Reconciled(r.Status, time.Second, s.at, s.at.Add(10*time.Minute))
 }
 
 func (s *scraper) minute() {
@@ -108,18 +115,18 @@ func TestADayRaisesTheAlertsThatItIsFor(t *testing.T) {
 	}{
 		"every instance is replaced":              {small, func(n *scenario) { n.commits(newer, "newer") }, nil},
 		"an instance ends, and another one comes": {small, func(n *scenario) { n.terminate(n.instanceOf(masterIn("b"))) }, nil},
-		"a zone boots nothing any more":           {small, func(n *scenario) { loses(n, "b") }, []string{"QuorateQuorumAtRisk"}},
-		"two zones boot nothing any more":         {small, func(n *scenario) { loses(n, "b", "c") }, []string{"QuorateQuorumAtRisk", "QuorateQuorumLost"}},
+		"a zone boots nothing any more":           {small, func(n *scenario) { loses(n, "b") }, []string{"QuorateBlocked", "QuorateDegraded"}},
+		"two zones boot nothing any more":         {small, func(n *scenario) { loses(n, "b", "c") }, []string{"QuorateDown"}},
 		"an image does not boot": {small, func(n *scenario) {
 			n.sim.region.SetBoots(notVersion(2))
 			n.commits(newer, "newer")
-		}, []string{"QuorateRollHalted"}},
+		}, []string{"QuorateBlocked"}},
 		"a manifest asks for what cannot be": {small, func(n *scenario) {
 			n.commits(strings.ReplaceAll(small, "172.20.", "172.24."), "moves house")
-		}, []string{"QuorateNeedsAction"}},
+		}, []string{"QuorateBlocked"}},
 		"somebody changes it by hand, and it is left": {guarded("report"), func(n *scenario) {
 			meddlings[slices.IndexFunc(meddlings, func(m meddling) bool { return m.class == "in place" })].do(n)
-		}, []string{"QuorateDrift"}},
+		}, []string{"QuorateBlocked", "QuorateDrift"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

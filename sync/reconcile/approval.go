@@ -48,7 +48,7 @@ func describeTrouble(r Result) (why string, transient bool) {
 		return "refused: " + r.Planned.Plan.Forbidden()[0].Reason.String(), false
 	case r.Hold.Code == condition.PlanUnconfirmed:
 		return r.Hold.String(), false
-	case s.Reconcile.Held && s.Sync != status.Failed:
+	case s.Reconcile.Gated && s.Sync != status.Failed:
 		return "it has drifted: " + r.Decision.Reason.String(), false
 	case s.Reconcile.Stuck:
 		return why, false

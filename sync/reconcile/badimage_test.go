@@ -6,18 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/explain"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/view/statustext"
 )
 
-// explained is what quorate explain prints.
+// explained is the status that quorate check prints.
 func (n *scenario) explained() string {
 	n.Helper()
-	facts, err := access.New(n.life.access(&n.life.world)).Facts(n.Context(), n.want)
-	facts.Holder.Value = "" // the scenario holds the lease all the time
-	n.must(err)
 	var text strings.Builder
-	n.must(explain.Text(&text, explain.Of(facts), explain.Plain))
+	n.must(statustext.Details(&text, access.New(n.life.access(&n.life.world)).Status(n.Context(), n.want), time.Now()))
 	return text.String()
 }
 
@@ -48,11 +45,14 @@ func TestABadImageIsExplainedUntilTheNextCommitRepairsIt(t *testing.T) {
 		n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
 		halted := "halted: us-east-1a did not recover within 15 min with template version 2 (image …): instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced: fix it, or set quorate.dev/confirm: retry-…"
 		n.wantHeard(halted)
-		n.wantExplained("halted,", `ha.example.com waits for one thing
-
-  `+halted+`
+		n.wantExplained("halted,", `Cluster:    ha.example.com
+Operation:  rollout, halted
+Health:     Healthy (observed 0s ago)
+Sync:       Blocked
+  `+strings.TrimSuffix(halted, ": fix it, or set quorate.dev/confirm: retry-…")+`
     since … (… min)
-    who can unblock it: author: fix it, or set quorate.dev/confirm: retry-…
+    who must act: author
+    next: fix it, or set quorate.dev/confirm: retry-…
     code: RollHalted
 `)
 
@@ -62,7 +62,7 @@ func TestABadImageIsExplainedUntilTheNextCommitRepairsIt(t *testing.T) {
 			t.Errorf("with the next commit it is explained:\n%s", text)
 		}
 		n.until("the next commit rolls", 3*time.Hour, n.well)
-		n.wantExplained("in the end", "ha.example.com waits for nothing: it is as its manifest says, and works\n")
+		n.wantExplained("in the end", "Cluster:    ha.example.com\nHealth:     Healthy (observed 0s ago)\nSync:       Synced\n")
 		n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
 		n.wantQuorum()
 	})
@@ -81,7 +81,7 @@ func TestALostQuorumIsExplainedAsTheOperatorsToRestore(t *testing.T) {
 			for range 4 {
 				n.minute()
 			}
-			if text := n.explained(); strings.Contains(text, "operator: follow docs/restoring.md") != (i == 1) {
+			if text := n.explained(); strings.Contains(text, "code: QuorumLost") != (i == 1) {
 				t.Errorf("with %d zones down it is explained:\n%s", i+1, text)
 			}
 		}

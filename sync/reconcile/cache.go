@@ -182,7 +182,7 @@ func (r *Reconciler) notifyListeners(result Result) {
 
 // update records a reconcile. It returns nil if nothing may be carried over.
 func (m *Memo) update(r Result, freshness, needs awsapi.Freshness, changed awsapi.Changed, began time.Time) *Memo {
-	if r.Mode != Apply || isHeld(r.Decision) || !r.Status.Operation.InFlight {
+	if r.Mode != Apply || isGated(r.Decision) || !r.Status.Operation.InFlight {
 		return nil
 	}
 	m.rolls = m.rolls || slices.ContainsFunc(r.Planned.Plan.Changes, func(c diff.Change) bool { return c.Effect == diff.Roll && len(c.Old) > 0 })

@@ -59,7 +59,7 @@ func (w *waiter) next() {
 	before, observed := w.life.calls.ByOperation(), w.sim.observed
 	w.last = w.life.run(w.TB, world{Etcd: w.sim, nodes: w.kubernetes}, w.want, w.commit, repository{unapproved: w.unapproved})
 	if w.last.Err != nil || w.last.Report.State() == apply.Failed {
-		w.Fatal(w.last.Reason())
+		w.Fatal(w.last.Status.SyncReason().String())
 	}
 	w.sent = w.life.calls.ByOperation()
 	for operation := range w.sent {
@@ -78,7 +78,7 @@ func (w *waiter) until(what string, so func() bool) {
 			return
 		}
 		if time.Now().After(end) {
-			w.Fatalf("%s: not within an hour; it waits for: %s", what, w.last.Reason())
+			w.Fatalf("%s: not within an hour; it waits for: %s", what, w.last.Status.SyncReason().String())
 		}
 	}
 }
@@ -135,15 +135,15 @@ func TestARolloutThatPollsNoticesWhatMatters(t *testing.T) {
 		_, err = store.SetPause(t.Context(), state.Request{Reason: "incident", By: "ada"})
 		w.must(err)
 		if w.next(); w.last.Hold.Code != condition.Paused {
-			t.Errorf("after a pause: %s", w.last.Reason())
+			t.Errorf("after a pause: %s", w.last.Status.SyncReason().String())
 		}
 		_, err = store.Resume(t.Context(), state.Request{By: "ada"})
 		w.must(err)
 
 		w.until("it polls", w.polls)
 		w.unapproved = true
-		if w.next(); !w.last.BlockedByRules() || w.last.Mode != reconcile.FinishInFlight {
-			t.Errorf("after the rules blocked the plan: %s, %s", w.last.Mode, w.last.Reason())
+		if w.next(); !w.last.Status.Reconcile.Gated || w.last.Mode != reconcile.FinishInFlight {
+			t.Errorf("after the rules blocked the plan: %s, %s", w.last.Mode, w.last.Status.SyncReason().String())
 		}
 		w.unapproved = false
 
@@ -156,7 +156,7 @@ func TestARolloutThatPollsNoticesWhatMatters(t *testing.T) {
 		w.until("it polls", w.polls)
 		w.terminate(w.instanceOf(masterIn("b")))
 		if w.next(); w.last.Report.Status.Ready() {
-			t.Errorf("after a control-plane node was lost: %s", w.last.Reason())
+			t.Errorf("after a control-plane node was lost: %s", w.last.Status.SyncReason().String())
 		}
 
 		// What polls do not see is put right before the success.

@@ -15,14 +15,17 @@ import (
 
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/sync/status"
 )
 
-var rollouts = flag.Int("rollouts", 3, "how many rollouts TestChurnHaltsNoRollout runs")
+var rollouts = flag.Int("rollouts", 3, "how many rollouts each TestChurn runs")
 
 // churn is the everyday life of a cluster: none of it is the rollout's fault.
 type churn struct {
 	*scenario
 	random *rand.Rand
+	// hasFailingPods adds critical pods that are broken, or that fail for a few minutes.
+	hasFailingPods bool
 	// nodeOf and readyAt are by pod name, and failsUntil by node for its pod of the DaemonSet.
 	nodeOf     map[string]string
 	readyAt    map[string]time.Time
@@ -40,31 +43,61 @@ var churnWorkloads = []struct {
 func TestChurnHaltsNoRollout(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		c := &churn{scenario: newScenario(t, string(examples.HA)), nodeOf: map[string]string{}, readyAt: map[string]time.Time{}, failsUntil: map[string]time.Time{}, counts: map[string]int{}}
-		c.sim.pods = c.listPods
-		types := []string{"t3.medium", "m5.large", "t3.large"}
+		c := newChurn(t)
+		c.hasFailingPods = true
 		for seed := 1; seed <= *rollouts; seed++ {
-			c.random, c.said = rand.New(rand.NewPCG(uint64(seed), 0)), nil
-			pace := []string{"{maxSurge: 1}", "{maxSurge: 0}", "{maxSurge: 2, maxUnavailable: 1}"}[c.random.IntN(3)]
-			controlPlane, nodes, _ := strings.Cut(string(examples.HA), "  role: Node\n")
-			controlPlane = strings.ReplaceAll(controlPlane, "t3.medium", types[seed/3%3])
-			nodes = strings.Replace(nodes, "t3.medium", types[seed%3], 1)
-			c.commits(controlPlane+"  role: Node\n  rollingUpdate: "+pace+"\n"+nodes, fmt.Sprint("rollout-", seed))
 			warned := false
-			c.until(fmt.Sprint("rollout ", seed), 8*time.Hour, func() bool {
-				if c.last.Report.Halted || c.heard("did not recover") {
-					t.Fatalf("rollout %d halted:\n%s", seed, strings.Join(c.said, "\n"))
-				}
-				warned = warned || len(c.last.Report.Health.Warnings) > 0
-				c.disturb()
-				return c.well()
-			})
+			c.roll(seed, func() { warned = warned || len(c.last.Report.Health.Warnings) > 0 })
 			if !warned {
 				t.Errorf("rollout %d does not warn of the critical pod that was broken before", seed)
 			}
 		}
 		c.wantQuorum()
 		t.Logf("%d rollouts without a halt: %v", *rollouts, c.counts)
+	})
+}
+
+func TestChurnAlarmsNoOperator(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := newChurn(t)
+		var incidents status.Incidents
+		for seed := 1; seed <= *rollouts; seed++ {
+			c.roll(seed, func() {
+				for _, event := range incidents.Observe(c.last.Status, time.Now()) {
+					t.Errorf("rollout %d notifies %s: %s", seed, event.Kind, event.Cause)
+				}
+			})
+		}
+		t.Logf("%d rollouts without an alarm: %v", *rollouts, c.counts)
+	})
+}
+
+func newChurn(t *testing.T) *churn {
+	t.Helper()
+	c := &churn{scenario: newScenario(t, string(examples.HA)), nodeOf: map[string]string{}, readyAt: map[string]time.Time{}, failsUntil: map[string]time.Time{}, counts: map[string]int{}}
+	c.sim.pods = c.listPods
+	return c
+}
+
+// roll replaces the workers, and with every third seed the control plane. It calls observe after each reconcile.
+func (c *churn) roll(seed int, observe func()) {
+	c.Helper()
+	c.random = rand.New(rand.NewPCG(uint64(seed), 0))
+	c.said = nil
+	types := []string{"t3.medium", "m5.large", "t3.large"}
+	pace := []string{"{maxSurge: 1}", "{maxSurge: 0}", "{maxSurge: 2, maxUnavailable: 1}"}[c.random.IntN(3)]
+	controlPlane, nodes, _ := strings.Cut(string(examples.HA), "  role: Node\n")
+	controlPlane = strings.ReplaceAll(controlPlane, "t3.medium", types[seed/3%3])
+	nodes = strings.Replace(nodes, "t3.medium", types[seed%3], 1)
+	c.commits(controlPlane+"  role: Node\n  rollingUpdate: "+pace+"\n"+nodes, fmt.Sprint("rollout-", seed))
+	c.until(fmt.Sprint("rollout ", seed), 8*time.Hour, func() bool {
+		if c.last.Report.Halted || c.heard("did not recover") {
+			c.Fatalf("rollout %d halted:\n%s", seed, strings.Join(c.said, "\n"))
+		}
+		observe()
+		c.disturb()
+		return c.well()
 	})
 }
 
@@ -83,6 +116,9 @@ func (c *churn) disturb() {
 			c.terminate(node)
 		}
 	case 3:
+		if !c.hasFailingPods {
+			return
+		}
 		c.counts["passing failures of a critical pod"]++
 		c.failsUntil[node] = time.Now().Add(time.Duration(1+c.random.IntN(5)) * time.Minute)
 	}
@@ -110,7 +146,8 @@ func (c *churn) listPods() (pods []kube.Pod) {
 				c.nodeOf[name], c.readyAt[name] = nodes[c.random.IntN(len(nodes))], now.Add(time.Duration(c.random.IntN(4))*time.Minute)
 			}
 			pod := kube.Pod{Name: name, Node: c.nodeOf[name], Workload: "default/Deployment/" + w.name, Controller: "default/ReplicaSet/" + w.name, Critical: w.critical}
-			pods = append(pods, churnPod(pod, w.broken && i == 0 || now.Before(c.readyAt[name])))
+			isBroken := w.broken && i == 0 && (c.hasFailingPods || !w.critical)
+			pods = append(pods, churnPod(pod, isBroken || now.Before(c.readyAt[name])))
 		}
 	}
 	return pods

@@ -342,15 +342,15 @@ func (l *life) converge(t testing.TB, sim *sim, c desired.Cluster, commit string
 			return true
 		}
 		if result.Err != nil || result.Report.State() == apply.Failed {
-			t.Fatalf("a reconcile failed: %s", result.Reason())
+			t.Fatalf("a reconcile failed: %s", result.Status.SyncReason().String())
 		}
 		for _, observe := range observers {
 			observe(result)
 		}
-		return result.Converged()
+		return result.Status.Converged
 	})
 	if !ended {
-		t.Fatalf("stuck: %s", result.Reason())
+		t.Fatalf("stuck: %s", result.Status.SyncReason().String())
 	}
 	return !l.killed.Load()
 }
@@ -512,7 +512,7 @@ func TestNoLostAnswerMakesASecondResource(t *testing.T) {
 		})
 		c := clusterOf(t, small)
 		survivor := &life{region: sim.region}
-		if !sim.until(func() bool { return survivor.reconcile(t, sim, c, "small").Converged() }) {
+		if !sim.until(func() bool { return survivor.reconcile(t, sim, c, "small").Status.Converged }) {
 			t.Fatal("it did not converge")
 		}
 		if d := cmp.Diff(want, inventory(sim.region)); d != "" {

@@ -163,7 +163,7 @@ func TestTagsThatOthersPutOnOurNetworkAreTheirs(t *testing.T) {
 		}
 		l := &life{region: sim.region}
 		result := l.reconcile(t, sim, clusterOf(t, small), firstCommit)
-		if !result.Converged() {
+		if !result.Status.Converged {
 			t.Errorf("foreign tags are taken for drift: %v", result.Planned.Plan.Changes)
 		}
 		if got := items(sim, "vpc")[its].Tags["backup"]; got != "daily" {

@@ -138,7 +138,7 @@ func TestACommitLeavesReportedDriftInOtherFields(t *testing.T) {
 			t.Helper()
 			group := n.group(workers)
 			if got := fmt.Sprintf("%d-%d, %d instances", *group.MinSize, *group.MaxSize, len(group.Instances)); got != want {
-				t.Errorf("after %s the group has %s, want %s: %s", when, got, want, n.last.Reason())
+				t.Errorf("after %s the group has %s, want %s: %s", when, got, want, n.last.Status.SyncReason().String())
 			}
 		}
 		manifest := strings.NewReplacer("minSize: 3", "minSize: 4", "sshAccess:\n", "sshAccess:\n  - 10.9.0.0/16\n").Replace(guarded("report"))
@@ -171,7 +171,7 @@ func TestACommitOverwritesTheDriftOfATemplateOnlyWithAConfirmation(t *testing.T)
 		n.commits(manifest, "larger workers")
 		n.reconciles(5)
 		if n.last.Hold.Code != condition.DriftConflict || m.read(n) != drifted {
-			t.Fatalf("the workers have %s: %s", m.read(n), n.last.Reason())
+			t.Fatalf("the workers have %s: %s", m.read(n), n.last.Status.SyncReason().String())
 		}
 		n.commits(confirming(manifest, n.last.Planned.Drift.Overwrite.ID), "confirm")
 		n.until("the commit is applied", 2*time.Hour, n.well)
@@ -236,7 +236,7 @@ func TestAnImageReleaseIsNoDrift(t *testing.T) {
 				n.commits(c.after, "after the release")
 				n.reconcile()
 				if found := n.found(); len(found) > 0 || len(n.last.Report.Done()) == 0 {
-					t.Errorf("found drift in %q: %s", found, n.last.Reason())
+					t.Errorf("found drift in %q: %s", found, n.last.Status.SyncReason().String())
 				}
 			})
 		})

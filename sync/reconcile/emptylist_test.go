@@ -75,7 +75,7 @@ func TestAListThatStaysEmptyMakesNothingTwiceAndTakesNothingOutOfService(t *test
 				}
 				n.life.answer = nil
 				if n.reconcile(); !n.well() {
-					t.Errorf("when AWS answers again, the cluster is not as it was: %s", n.last.Reason())
+					t.Errorf("when AWS answers again, the cluster is not as it was: %s", n.last.Status.SyncReason().String())
 				}
 				if d := cmp.Diff(before, inventory(n.sim.region)); d != "" {
 					t.Errorf("another world (-want +got):\n%s", d)
@@ -129,7 +129,7 @@ func TestAnEmptyListOfInstancesDoesNotLeaveThemToAWS(t *testing.T) {
 				g := n.group(workers)
 				rebalances := len(g.AvailabilityZones) < 3 && len(g.SuspendedProcesses) == 0
 				if rebalances || n.group(masterIn("a")).MixedInstancesPolicy != nil {
-					t.Errorf("a group was changed as if it had no instances: %s", n.last.Reason())
+					t.Errorf("a group was changed as if it had no instances: %s", n.last.Status.SyncReason().String())
 				}
 			})
 		})

@@ -169,8 +169,8 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 			says:   "has no node in Kubernetes; no other check confirms it…aws ec2 terminate-instances --instance-ids i-",
 			mend: func(n *scenario) {
 				stray := n.strays()
-				if n.reconciles(20); len(stray) != 1 || !slices.Equal(stray, n.strays()) || n.last.Why().Code != condition.WorkerMissed {
-					n.Fatalf("%v became %v: %s", stray, n.strays(), n.last.Reason())
+				if n.reconciles(20); len(stray) != 1 || !slices.Equal(stray, n.strays()) || n.last.Status.SyncReason().Code != condition.WorkerMissed {
+					n.Fatalf("%v became %v: %s", stray, n.strays(), n.last.Status.SyncReason().String())
 				}
 				n.terminate(stray[0])
 			},
@@ -329,8 +329,8 @@ func TestABugInAStepFailsThatStepAndNotTheProcess(t *testing.T) {
 			return body
 		}
 		n.commits(large, "large")
-		if n.reconcile(); n.last.Why().Code != condition.ReconcileCrashed {
-			t.Errorf("the reconcile came to: %s", n.last.Reason())
+		if n.reconcile(); n.last.Status.SyncReason().Code != condition.ReconcileCrashed {
+			t.Errorf("the reconcile came to: %s", n.last.Status.SyncReason().String())
 		}
 		n.life.answer = nil
 		n.until("the roll ends", time.Hour, n.well)

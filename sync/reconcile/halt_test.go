@@ -96,7 +96,7 @@ func TestAHaltOutlivesOtherChangesUntilItsRetryIsConfirmed(t *testing.T) {
 		n.reconciles(20)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		if size := *n.group(workers).MaxSize; size != 9 || n.sim.out() != lost || !n.stopped() {
-			t.Errorf("the maximum is %d, with %s: %s", size, n.sim.out(), n.last.Reason())
+			t.Errorf("the maximum is %d, with %s: %s", size, n.sim.out(), n.last.Status.SyncReason().String())
 		}
 
 		n.commits(confirming(moreWorkers, retry), "retry")

@@ -93,7 +93,9 @@ func (p Planner) assessResult(ctx context.Context, r Result, last healthFacts) (
 	if errors.Is(r.Err, lease.ErrHeld) { // quorate apply is at work
 		facts.intent.Changing = true
 	}
-	facts.intent.Downtime = plannedDowntime(r)
+	if downtime := plannedDowntime(r); downtime.Code != "" || r.Err == nil {
+		facts.intent.Downtime = downtime // without a plan, a stop or a deletion goes on as before
+	}
 	facts.intent = withRolloutMarks(facts.intent, planned.State)
 
 	hasControlPlane := len(topology.ControlPlaneGroups(planned.State.Topology)) > 0
@@ -250,7 +252,7 @@ func (r *Reconciler) probe(ctx context.Context, c desired.Cluster, last healthFa
 	}
 	observed, err := planner.ObserveHealth(ctx, last.cluster)
 	if err != nil {
-		return facts, nil //nolint:nilerr // etcd and Kubernetes are still worth reporting while AWS is down
+		return facts, nil // etcd and Kubernetes are still worth reporting while AWS is down
 	}
 	fresh := planner.observeControlPlane(ctx, observed).Status
 	if fresh == nil && len(topology.ControlPlaneGroups(observed.State.Topology)) > 0 {
@@ -263,7 +265,7 @@ func (r *Reconciler) probe(ctx context.Context, c desired.Cluster, last healthFa
 // needsAWS reports that a finding may be due to old facts, such as an instance that an autoscaler has terminated since.
 func needsAWS(last healthFacts, report health.Report, now time.Time) bool {
 	switch {
-	case report.IsSteady():
+	case report.IsSteady() && !report.HasNewNodes:
 		return false
 	case !report.HasSameFindings(last.report):
 		return true

@@ -17,7 +17,7 @@ type Inspection struct {
 	Planned Planned
 	// Report has what a reconcile would find before its first step.
 	Report apply.Report
-	// Unattended is set if there is work to do, and no process to do it.
+	// Unattended is set if the cluster is not synced, and no process works on it.
 	Unattended condition.Condition
 	// LastHealth is the running service's, or zero. It tells since when a finding exists.
 	LastHealth health.Report

@@ -53,7 +53,7 @@ func TestAnotherKopsIsRefusedUntilItIsAskedForAndRepairsGoOn(t *testing.T) {
 		} {
 			kops.versions, kops.stored, n.want.Policy.KopsVersion = strings.Fields(c.installed), c.stored, c.annotation
 			n.reconciles(2)
-			if why := n.last.Reason(); !n.last.Idle() || !strings.Contains(why, c.want) {
+			if why := n.last.Status.SyncReason().String(); !n.idle() || !strings.Contains(why, c.want) {
 				t.Fatalf("%+v: %s", c, why)
 			}
 		}
@@ -61,7 +61,7 @@ func TestAnotherKopsIsRefusedUntilItIsAskedForAndRepairsGoOn(t *testing.T) {
 		broken := n.instanceOf(masterIn("b"))
 		n.sim.region.KillInstance(broken)
 		n.until("the broken node is replaced", time.Hour, func() bool {
-			return n.last.Idle() && strings.HasSuffix(n.sim.out(), "6 of 6 members up")
+			return n.idle() && strings.HasSuffix(n.sim.out(), "6 of 6 members up")
 		})
 		n.wantQuorum()
 
@@ -69,8 +69,8 @@ func TestAnotherKopsIsRefusedUntilItIsAskedForAndRepairsGoOn(t *testing.T) {
 		n.until("the cluster has the new version", time.Hour, n.well)
 
 		n.want.Policy.KopsVersion = "1.36.2"
-		if n.reconciles(2); !strings.Contains(n.last.Reason(), "kops 1.36.3 has been applied, and kops cannot be downgraded") {
-			t.Errorf("after a revert: %s", n.last.Reason())
+		if n.reconciles(2); !strings.Contains(n.last.Status.SyncReason().String(), "kops 1.36.3 has been applied, and kops cannot be downgraded") {
+			t.Errorf("after a revert: %s", n.last.Status.SyncReason().String())
 		}
 	})
 }

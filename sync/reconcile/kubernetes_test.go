@@ -68,7 +68,7 @@ func TestKubernetesWorkersAreDrainedBeforeTheyGo(t *testing.T) {
 				t.Fatalf("%s: %s", o.Ref, o.Reason)
 			}
 		}
-		return result.Converged(), result.Err
+		return result.Status.Converged, result.Err
 	})
 	stop()
 	if n := <-least; n < budget {

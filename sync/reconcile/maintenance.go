@@ -12,9 +12,9 @@ import (
 func (w work) maintenancePolicy(r Result) controlplane.MaintenancePolicy {
 	settings, policy := w.Cluster.Policy.Etcd, controlplane.MaintenancePolicy{Quotas: w.Cluster.Policy.Etcd.Quotas, Compacted: w.EtcdCompacted}
 	switch {
-	case !w.Source.TracksDrift(), r.Planned.Cluster.Policy.Paused != "", r.Mode != Apply && !isHeld(r.Decision):
+	case !w.Source.TracksDrift(), r.Planned.Cluster.Policy.Paused != "", r.Mode != Apply && !isGated(r.Decision):
 		return policy
-	case isHeld(r.Decision):
+	case isGated(r.Decision):
 		settings = r.Planned.accepted.Etcd
 	}
 	policy.Threshold, policy.Scheduled = settings.Threshold(), settings.IsDefragDue(time.Now())

@@ -51,7 +51,7 @@ func holdReason(r Result) condition.Condition {
 		return refusal(forbidden[0])
 	case r.Planned.Cluster.Policy.Paused != "":
 		return r.Planned.pause()
-	case isHeld(r.Decision):
+	case isGated(r.Decision):
 		return r.Decision.Reason
 	}
 	return condition.Condition{}
@@ -68,7 +68,7 @@ func refusal(c diff.Change) condition.Condition {
 // pause is zero unless the cluster is paused, by its annotation or by quorate pause.
 func (p Planned) pause() condition.Condition {
 	if why := p.Cluster.Policy.Paused; why != "" {
-		return condition.Of(condition.Paused, "why", why)
+		return condition.Of(condition.Paused, "why", why, "cluster", p.Cluster.Name)
 	}
 	return condition.Condition{}
 }

@@ -41,8 +41,8 @@ func TestAHeldRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 				n.failing, n.sim.budget = true, false
 				c.hold(n)
 				n.reconciles(30)
-				if got := n.last; got.Mode != reconcile.FinishInFlight || got.Hold.Code == "" || c.code != "" && got.Hold.Code != c.code || !got.HealthKnown() {
-					t.Errorf("mode %s, health known: %v, held by %s: %s", got.Mode, got.HealthKnown(), got.Hold.Code, got.Hold)
+				if got := n.last; got.Mode != reconcile.FinishInFlight || got.Hold.Code == "" || c.code != "" && got.Hold.Code != c.code || got.Report.Status == nil {
+					t.Errorf("mode %s, health known: %v, held by %s: %s", got.Mode, (got.Report.Status != nil), got.Hold.Code, got.Hold)
 				}
 				for _, etcd := range n.last.Report.Etcd {
 					if etcd.Margin.HealthyNow != 3 {
@@ -74,8 +74,8 @@ func TestNothingIsChangedWithoutAnAuditRecord(t *testing.T) {
 		n.failing, n.auditError = true, errors.New("no space left on device")
 		n.commits(moreWorkers(small), "more workers")
 		before := n.changes()
-		if n.reconciles(3); n.changes() != before || !strings.Contains(n.last.Reason(), "cannot write the audit record") {
-			t.Errorf("%d calls were made: %s", n.changes()-before, n.last.Reason())
+		if n.reconciles(3); n.changes() != before || !strings.Contains(n.last.Status.SyncReason().String(), "cannot write the audit record") {
+			t.Errorf("%d calls were made: %s", n.changes()-before, n.last.Status.SyncReason().String())
 		}
 	})
 }

@@ -96,7 +96,7 @@ func TestAMomentThatHasComeReplacesEveryInstanceOnce(t *testing.T) {
 		}
 		sim.check(t, "us-east-1a", "us-east-1b", "us-east-1c")
 		result := l.reconcile(t, sim, clusterOf(t, annotated), "roll")
-		if again := o.ids(); !result.Converged() || !maps.Equal(after, again) {
+		if again := o.ids(); !result.Status.Converged || !maps.Equal(after, again) {
 			t.Errorf("it goes on: %v, then %v", after, again)
 		}
 		if !slices.ContainsFunc(result.Planned.State.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && m.ReadyAfter > 0 }) {

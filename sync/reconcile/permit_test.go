@@ -70,7 +70,7 @@ func TestEmptyGroupsAreRepinnedWithoutTheGate(t *testing.T) {
 		n.reconcile()
 		for _, group := range []string{masterIn("a"), masterIn("b"), workers} {
 			if version := *n.group(group).LaunchTemplate.Version; version == "1" {
-				t.Errorf("%s still has version %s: %s", group, version, n.last.Reason())
+				t.Errorf("%s still has version %s: %s", group, version, n.last.Status.SyncReason().String())
 			}
 		}
 		if got := n.versions(masterIn("c"))[0]; got != "1 [1]" || n.instanceOf(masterIn("c")) != survivor {
@@ -152,11 +152,11 @@ func TestGatedSettingsChangeInOneZoneAtATime(t *testing.T) {
 			return len(slices.DeleteFunc(slices.Clone(zones), func(zone string) bool { return !*n.group(masterIn(zone)).CapacityRebalance }))
 		}
 		if n.reconcile(); drifted() != 2 {
-			t.Fatalf("%d groups are left after one reconcile: %s", drifted(), n.last.Reason())
+			t.Fatalf("%d groups are left after one reconcile: %s", drifted(), n.last.Status.SyncReason().String())
 		}
 		n.cutOff("a")
 		if n.reconciles(3); drifted() != 2 || !n.waitsFor(condition.ChangeGated) {
-			t.Fatalf("%d groups are left while a member is unknown: %s", drifted(), n.last.Reason())
+			t.Fatalf("%d groups are left while a member is unknown: %s", drifted(), n.last.Status.SyncReason().String())
 		}
 		n.cutOff()
 		n.until("all groups are corrected", 10*time.Minute, n.well)
@@ -183,7 +183,7 @@ func TestNoEtcdMemberIsAddedToADegradedCluster(t *testing.T) {
 		n.commits(five, "five members")
 		n.reconciles(3)
 		if made := n.life.calls.ByOperation(); n.last.Report.Why().Code != condition.EtcdGrowthGated || made["CreateVolume"]+made["CreateAutoScalingGroup"] > 0 {
-			t.Errorf("%d volumes and %d groups were created: %s", made["CreateVolume"], made["CreateAutoScalingGroup"], n.last.Reason())
+			t.Errorf("%d volumes and %d groups were created: %s", made["CreateVolume"], made["CreateAutoScalingGroup"], n.last.Status.SyncReason().String())
 		}
 		n.commits(large, "the remedy: revert, and another type")
 		n.until("the cluster recovers", 2*time.Hour, n.well)
@@ -231,7 +231,7 @@ func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 					return awssim.Proceed
 				})
 				if n.reconciles(3); !n.last.Planned.Plan.EndsCluster() {
-					t.Fatalf("no teardown is planned: %s", n.last.Reason())
+					t.Fatalf("no teardown is planned: %s", n.last.Status.SyncReason().String())
 				}
 				n.sim.region.SetIntercept(nil)
 				n.wantQuorum()

@@ -238,7 +238,7 @@ func (w work) prepare(ctx context.Context, r Result) error {
 // apply runs the plan. In FinishInFlight mode, only what an earlier reconcile started goes on.
 func (w work) apply(ctx context.Context, r *Result) {
 	in := r.Planned.Input(w.Cluster)
-	if isHeld(r.Decision) {
+	if isGated(r.Decision) {
 		in.Paused = r.Hold
 	}
 	in.ConfirmCommit = func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }

@@ -80,7 +80,7 @@ func TestAScaleDownThatStrandsPodsGivesItsNodeBackUntilThatIsConfirmed(t *testin
 		n.reconciles(5)
 		n.wantHeard("halted…evicted pod shop/web…is pending…quorate.dev/confirm: " + id)
 		if w.wantNothingHeld(); w.removed() > 0 || w.readyPods() != 3 || !n.last.Report.Halted {
-			t.Errorf("%d workers were removed, and %d pods are ready: %s", w.removed(), w.readyPods(), n.last.Reason())
+			t.Errorf("%d workers were removed, and %d pods are ready: %s", w.removed(), w.readyPods(), n.last.Status.SyncReason().String())
 		}
 		n.commits(confirming(oneWorker, id), "confirmed")
 		if n.until("the group has shrunk", time.Hour, n.well); w.removed() != 2 {
@@ -108,7 +108,7 @@ func TestAScaleDownLetsItsGroupLaunchWheneverItIsNotAtWork(t *testing.T) {
 				n.commits(oneWorker, "fewer")
 				n.until("launches are suspended", time.Hour, func() bool { return len(n.group(workers).SuspendedProcesses) > 0 })
 				if n.reconciles(1); len(n.group(workers).SuspendedProcesses) == 0 || n.last.Planned.Plan.Change(topology.AutoScalingGroup{Name: workers}.Ref()).Has("suspendedProcesses") {
-					t.Fatalf("the suspension did not last, or is in the plan: %s", n.last.Reason())
+					t.Fatalf("the suspension did not last, or is in the plan: %s", n.last.Status.SyncReason().String())
 				}
 				interrupt(n)
 				n.reconciles(1)
@@ -211,7 +211,7 @@ func TestAccessIsRevokedWhileARolloutIsBlocked(t *testing.T) {
 		}
 		n.want.Policy.Paused = ""
 		if n.reconciles(2); open() > 0 {
-			t.Errorf("%d rules are still open: %s", open(), n.last.Reason())
+			t.Errorf("%d rules are still open: %s", open(), n.last.Status.SyncReason().String())
 		}
 	})
 }

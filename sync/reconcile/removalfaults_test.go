@@ -121,7 +121,7 @@ func playRemoval(n *scenario, reason removalReason, fault removalFault) {
 		n.wantLaunches()
 		cordoned := w.countNodes(func(node kube.Node) bool { return isCordoned(node) && node.Ready })
 		if lost := max(cordoned, w.removed(), w.replicas-w.readyPods()); !n.needsPerson() || lost > reason.batchSize() {
-			n.Errorf("%d workers were removed, %d are cordoned, and %d of %d pods are ready: %s", w.removed(), cordoned, w.readyPods(), w.replicas, n.last.Reason())
+			n.Errorf("%d workers were removed, %d are cordoned, and %d of %d pods are ready: %s", w.removed(), cordoned, w.readyPods(), w.replicas, n.last.Status.SyncReason().String())
 		}
 		return
 	}

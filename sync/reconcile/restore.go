@@ -282,7 +282,7 @@ func (p Planner) QueueRestore(ctx context.Context, planned *Planned, confirmComm
 	case err != nil:
 		return err
 	case why != "":
-		return condition.Fail(condition.Of(condition.Paused, "why", why))
+		return condition.Fail(condition.Of(condition.Paused, "why", why, "cluster", c.Name))
 	case len(now.restores.Restores) != len(planned.restore.log.Restores):
 		return errors.New("nothing was changed: another restore has just started")
 	}

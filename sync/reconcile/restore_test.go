@@ -116,7 +116,7 @@ func TestARestoreThatWaitsIsShownAndIsVoidOnceEtcdHasRecovered(t *testing.T) {
 		n.commits(confirming(restoring(small), id), "resume")
 		n.reconciles(5)
 		if n.last.Hold.Code != condition.RestoreUnconfirmed || !slices.Equal(before, n.controlPlaneInstances()) {
-			t.Errorf("the control plane was %v, and is %v: %s", before, n.controlPlaneInstances(), n.last.Reason())
+			t.Errorf("the control plane was %v, and is %v: %s", before, n.controlPlaneInstances(), n.last.Status.SyncReason().String())
 		}
 	})
 }
@@ -133,7 +133,7 @@ func TestARestoreDoesNotStopAControlPlaneThatCannotLaunchAgain(t *testing.T) {
 		n.commits(confirming(restoring(small), id), "confirm")
 		n.reconciles(5)
 		if n.last.Hold.Code != condition.RestoreCannotLaunch || !slices.Equal(before, n.controlPlaneInstances()) {
-			t.Fatalf("the control plane was %v, and is %v: %s", before, n.controlPlaneInstances(), n.last.Reason())
+			t.Fatalf("the control plane was %v, and is %v: %s", before, n.controlPlaneInstances(), n.last.Status.SyncReason().String())
 		}
 
 		n.commits(confirming(restoring(newer), id), "another image")

@@ -54,7 +54,7 @@ func (r Result) WithStatus() Result {
 		Report:   r.Report,
 		Restore:  p.Restoring(),
 		Warnings: p.DeregisteredImages(),
-		Notices:  append(p.Notices(), listRegressions(r.Report)...),
+		Notices:  append(p.Notices(), listRegressions(r.Report, r.Status.Health)...),
 		Images:   p.countImages(),
 		Stopped:  p.Stopped(),
 		Gone:     r.Err == nil && p.Gone(),
@@ -76,7 +76,7 @@ func (r Result) WithStatus() Result {
 		}
 	}
 	if d := r.Decision; d != nil {
-		in.Hold = status.Hold{Active: isHeld(d), Reason: d.Reason, Refused: d.Answer == rules.Refuse, Until: d.Until}
+		in.Hold = status.Hold{Active: isGated(d), Reason: d.Reason, Refused: d.Answer == rules.Refuse, Until: d.Until}
 		in.Approval = status.Approval{Approvers: d.Approvers, Override: d.Override, PullRequest: d.PullRequest}
 	}
 	if r.Err != nil {
@@ -90,8 +90,8 @@ func (r Result) WithStatus() Result {
 	return r
 }
 
-// isHeld reports that the rules, or a missing confirmation, keep the plan from being carried out now.
-func isHeld(d *promotion.Decision) bool { return d != nil && d.Answer != rules.Proceed }
+// isGated reports that the rules, or a missing confirmation, keep the plan from being carried out now.
+func isGated(d *promotion.Decision) bool { return d != nil && d.Answer != rules.Proceed }
 
 func describeFailure(err error) condition.Condition {
 	if taken, byOther := errors.AsType[*lease.HeldError](err); byOther {
@@ -101,7 +101,10 @@ func describeFailure(err error) condition.Condition {
 }
 
 // listRegressions has the workloads that got worse with the latest rollout. That holds later environments back.
-func listRegressions(report apply.Report) []condition.Condition {
+func listRegressions(report apply.Report, current health.Report) []condition.Condition {
+	if current.NeedsAttention() {
+		return nil // its findings say the same
+	}
 	summary := report.Health
 	if !summary.Observed || summary.RolloutActive || summary.Problem.Code == "" {
 		return nil

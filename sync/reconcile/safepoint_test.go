@@ -155,8 +155,8 @@ func TestAWSIsNotLeftToReplaceRunningInstancesBySpotInstances(t *testing.T) {
 		for role, want := range map[string]condition.Code{"Master": condition.SpotControlPlane, "Node": condition.SpotShareChanged} {
 			n.commits(onSpot(small, role), "spot")
 			n.reconciles(1)
-			if got := n.last.Why().Code; got != want || slices.ContainsFunc(allGroups, func(g string) bool { return n.group(g).MixedInstancesPolicy != nil }) {
-				t.Errorf("%s: %s: %s", role, got, n.last.Reason())
+			if got := n.last.Status.SyncReason().Code; got != want || slices.ContainsFunc(allGroups, func(g string) bool { return n.group(g).MixedInstancesPolicy != nil }) {
+				t.Errorf("%s: %s: %s", role, got, n.last.Status.SyncReason().String())
 			}
 		}
 	})
@@ -170,7 +170,7 @@ func TestARefusedCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
 		n.commits(large, "large")
 		n.until("the first instance leaves", 10*time.Minute, func() bool { return n.tagsOf(instance)[topology.TagLeaving] != "" })
 		n.commits(onSpot(large, "Node"), "refused")
-		n.until("nothing is left to do", 30*time.Minute, func() bool { return n.last.Idle() })
+		n.until("nothing is left to do", 30*time.Minute, func() bool { return n.idle() })
 		if states := n.targets(instance); !slices.Equal(states, []string{"healthy"}) {
 			t.Errorf("its targets are %v", states)
 		}
@@ -186,7 +186,7 @@ func TestARefusedCommitDoesNotKeepABadTemplateFromSteppingBack(t *testing.T) {
 		n.commits(newer, "newer")
 		n.until("the first instance has ended", time.Hour, func() bool { return strings.HasPrefix(n.sim.out(), "us-east-1a taken out") })
 		n.commits(onSpot(newer, "Node"), "refused")
-		n.until("nothing is left to do", 2*time.Hour, func() bool { return !n.last.InProgress() })
+		n.until("nothing is left to do", 2*time.Hour, func() bool { return !n.last.Status.Operation.InFlight })
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantQuorum()
 		n.commits(onSpot(newest, "Node"), "refused again")
@@ -213,7 +213,7 @@ func TestAStepThatKeepsFailingDoesNotLeaveAZoneOutOfService(t *testing.T) {
 		n.commits(newest, "newest")
 		n.reconciles(3)
 		if states := n.targets(instance); !slices.Equal(states, []string{"healthy"}) || n.cordoned() > 0 {
-			t.Errorf("its targets are %v, and %d nodes are cordoned: %s", states, n.cordoned(), n.last.Reason())
+			t.Errorf("its targets are %v, and %d nodes are cordoned: %s", states, n.cordoned(), n.last.Status.SyncReason().String())
 		}
 		n.sim.region.SetIntercept(nil)
 		n.sim.change(func() { n.sim.budget = false })

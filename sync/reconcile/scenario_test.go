@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -69,7 +70,7 @@ func (n *scenario) commits(manifest, commit string) {
 	n.want, n.commit = clusterOf(n, manifest), commit
 }
 
-func (n *scenario) well() bool { return n.last.Converged() }
+func (n *scenario) well() bool { return n.last.Status.Converged }
 
 // until makes passes until something is so, or too much simulated time has passed.
 func (n *scenario) until(what string, limit time.Duration, so func() bool) {
@@ -321,7 +322,7 @@ func annotateCluster(manifest, key, value string) string {
 
 func confirming(manifest, id string) string { return annotateCluster(manifest, "confirm", id) }
 
-func (n *scenario) settled() bool { return n.last.Settled() }
+func (n *scenario) settled() bool { return n.last.Status.Applied }
 
 // awaitRequest returns the ID that the service prints for an action.
 func (n *scenario) awaitRequest(action confirm.Action) (id string) {
@@ -342,4 +343,10 @@ func (n *scenario) deleteOwnState() {
 	if n.deleteObjects(".quorate/") == 0 {
 		n.Fatal("the state store has nothing below .quorate/")
 	}
+}
+
+// idle reports that Quorate has nothing more to do, and waits for no approval or resume.
+func (n *scenario) idle() bool {
+	s := n.last.Status
+	return s.Reconcile.Requeue == status.RequeueNever && (s.Applied || s.Reconcile.Stuck || s.Reconcile.Outcome == status.OutcomeRefused)
 }

@@ -56,7 +56,7 @@ func TestStaleReadsCreateNothingTwice(t *testing.T) {
 					if n.life.killed.Load() {
 						n.life, n.commit = &life{region: sim.region}, fmt.Sprint("commit at ", time.Now())
 					} else if n.last.Report.State() == apply.Failed || len(n.last.Planned.Plan.Forbidden()) > 0 {
-						t.Fatalf("a reconcile failed: %s", n.last.Reason())
+						t.Fatalf("a reconcile failed: %s", n.last.Status.SyncReason().String())
 					} else if n.well() {
 						break
 					}

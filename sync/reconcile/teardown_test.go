@@ -106,11 +106,11 @@ func TestWhatKubernetesMadeIsNamedAndLeftWhenItsClusterEnds(t *testing.T) {
 
 		c.Policy.Deletion = true
 		stuck := l.until(t, g, c, func(r reconcile.Result) bool {
-			return strings.HasPrefix(r.Reason(), "in the way: ") && !r.Report.Acted() || gone(r)
+			return strings.HasPrefix(r.Status.SyncReason().String(), "in the way: ") && !r.Report.Acted() || gone(r)
 		})
 		for _, part := range []string{"load-balancer a1b2: Kubernetes created it for shop/web", "security-group " + *group.GroupId + ": Kubernetes created the group k8s-elb-a1b2"} {
-			if !strings.Contains(stuck.Reason(), part) {
-				t.Errorf("the reason lacks %q: %s", part, stuck.Reason())
+			if !strings.Contains(stuck.Status.SyncReason().String(), part) {
+				t.Errorf("the reason lacks %q: %s", part, stuck.Status.SyncReason().String())
 			}
 		}
 		if m := items(g, "instance"); len(m) > 0 {

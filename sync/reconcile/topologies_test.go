@@ -46,7 +46,7 @@ func (l *life) until(t *testing.T, g *sim, c desired.Cluster, enough func(reconc
 		}
 		advance(10 * time.Minute)
 	}
-	t.Fatalf("after %d passes: %s", patience, result.Reason())
+	t.Fatalf("after %d passes: %s", patience, result.Status.SyncReason().String())
 	return result
 }
 

@@ -31,7 +31,7 @@ func (n *scenario) proposes(manifest string) {
 // comesToRest reconciles for as long as the service would.
 func (n *scenario) comesToRest(limit time.Duration) {
 	n.Helper()
-	n.until("nothing is in progress", limit, func() bool { return !n.last.InProgress() })
+	n.until("nothing is in progress", limit, func() bool { return !n.last.Status.Operation.InFlight })
 }
 
 func (n *scenario) untilTheFirstInstanceHasEnded() {
@@ -88,8 +88,8 @@ func TestAnUnapprovedCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 		n.comesToRest(30 * time.Minute)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantHeard("did not recover within 8 min")
-		if n.reconciles(2); !strings.Contains(n.last.Reason(), "not approved; halted") || n.last.Idle() || !n.last.Report.Halted {
-			t.Errorf("idle: %t, halted: %t; %s", n.last.Idle(), n.last.Report.Halted, n.last.Reason())
+		if n.reconciles(2); !strings.Contains(n.last.Status.SyncReason().String(), "not approved; halted") || n.idle() || !n.last.Report.Halted {
+			t.Errorf("idle: %t, halted: %t; %s", n.idle(), n.last.Report.Halted, n.last.Status.SyncReason().String())
 		}
 
 		// The approval lifts the halt for good: a window that closes does not revive it.
@@ -273,13 +273,13 @@ func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 			if n.want.Policy.Deletion = deletion; !deletion {
 				n.want.Policy.Confirm = []string{n.awaitRequest(confirm.GiveUpLost)}
 			}
-			if n.reconciles(1); !n.last.BlockedByRules() {
-				t.Errorf("deletion %t: %s", deletion, n.last.Reason())
+			if n.reconciles(1); !n.last.Status.Reconcile.Gated {
+				t.Errorf("deletion %t: %s", deletion, n.last.Status.SyncReason().String())
 			}
 			n.commits(small, "reverted")
 			n.unapproved = false
-			if n.reconciles(1); n.last.Why().Code != condition.EtcdVolumeLost {
-				t.Errorf("deletion %t: after the revert: %s", deletion, n.last.Reason())
+			if n.reconciles(1); n.last.Status.SyncReason().Code != condition.EtcdVolumeLost {
+				t.Errorf("deletion %t: after the revert: %s", deletion, n.last.Status.SyncReason().String())
 			}
 		}
 	})
@@ -314,12 +314,12 @@ func TestSettingsThatAllowMoreNeedTheApprovalOfARoll(t *testing.T) {
 			n.proposes(c.manifest)
 			n.reconciles(2)
 			blocked := c.risk > diff.RiskNothing
-			if r := n.last; r.Planned.Plan.Risk() != c.risk || r.BlockedByRules() != blocked || r.Converged() == blocked || r.InProgress() {
-				t.Errorf("%s: the risk is %s, converged %t: %s", name, r.Planned.Plan.Risk(), r.Converged(), r.Reason())
+			if r := n.last; r.Planned.Plan.Risk() != c.risk || r.Status.Reconcile.Gated != blocked || r.Status.Converged == blocked || r.Status.Operation.InFlight {
+				t.Errorf("%s: the risk is %s, converged %t: %s", name, r.Planned.Plan.Risk(), r.Status.Converged, r.Status.SyncReason().String())
 			}
 			n.unapproved = false
 			if n.reconciles(2); !n.well() || n.last.Planned.Plan.Risk() != diff.RiskNothing {
-				t.Errorf("%s: after the approval the risk is %s: %s", name, n.last.Planned.Plan.Risk(), n.last.Reason())
+				t.Errorf("%s: after the approval the risk is %s: %s", name, n.last.Planned.Plan.Risk(), n.last.Status.SyncReason().String())
 			}
 		}
 	})

@@ -31,8 +31,8 @@ func TestControlPlaneGroupsThatAUserScaledUpAreLeftToTheOperator(t *testing.T) {
 				for range minutes {
 					n.minute()
 				}
-				if n.reconciles(30); n.last.Why().Code != condition.ControlPlaneScaled {
-					t.Errorf("the operator is told: %s", n.last.Reason())
+				if n.reconciles(30); n.last.Status.SyncReason().Code != condition.ControlPlaneScaled {
+					t.Errorf("the operator is told: %s", n.last.Status.SyncReason().String())
 				}
 
 				for group, stays := range first {
@@ -83,7 +83,7 @@ func TestProcessesAreNotResumedIfAWSWouldEndControlPlaneNodes(t *testing.T) {
 				if !slices.ContainsFunc(n.last.Report.Outcomes, func(o apply.Outcome) bool {
 					return o.Reason.Code == condition.ChangeGated && o.Reason.Who == condition.Operator
 				}) {
-					t.Errorf("the operator is told: %s", n.last.Reason())
+					t.Errorf("the operator is told: %s", n.last.Status.SyncReason().String())
 				}
 				n.wantQuorum()
 

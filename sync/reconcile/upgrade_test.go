@@ -83,7 +83,7 @@ func TestAClusterClimbsFourMinorVersionsFromOneCommit(t *testing.T) {
 					upgradeSteps = append(upgradeSteps, way)
 				}
 			}
-			if result.Converged() {
+			if result.Status.Converged {
 				if got := runs(result.Planned.State.Instances); got != "1.36.1 1.36.1 1.36.1 workers 1.36.1" {
 					t.Errorf("at the end run %s", got)
 				}
@@ -146,7 +146,7 @@ func TestAnUpgradeCanBeRevertedUntilItHasLaunchedAControlPlaneNode(t *testing.T)
 		n.until("a node has the new version", time.Hour, func() bool { return strings.Contains(runs(n.last.Planned.State.Instances), "1.35.5") })
 		n.commits(small, "revert too late")
 		if n.reconcile(); len(n.last.Planned.Plan.Forbidden()) == 0 {
-			t.Errorf("the downgrade is not refused: %s", n.last.Reason())
+			t.Errorf("the downgrade is not refused: %s", n.last.Status.SyncReason().String())
 		}
 	})
 }

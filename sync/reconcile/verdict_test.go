@@ -190,7 +190,7 @@ func TestAWorkerThatFailsDuringADrainKeepsTheNextOneInService(t *testing.T) {
 		old, successor := slices.DeleteFunc(serving(), isNew), serving()[slices.IndexFunc(serving(), isNew)]
 		n.sim.change(func() { n.sim.draining[old[0]], n.sim.lostInDrain = time.Now(), successor })
 		if n.reconcile(); !slices.Contains(serving(), old[1]) {
-			t.Errorf("the last worker with a ready node was ended: %s", n.last.Reason())
+			t.Errorf("the last worker with a ready node was ended: %s", n.last.Status.SyncReason().String())
 		}
 	})
 }

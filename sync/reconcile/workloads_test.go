@@ -245,7 +245,7 @@ func (w *workloads) wantNothingHeld() {
 		serves[m.ID] = !m.Gone()
 	}
 	if count := w.countNodes(func(n kube.Node) bool { return serves[n.Instance] && (isCordoned(n) || n.Tainted) }); count > 0 {
-		w.n.Errorf("%d nodes are cordoned or tainted: %s", count, w.n.last.Reason())
+		w.n.Errorf("%d nodes are cordoned or tainted: %s", count, w.n.last.Status.SyncReason().String())
 	}
 	w.n.wantLaunches()
 }
@@ -256,7 +256,7 @@ func (n *scenario) wantLaunches() {
 	n.must(err)
 	for _, group := range out.AutoScalingGroups {
 		if len(group.SuspendedProcesses) > 0 {
-			n.Errorf("%s cannot launch: %s", *group.AutoScalingGroupName, n.last.Reason())
+			n.Errorf("%s cannot launch: %s", *group.AutoScalingGroupName, n.last.Status.SyncReason().String())
 		}
 	}
 }

@@ -420,7 +420,7 @@ func (d *desk) service(t *testing.T, more ...func(*Config)) *Service {
 		Rules:     func(string) []desired.Problem { return nil },
 		Unapplied: func(desired.Cluster, string) ([]Commit, error) { return nil, nil },
 		OnCommand: func(string) {}, Audit: func(context.Context, Command) error { return nil }, Show: func(render.Page) (string, string) { return "", "" },
-		Pending: func() []commitstatus.Status { return nil }, Explain: func(context.Context, desired.Cluster) (string, error) { return "", nil },
+		Pending: func() []commitstatus.Status { return nil }, Explain: func(cluster string) string { return "" },
 	}
 	cfg.ClusterStore = func(_ context.Context, c desired.Cluster) (*state.Store, error) {
 		return state.New(&d.bucket, c.Name+"/"), nil

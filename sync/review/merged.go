@@ -207,7 +207,7 @@ func (p *pull) refuseAfterMerge(verb string) string {
 	case p.merged == nil:
 		return ""
 	case len(p.touched.changes) == 0:
-		return "this pull request is closed and has no rollout; use quorate pause, quorate resume or quorate explain with the name of the cluster"
+		return "this pull request is closed and has no rollout; use quorate pause, quorate resume or quorate check with the name of the cluster"
 	case verb != "pause" && verb != "resume" && verb != "explain":
 		return "this pull request is no longer open, so it only takes pause, resume and explain"
 	case verb == "pause" && !p.merged.running:

@@ -54,7 +54,7 @@ func TestCommandsAreObeyedOnceAndOnlyFromThoseWhoMay(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := proposed(t)
 				d.serve(t, func(cfg *Config) {
-					cfg.Explain = func(context.Context, desired.Cluster) (string, error) { return "it waits for the moon", nil }
+					cfg.Explain = func(string) string { return "it waits for the moon" }
 				})
 				after(2 * time.Second)
 				id := d.say(7, c.author, c.body)

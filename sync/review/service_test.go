@@ -170,7 +170,7 @@ func TestAPlanIsMadeAgainOnlyWhenAReconcileSeesAChange(t *testing.T) {
 		} {
 			seen := reconcile.Planned{At: time.Now(), Blockers: step.blockers}
 			seen.State.Instances = []topology.Instance{{ID: step.instance}}
-			s.Observe("one.example.com", reconcile.Result{Planned: seen, Err: step.err})
+			s.Observe("one.example.com", reconcile.Result{Planned: seen, Err: step.err}.WithStatus())
 			after(time.Minute)
 			if got := d.looked(); (got != "") != step.planned {
 				t.Errorf("%s: planned %q", step.name, got)

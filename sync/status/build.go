@@ -29,7 +29,7 @@ type Input struct {
 
 	Plan    diff.Plan
 	Rollout render.Rollout
-	// Render is the plan as people read it. It may be nil.
+	// Render is the plan as reviewers read it. It may be nil.
 	Render func() render.Plan
 	// Refusals are the forbidden changes of the plan. StaleRead is set if they may be due to an outdated read of AWS.
 	Refusals  []condition.Condition
@@ -144,11 +144,11 @@ func (in Input) listConditions() []condition.Condition {
 	if in.Hold.Active {
 		all = append(all, in.Hold.Reason)
 	}
-	standing := append(slices.Clip(in.Warnings), in.Drift.Reported)
+	warnings := append(slices.Clip(in.Warnings), in.Drift.Reported)
 	if in.isApplied() {
-		return unique(slices.Concat(all, standing))
+		return unique(slices.Concat(all, warnings))
 	}
-	all = unique(all)
+	all = unique(in.withoutEchoes(all))
 	isDecided := in.hasFailure() || in.isRefused() || in.Report.State() == apply.Failed || in.isPaused()
 	if i := slices.IndexFunc(all, in.blocks); i > 0 && !isDecided {
 		all = slices.Concat(all[i:i+1], all[:i], all[i+1:])
@@ -156,7 +156,23 @@ func (in Input) listConditions() []condition.Condition {
 	if len(all) == 0 {
 		return nil // the next reconcile verifies the changes; drift does not block that
 	}
-	return unique(slices.Concat(all, standing))
+	return unique(slices.Concat(all, warnings))
+}
+
+// withoutEchoes keeps one of the conditions that say, for each etcd member, that it cannot be observed. If the cluster is
+// known to be down, their remedy does not apply either: it is about access.
+func (in Input) withoutEchoes(all []condition.Condition) (kept []condition.Condition) {
+	isDown := in.Health.State == health.Down && !in.Health.Expected
+	for _, c := range all {
+		if c.Unseen() && isDown {
+			c = condition.Of(condition.WaitsForCluster)
+		}
+		hasSameCode := func(other condition.Condition) bool { return other.Code == c.Code }
+		if !c.Unseen() || !slices.ContainsFunc(kept, hasSameCode) {
+			kept = append(kept, c)
+		}
+	}
+	return kept
 }
 
 // listWaits leaves out the steps that only wait for the pause or the rules.
@@ -231,7 +247,7 @@ func (in Input) isPaused() bool { return in.Pause.Code != "" && !in.hasFailure()
 
 // isPlanDone reports that nothing is left to be changed, whether the cluster works or not.
 func (in Input) isPlanDone() bool {
-	if in.hasFailure() || in.Hold.Active {
+	if in.hasFailure() || in.Hold.Active || in.isRefused() {
 		return false
 	}
 	return in.Plan.Empty() && len(in.Plan.Blocked) == 0 && in.Plan.UpgradeStep.Last()
@@ -251,7 +267,6 @@ func (in Input) isBlockedByImage() bool {
 func (in Input) isHaltedForGood() bool { return in.Report.Stopped() && !in.Report.Acted() }
 
 func (in Input) isRollingBack() bool {
-	isAtWork := func(r controlplane.Repair) bool { return r.Acted || !r.Reason.Who.Person() }
 	return in.Report.Halted && slices.ContainsFunc(in.Report.Repairs, isAtWork)
 }
 
@@ -334,11 +349,14 @@ func (in Input) operationKind() OperationKind {
 		return Rollout
 	case !in.Plan.Empty():
 		return Update
-	case len(in.Report.Repairs) > 0:
+	case slices.ContainsFunc(in.Report.Repairs, isAtWork):
 		return Repair
 	}
 	return ""
 }
+
+// isAtWork is false for a repair that only reports what a person must do.
+func isAtWork(r controlplane.Repair) bool { return r.Acted || !r.Reason.Who.Person() }
 
 // haltCodes say why a rollout has halted, and how it goes on.
 var haltCodes = []condition.Code{condition.RollHalted, condition.HealthRegressed, condition.RemovalHalted}

@@ -23,7 +23,7 @@ const (
 	EventRecovered EventKind = "recovered"
 )
 
-// An Event is a change of a status that people should know of. It is notified, logged and audited.
+// An Event is a change of a status that operators should know of. It is notified, logged and audited.
 type Event struct {
 	Kind   EventKind      `json:"kind"`
 	Code   condition.Code `json:"code,omitempty"`
@@ -60,6 +60,8 @@ type incident struct {
 	// Kind is the state now, or empty while it is normal again. KindSince is when that began.
 	Kind      EventKind `json:"kind,omitempty"`
 	KindSince time.Time `json:"kindSince"`
+	// FirstObserved is the time of the first observation of health in that state, by the clock of the observations.
+	FirstObserved time.Time `json:"firstObserved,omitzero"`
 	// Last is the latest event; zero if there was none. Sent identifies all of them.
 	Last Event    `json:"last,omitzero"`
 	Sent []string `json:"sent,omitempty"`
@@ -72,7 +74,7 @@ func (i Incidents) IsZero() bool { return i.Health.Began.IsZero() && i.Sync.Bega
 // regularly with the same one.
 func (i *Incidents) Observe(s Status, now time.Time) []Event {
 	events := i.Health.observeHealth(s.Health, now)
-	isStillUnhealthy := i.Health.Last.Kind != ""
+	isStillUnhealthy := !i.Health.Began.IsZero()
 	return append(events, i.Sync.observeSync(s, isStillUnhealthy, now)...)
 }
 
@@ -82,38 +84,99 @@ func (i *incident) observeHealth(report health.Report, now time.Time) []Event {
 	switch {
 	case report.ObservedAt.IsZero():
 		return nil
-	case report.State == health.Healthy:
-		i.enter("", now)
+	case report.State == health.Healthy && i.isStillPending(report):
+		i.pause()
+		return nil
+	case report.State == health.Healthy, report.Expected && report.OnlyLacksAccess():
+		if !i.enterHealth("", report, now) && i.Last.Kind != "" {
+			return nil
+		}
 		return i.resolveAfter(recoveryDelay, now)
 	case report.Expected:
-		i.enter("", now)
-		if i.Last.Kind == "" {
-			*i = incident{}
-		}
-		i.KindSince = time.Time{} // a restore or a stop does not end an outage
+		i.pause() // a restore or a stop does not end an outage
 		return nil
 	}
 	kind := healthEvents[report.State]
-	i.enter(kind, now)
+	isConfirmed := i.enterHealth(kind, report, now)
 	since := i.KindSince
 	if i.Last.Kind == "" || kind == EventDown {
 		since = i.Began // a cluster that alternates between two bad states is not flapping
 	}
-	isNews := kind != i.Last.Kind && (kind != EventUnknown || i.Last.Kind != EventDown)
-	if !isNews || now.Sub(since) < healthDelay(report) {
+	if kind == i.Last.Kind {
+		return i.sendNewFinding(kind, report)
+	}
+	switch {
+	case kind == EventUnknown && i.Last.Kind == EventDown:
+		return nil
+	case now.Sub(since) < healthDelay(report.State, report.Findings...):
+		return nil
+	case !isConfirmed && kind != EventUnknown && i.KindSince.Equal(i.Began):
 		return nil
 	}
+	i.noteFindings(report.Findings...)
 	return i.send(kind, report.Why())
 }
 
-func healthDelay(report health.Report) time.Duration {
+// enterHealth notes the state, and reports whether it has been observed a second time.
+func (i *incident) enterHealth(kind EventKind, report health.Report, now time.Time) (isConfirmed bool) {
+	if i.Kind != kind || i.KindSince.IsZero() {
+		i.FirstObserved = report.ObservedAt
+	}
+	i.enter(kind, now)
+	return !report.ObservedAt.Equal(i.FirstObserved)
+}
+
+// pause keeps an incident that was notified open, without counting the time towards its recovery.
+func (i *incident) pause() {
+	if i.Last.Kind == "" {
+		*i = incident{}
+	}
+	i.Kind = ""
+	i.KindSince = time.Time{}
+}
+
+// isStillPending reports that the node of the last event is being replaced, and that its successor is not ready yet.
+func (i *incident) isStillPending(report health.Report) bool {
+	return i.Last.Kind != "" && hasCode(report.Pending, i.Last.Code)
+}
+
+// sendNewFinding reports a second problem of a cluster whose state has been notified. Only the worst finding is a reason
+// for being down or unknown.
+func (i *incident) sendNewFinding(kind EventKind, report health.Report) []Event {
+	findings := report.Findings
+	if kind != EventDegraded {
+		findings = []condition.Condition{report.Why()}
+	}
+	for _, c := range findings {
+		isNew := !slices.Contains(i.Sent, string(c.Code)) && !health.IsAboutAccess(c)
+		if isNew && report.ObservedAt.Sub(c.Since) >= healthDelay(report.State, c) {
+			i.noteFindings(c)
+			return i.send(kind, c)
+		}
+	}
+	return nil
+}
+
+func (i *incident) noteFindings(findings ...condition.Condition) {
+	for _, c := range findings {
+		if !slices.Contains(i.Sent, string(c.Code)) {
+			i.Sent = append(i.Sent, string(c.Code))
+		}
+	}
+}
+
+func hasCode(all []condition.Condition, code condition.Code) bool {
+	return slices.ContainsFunc(all, func(c condition.Condition) bool { return c.Code == code })
+}
+
+func healthDelay(state health.State, findings ...condition.Condition) time.Duration {
 	isNotAboutWorkers := func(c condition.Condition) bool {
 		return c.Code != condition.WorkerDown && c.Code != condition.WorkersMissing
 	}
 	switch {
-	case report.State == health.Down:
+	case state == health.Down:
 		return downDelay
-	case slices.ContainsFunc(report.Findings, isNotAboutWorkers):
+	case slices.ContainsFunc(findings, isNotAboutWorkers):
 		return problemDelay
 	}
 	return workerDelay
@@ -137,8 +200,13 @@ func (i *incident) observeSync(s Status, isStillUnhealthy bool, now time.Time) [
 		return i.report(EventBlocked, why, problemDelay, now)
 	case s.Sync == Blocked:
 		return i.report(EventBlocked, why, 0, now) // no reconcile follows that could end it
+	case hasCode(s.Conditions, condition.RepositoryUnreachable):
+		return i.report(EventFailed, s.Conditions[len(s.Conditions)-1], problemDelay, now)
 	}
 	i.enter("", now)
+	if s.Applied {
+		i.Sent = nil // the same cause is news again, even if "recovered" is not sent yet
+	}
 	i.Sent = slices.DeleteFunc(i.Sent, func(key string) bool { return key == string(EventHalted) }) // a retry can halt again
 	switch {
 	case isStillUnhealthy && i.Last.Kind != "":

@@ -22,9 +22,9 @@ type Reconcile struct {
 
 	// PlanDone means that no change is left, whether the cluster works or not.
 	PlanDone bool
-	// Held means that the rules or a missing confirmation kept the plan from running. Refused means that waiting does
+	// Gated means that the rules or a missing confirmation kept the plan from running. Refused means that waiting does
 	// not help that, or that the plan has a forbidden change.
-	Held, Refused bool
+	Gated, Refused bool
 	// Stuck means that Quorate can do no more: a rollout has halted, an image is deregistered, etcd is full, or the
 	// resources of others block a deletion.
 	Stuck bool
@@ -123,7 +123,7 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		Outcome:  in.outcome(s),
 		Requeue:  in.requeue(),
 		PlanDone: in.isPlanDone(),
-		Held:     in.Hold.Active,
+		Gated:    in.Hold.Active,
 		Refused:  in.isRefused() || in.Hold.Refused,
 		Stuck:    in.isStuck(),
 		Observed: !in.hasFailure() || in.State.Topology.Len() > 0,

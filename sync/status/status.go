@@ -1,7 +1,7 @@
 // Package status defines the one value that says how a cluster is, and the one function that builds it.
 //
 // [Build] turns the facts of a reconcile into a [Status]. Commit statuses, comments, the CLI, the UI, metrics and the audit
-// log only format that value. [Incidents.Observe] finds the changes of it that people are notified of.
+// log only format that value. [Incidents.Observe] finds the changes of it that operators are notified of.
 package status
 
 import (
@@ -83,7 +83,7 @@ type Operation struct {
 	Halt condition.Condition `json:"halt,omitzero"`
 }
 
-// An OperationKind names an operation for people.
+// An OperationKind names an operation for operators.
 type OperationKind string
 
 // The kinds, in their order of precedence.

@@ -15,7 +15,7 @@ func (g Group) withoutRollback(halt Mark) Mark {
 // withFixForward says at the beginning of a halt's reason, which statuses never cut, that there will be no rollback.
 func (g Group) withFixForward(reason condition.Condition) condition.Condition {
 	if g.Marks.Halt.Irreversible {
-		return reason.Prefix("the upgrade cannot be undone, fix forward: ")
+		return reason.Prefix("no rollback, fix forward: ")
 	}
 	return reason
 }

@@ -102,8 +102,8 @@ func (o *Operation) finishValidation(ctx context.Context, report *step.Report) {
 	}
 	removalHalted := slices.ContainsFunc(report.Waits(), func(c condition.Condition) bool { return c.Code == condition.RemovalHalted })
 	report.Halted = report.Halted || removalHalted || report.Why().Code == condition.HealthRegressed
-	report.Health = o.Health.Summarize()
 	if applied && o.Plan.UpgradeStep.Last() && report.State() == step.Done {
 		report.Settling = o.Health.FinishRollout(ctx)
 	}
+	report.Health = o.Health.Summarize()
 }

@@ -17,12 +17,12 @@ func features() []mutant {
 	return []mutant{
 		after("drift", drift, "sync/reconcile.go", "TracksDrift() bool {", "return false"),
 		after("attribution", drift, "sync/access/access.go", "changes, err := past.Changes(ctx, id, since)", "changes = nil"),
-		skip("metrics", drift, "sync/reconcile.go", "s.metrics.Reconciler(c.Name, result, time.Since(began), time.Now(), r.schedule.Due(c.Name))"),
+		skip("metrics", drift, "sync/reconcile.go", "s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.Due(c.Name))"),
 		after("rules and approvals", "rules-that-block-everything-can-be-given-up", "sync/reconcile.go", "req promotion.Request) promotion.Decision {", "req.Risk = 0"),
 		feature("signatures", "only-signed-commits-are-applied", "sync/signatures.go", "if !a.Verdict.Refused {", "if !a.Verdict.Refused || MISSING {"),
 		after("audit log", "a-cluster-is-known-by-where-it-lives", "sync/repository.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
 		after("cluster identity", "a-cluster-is-known-by-where-it-lives", "sync/reconcile.go", "cluster string) (identity.Identity, error) {", "return identity.Identity{}, nil"),
-		skip("notifications", "the-service-shows-what-it-does", "sync/reconcile.go", "s.notifier.Reconciled(c.Name, t.commit, result)"),
+		after("notifications", "the-service-shows-what-it-does", "sync/view/notify/notifier.go", "func (n *Notifier) enqueue(notice Notice) {", "return"),
 		after("pause", "annotations-manage-resources", "sync/reconcile.go", "s, c, began := r.service, t.cluster, time.Now()", `c.Policy.Paused = ""`),
 		after("preflight", "what-goes-wrong-becomes-a-status", "sync/access/stages.go", "in.ReadOnly = p.cfg.ReadOnly", "return preflight.Findings{}, nil"),
 	}

@@ -21,7 +21,7 @@ func presubmit() []mutant {
 		skip("evicting pods", test("internal/kube", "^TestADrainEvictsThePodsThatKubectlWould$"),
 			"internal/kube/drain.go", "(pods []corev1.Pod, _ error) {", "nil, nil"),
 		safeguard("the halt on failing pods", test("apply/validation", "^TestOnlyWhatGotWorseRollsBack$"),
-			"apply/validation/validate.go", "pod.Critical && pod.Problem", "!MISSING && pod.Critical && pod.Problem"),
+			"actual/health/validate.go", "pod.Critical && pod.Problem", "!MISSING && pod.Critical && pod.Problem"),
 		skip("keeping foreign resources", test("diff", "^TestOnlyWhatTheInventoryHasIsDeleted$"),
 			"diff/unmanaged.go", "remove []string) []Unmanaged {", "nil"),
 		safeguard("drift: report", test("sync/reconcile", "^TestReportedDriftStaysUntilItsCorrectionIsConfirmed$"),

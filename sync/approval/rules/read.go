@@ -222,7 +222,7 @@ func (r *reader) moment(at, value string, zone *time.Location, day int) time.Tim
 	}
 	t, err := time.ParseInLocation("2006-01-02 15:04", value, zone)
 	if err != nil {
-		r.Errorf(at, "%q is no moment; write a day such as 2026-12-20, or a day with its time such as \"2026-12-20 18:00\"", value)
+		r.Errorf(at, "%q is not a valid time; write a day such as 2026-12-20, or a day with its time such as \"2026-12-20 18:00\"", value)
 	}
 	return t
 }

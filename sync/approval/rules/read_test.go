@@ -56,7 +56,7 @@ func TestEveryProblemOfTheRulesIsToldWithItsPlace(t *testing.T) {
 		{`"09:00"`, `"9 am"`, `environments[1].windows[0].from: "9 am" is no time of day`},
 		{"overrun: finish", "overrun: go", `environments[1].overrun: "go" is neither stop nor finish`},
 		{"to: 2027-01-06", "to: 2026-01-06", `environments[1].freezes[0].to: it ends before it begins`},
-		{"from: 2026-12-20", "from: christmas", `environments[1].freezes[0].from: "christmas" is no moment`},
+		{"from: 2026-12-20", "from: christmas", `environments[1].freezes[0].from: "christmas" is not a valid time`},
 		{"quorum-affecting", "dangerous", `environments[1].approvals[0].risks[0]: no risk is named "dangerous"`},
 		{"count: 2", "count: 0", `environments[1].approvals[0].count: 0 approvals are no rule`},
 		{"risks: [quorum-affecting, in place]", "risks: []", `environments[1].approvals[0].risks: it applies to nothing`},

@@ -115,7 +115,8 @@ func Describe(why condition.Condition, omit ...string) string {
 	}
 	why = why.Shorten()
 	cause, remedy := why.Cause(), why.Remedy()
-	if !strings.Contains(why.WithRemedy(), remedy) {
+	isCutProblem := why.Who == condition.Author && !fits(cause) // its remedy says where to read the rest
+	if !strings.Contains(why.WithRemedy(), remedy) && !isCutProblem {
 		remedy = ""
 	}
 	for _, optional := range omit {
@@ -126,7 +127,7 @@ func Describe(why condition.Condition, omit ...string) string {
 	if fits(joinRemedy(cause, remedy)) || remedy == "" {
 		return printable.Shorten(joinRemedy(cause, remedy), room) + code
 	}
-	least := minCause
+	least := minCause + prefixLength(why, omit)
 	if strings.Contains(remedy, "quorate.dev/confirm") {
 		least = minCauseBesideID
 	}
@@ -134,6 +135,20 @@ func Describe(why condition.Condition, omit ...string) string {
 		remedy = "run quorate check"
 	}
 	return joinRemedy(printable.Shorten(cause, room-utf8.RuneCountInString(joinRemedy("", remedy))), remedy) + code
+}
+
+// prefixLength counts the characters that come before the cause itself, such as the name of a resource.
+func prefixLength(why condition.Condition, omit []string) int {
+	prefix := why.Before
+	for _, optional := range omit {
+		if len(optional) > 1 {
+			prefix = strings.ReplaceAll(prefix, optional, "")
+		}
+	}
+	if length := utf8.RuneCountInString(prefix); length < minCause {
+		return length
+	}
+	return 0 // no room would be enough
 }
 
 func joinRemedy(cause, remedy string) string {

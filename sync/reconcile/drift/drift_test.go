@@ -142,7 +142,7 @@ func TestALongStatusKeepsItsIDAFieldAndItsCode(t *testing.T) {
 			report.Correct.Value = "drift-0123456789ab"
 		}
 		_, text := report.Status("ha.example.com")
-		for _, want := range []string{report.Correct.Value, "autoscaling-group/nodes max", "… [" + string(code) + "]"} {
+		for _, want := range []string{report.Correct.Value, "autoscaling-group/nodes max", " [" + string(code) + "]"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%q lacks %q", text, want)
 			}

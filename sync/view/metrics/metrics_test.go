@@ -18,6 +18,7 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
@@ -29,6 +30,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -51,12 +53,20 @@ func used(t *testing.T) *Metrics {
 	m.Leads(true)
 	m.SetUnpushedAuditRecords("", 2)
 	sizes := &controlplane.Status{Etcd: []etcdclient.Report{{Cluster: quorum.Cluster{Name: "main"}, Sizes: map[string]etcdclient.Size{"a": {File: 1 << 20}}}}}
-	m.Reconciler(ha, busy(), 3*time.Second, noon, noon.Add(time.Minute))
-	m.Reconciler(ha, reconcile.Result{Report: apply.Report{Etcd: busy().Report.Etcd, Status: sizes, Health: validation.Summary{Observed: true}}}, time.Second, noon, noon.Add(time.Minute))
+	m.Reconciled(statusOf(busy()), 3*time.Second, noon, noon.Add(time.Minute))
+	m.Reconciled(statusOf(reconcile.Result{Report: apply.Report{Etcd: busy().Report.Etcd, Status: sizes, Health: validation.Summary{Observed: true}}}), time.Second, noon, noon.Add(time.Minute))
+	m.SetStatus(status.Status{Name: ha, Sync: status.Synced, Health: health.Report{State: health.Down, Etcd: []health.Quorum{
+		{Name: "main", Voters: 3, Healthy: 3, Majority: 2}, {Name: "events", Voters: 3, Healthy: 1, Majority: 2},
+	}}})
 	m.Backup(ha, "main", noon)
 	m.SetBackupVerification(ha, "verified")
 	m.Certificate(ha, "authority", noon)
 	return m
+}
+
+func statusOf(r reconcile.Result) status.Status {
+	r.Planned.Cluster.Name = ha
+	return r.WithStatus().Status
 }
 
 // busy is a reconcile with steps of all sorts.
@@ -105,26 +115,26 @@ func TestTheDocumentedOutcomesAreTheOnesThatThereAre(t *testing.T) {
 	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z]+)` \\| [^|]*\\|$").FindAllStringSubmatch(string(page), -1) {
 		rows[m[1]] = true
 	}
-	want := map[string]bool{locked: true, unobserved: true, refused: true, failed: true, converged: true, changed: true, waiting: true}
+	want := map[string]bool{"locked": true, "error": true, "refused": true, "failed": true, "converged": true, "changed": true, "waiting": true}
 	if d := gocmp.Diff(want, rows); d != "" {
 		t.Errorf("-code +docs/metrics.md:\n%s", d)
 	}
 }
 
 func TestAReconcileIsCountedAsWhatItCameTo(t *testing.T) {
-	forbidden := diff.Plan{Changes: []diff.Change{{Effect: diff.Forbid}}}
+	forbidden := diff.Plan{Changes: []diff.Change{{Effect: diff.Forbid, Reason: condition.Of(condition.VolumeShrinks)}}}
 	acted := apply.Report{Outcomes: []apply.Outcome{{State: apply.Done, Acted: true}}}
 	some := diff.Plan{Changes: []diff.Change{{Effect: diff.Create}}}
-	for want, r := range map[string]reconcile.Result{
-		locked:     {Err: fmt.Errorf("lease: %w", lease.ErrHeld)},
-		unobserved: {Err: errors.New("no credentials")},
-		refused:    {Planned: reconcile.Planned{Plan: forbidden}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}}}},
-		failed:     {Planned: reconcile.Planned{Plan: some}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}, {State: apply.Done, Acted: true}}}},
-		converged:  {},
-		changed:    {Planned: reconcile.Planned{Plan: some}, Report: acted},
-		waiting:    {Report: apply.Report{Settling: []condition.Condition{condition.Of(condition.GroupStarts)}}},
+	for want, r := range map[status.Outcome]reconcile.Result{
+		status.OutcomeLocked:    {Err: fmt.Errorf("lease: %w", lease.ErrHeld)},
+		status.OutcomeError:     {Err: errors.New("no credentials")},
+		status.OutcomeRefused:   {Planned: reconcile.Planned{Plan: forbidden}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}}}},
+		status.OutcomeFailed:    {Planned: reconcile.Planned{Plan: some}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}, {State: apply.Done, Acted: true}}}},
+		status.OutcomeConverged: {},
+		status.OutcomeChanged:   {Planned: reconcile.Planned{Plan: some}, Report: acted},
+		status.OutcomeWaiting:   {Report: apply.Report{Settling: []condition.Condition{condition.Of(condition.GroupStarts)}}},
 	} {
-		if got := outcomeOf(r); got != want {
+		if got := statusOf(r).Reconcile.Outcome; got != want {
 			t.Errorf("%s, want %s: %+v", got, want, r)
 		}
 	}
@@ -154,9 +164,10 @@ func TestStepsAndMarginsOfAReconcileAreCounted(t *testing.T) {
 
 func TestHealthThatWasNotRefreshedHasNoSeries(t *testing.T) {
 	m := used(t)
-	m.Reconciler(ha, reconcile.Result{Err: errors.New("no route to host")}, time.Second, noon, noon)
-	if known, series := testutil.ToFloat64(m.healthKnown.WithLabelValues(ha)), testutil.CollectAndCount(m.margin)+testutil.CollectAndCount(m.unhealthy); known != 0 || series != 0 {
-		t.Errorf("health_known is %v, with %d series of etcd", known, series)
+	m.SetStatus(status.NotReconciled(ha))
+	down, unknown := testutil.ToFloat64(m.health.WithLabelValues(ha, "Down")), testutil.ToFloat64(m.health.WithLabelValues(ha, "Unknown"))
+	if series := testutil.CollectAndCount(m.margin) + testutil.CollectAndCount(m.unhealthy); down != 0 || unknown != 1 || series != 0 {
+		t.Errorf("Down is %v and Unknown %v, with %d series of etcd", down, unknown, series)
 	}
 }
 
@@ -172,36 +183,9 @@ func TestDriftIsWhatDiffersSinceTheManifestWasApplied(t *testing.T) {
 		"no drift any more":      {reconcile.Planned{Drift: &drift.Report{Known: true}}, 0},
 	} {
 		m := New("")
-		m.Reconciler(ha, reconcile.Result{Planned: c.planned}, 0, noon, noon)
+		m.Reconciled(statusOf(reconcile.Result{Planned: c.planned}), 0, noon, noon)
 		if got := testutil.ToFloat64(m.drift.WithLabelValues(ha, "in-place")); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
-		}
-	}
-}
-
-func TestTroubleIsWhatUsersAreNotifiedOf(t *testing.T) {
-	m := New("")
-	kinds := func() (all []string) {
-		for _, kind := range []string{"needs-action", "halted", "failed"} {
-			if testutil.ToFloat64(m.trouble.WithLabelValues(ha, kind)) == 1 {
-				all = append(all, kind)
-			}
-		}
-		return all
-	}
-	halted := reconcile.Result{Report: apply.Report{Halted: true}}
-	for _, c := range []struct {
-		r    reconcile.Result
-		want []string
-	}{
-		{reconcile.Result{Err: errors.New("no credentials")}, []string{"failed"}},
-		{halted, []string{"halted"}},
-		{reconcile.Result{Err: fmt.Errorf("lease: %w", lease.ErrHeld)}, []string{"halted"}}, // which says nothing of the cluster
-		{reconcile.Result{}, nil},
-	} {
-		m.Reconciler(ha, c.r, 0, noon, noon)
-		if got := kinds(); !slices.Equal(got, c.want) {
-			t.Errorf("%v, want %v", got, c.want)
 		}
 	}
 }

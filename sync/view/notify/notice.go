@@ -1,4 +1,4 @@
-// Package notify sends the changes of a cluster's status, and the ends of its rollouts, to people.
+// Package notify sends the changes of a cluster's status, and the ends of its rollouts, to operators.
 //
 // [status.Incidents] decides what is news. A [Notifier] remembers that across restarts, and delivers it. receivers.go lists
 // the kinds of receivers. Their addresses are secrets, and are in no error and no log.

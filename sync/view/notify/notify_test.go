@@ -22,82 +22,24 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/statetest"
-	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
 const ha = "ha.example.com"
 
 var (
-	noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	vpc  = topology.Ref{Kind: topology.KindVPC, Name: ha}
+	vpc = topology.Ref{Kind: topology.KindVPC, Name: ha}
 
-	fine    = reconcile.Result{}
-	broken  = reconcile.Result{Err: errors.New("no credentials")}
-	failing = reconcile.Result{Report: apply.Report{Outcomes: []apply.Outcome{{Ref: vpc, State: apply.Failed, Reason: because("AWS said no 3 times")}}}}
-	halted  = reconcile.Result{Report: apply.Report{Halted: true, Settling: []condition.Condition{because("halted: zone a, for 10 min")}}}
-	refused = reconcile.Result{Planned: reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "it may not move")}}}}}
-	waits   = reconcile.Result{Report: apply.Report{Settling: []condition.Condition{because("instances boot")}}}
-	lost    = reconcile.Result{Report: apply.Report{Outcomes: []apply.Outcome{{Ref: vpc, State: apply.Waiting, Reason: because("no majority is left"), Verdict: &quorum.Verdict{Answer: quorum.Refuse}}}}}
-	busy    = reconcile.Result{Err: fmt.Errorf("lease: %w", lease.ErrHeld)}
-	stopped = reconcile.Result{Err: context.Canceled}
+	fine   = status.Status{Name: ha, Commit: "abc", Sync: status.Synced, Applied: true}
+	halted = haltedAt(ha)
 )
 
-func because(text string) condition.Condition {
-	return condition.Of(condition.RequestFailed, "why", text)
-}
-
-func failingAt(group string) reconcile.Result {
-	ref := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: group}
-	return reconcile.Result{Report: apply.Report{Outcomes: []apply.Outcome{{Ref: ref, State: apply.Failed, Reason: because("no")}}}}
-}
-
-// said plays passes a minute apart, and is what people are told in between.
-func said(m incidents, reconciles ...reconcile.Result) []string {
-	var all []string
-	for i, r := range reconciles {
-		c, ok := CauseOf(r)
-		if !ok {
-			continue
-		}
-		if n, tell := m.observe(ha, c, noon.Add(time.Duration(i)*time.Minute)); tell {
-			n.Code, n.Remedy = "", "" // the test of the receivers has them
-			_, body := n.text()
-			all = append(all, string(n.Kind)+" | "+body)
-		}
-	}
-	return all
-}
-
-func TestACauseIsSaidOnceAndOnceMoreWhenItIsOver(t *testing.T) {
-	later := reconcile.Result{Report: apply.Report{Halted: true, Settling: []condition.Condition{because("halted: zone a, for 25 min")}}}
-	for name, c := range map[string]struct {
-		reconciles []reconcile.Result
-		want       []string
-	}{
-		"nothing is wrong":                {[]reconcile.Result{fine, waits, fine}, nil},
-		"one reconcile that fails":        {[]reconcile.Result{fine, broken, fine}, nil},
-		"passes that fail":                {[]reconcile.Result{broken, broken, broken, fine, fine}, []string{"failed | no credentials", "recovered | Over after 3 min: no credentials"}},
-		"steps that fail":                 {[]reconcile.Result{failing, failing}, []string{"failed | vpc/ha.example.com: AWS said no 3 times"}},
-		"a halt, which lasts":             {[]reconcile.Result{halted, later, later}, []string{"halted | halted: zone a, for 10 min"}},
-		"a refusal, then the next commit": {[]reconcile.Result{refused, refused, waits}, []string{"needs action | vpc/ha.example.com: it may not move", "recovered | Over after 2 min: vpc/ha.example.com: it may not move"}},
-		"a gate that will never open":     {[]reconcile.Result{lost}, []string{"needs action | vpc/ha.example.com: no majority is left"}},
-		"one cause after another":         {[]reconcile.Result{halted, refused, fine}, []string{"halted | halted: zone a, for 10 min", "needs action | vpc/ha.example.com: it may not move", "recovered | Over after 1 min: vpc/ha.example.com: it may not move"}},
-		"passes that tell nothing":        {[]reconcile.Result{halted, busy, stopped, halted}, []string{"halted | halted: zone a, for 10 min"}},
-		"failures in turn":                {[]reconcile.Result{broken, failing, broken, failing, fine}, []string{"failed | vpc/ha.example.com: AWS said no 3 times", "failed | no credentials", "recovered | Over after 3 min: vpc/ha.example.com: AWS said no 3 times"}},
-		"one group, and then the next":    {[]reconcile.Result{failingAt("nodes-1"), failingAt("nodes-1"), failingAt("nodes-2")}, []string{"failed | autoscaling-group/nodes-1: no", "failed | autoscaling-group/nodes-2: no"}},
-		"failures apart":                  {[]reconcile.Result{broken, fine, broken, fine}, nil},
-	} {
-		if d := cmp.Diff(c.want, said(incidents{}, c.reconciles...)); d != "" {
-			t.Errorf("%s (-want +said):\n%s", name, d)
-		}
-	}
+func haltedAt(cluster string) status.Status {
+	why := condition.Of(condition.RollHalted, "story", "halted: zone a, for 10 min", "state", "", "confirm", "retry-1")
+	return status.Status{Name: cluster, Commit: "abc", Sync: status.Blocked, Conditions: []condition.Condition{why}, Operation: status.Operation{Halted: true, Halt: why}}
 }
 
 // inbox is a receiver's server.
@@ -132,11 +74,11 @@ func (o *told) hear(service string, sent bool) {
 }
 
 // play lets a notifier hear the reconciles, and stops it, which sends what it can.
-func play(t *testing.T, receivers []Receiver, file string, log io.Writer, reconciles ...reconcile.Result) *told {
+func play(t *testing.T, receivers []Receiver, file string, log io.Writer, reconciles ...status.Status) *told {
 	t.Helper()
 	n, outcomes := notifier(t, receivers, file, log)
 	for _, r := range reconciles {
-		n.Reconciled(ha, "abc", r)
+		n.Observe(r)
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
@@ -167,10 +109,11 @@ func TestEachReceiverIsSpokenToInItsWay(t *testing.T) {
 	in := &inbox{}
 	server := httptest.NewServer(in)
 	defer server.Close()
-	evil := reconcile.Result{Planned: reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "<!channel> [here](https://evil.example.com)")}}}}}
+	refusal := condition.Of(condition.ManifestRefused, "why", "<!channel> [here](https://evil.example.com)").Prefix(vpc.String() + ": ")
+	evil := status.Status{Name: ha, Commit: "abc", Sync: status.Blocked, Conditions: []condition.Condition{refusal}}
 	for name, want := range map[string]string{
-		"slack":   "*ha.example.com: needs action*\nvpc/ha.example.com: &lt;!channel&gt; [here](https://evil.example.com); run quorate plan [ManifestRefused]\n<https://q.example.com/runs/ha.example.com/abc|More>",
-		"teams":   `vpc/ha.example.com: <!channel> \[here\](https://evil.example.com); run quorate plan \[ManifestRefused\]`,
+		"slack":   "*ha.example.com: blocked*\nvpc/ha.example.com: &lt;!channel&gt; [here](https://evil.example.com); run quorate plan [ManifestRefused]\nOn call: " + runbook + "\n<https://q.example.com/runs/ha.example.com/abc|More>",
+		"teams":   `vpc/ha.example.com: <!channel> \[here\](https://evil.example.com); run quorate plan \[ManifestRefused\]` + "\nOn call: " + runbook,
 		"webhook": "vpc/ha.example.com: <!channel> [here](https://evil.example.com)",
 	} {
 		in.got = nil
@@ -213,7 +156,7 @@ func TestAReceiverSaysWhetherTryingAgainIsOfUse(t *testing.T) {
 	for code, useful := range map[int]bool{503: true, 500: true, 429: true, 408: true, 404: false, 403: false, 302: false} {
 		in := &inbox{answer: []int{code}}
 		server := httptest.NewServer(in)
-		err := parsed(t, "slack "+server.URL+"/T0/B0/hush")[0].Send(t.Context(), Notice{Cluster: ha, Kind: Halted})
+		err := parsed(t, "slack "+server.URL+"/T0/B0/hush")[0].Send(t.Context(), Notice{Cluster: ha, Kind: status.EventHalted})
 		server.Close()
 		if err == nil || errors.Is(err, ErrRefused) == useful || strings.Contains(err.Error(), "hush") || len(in.got) != 1 {
 			t.Errorf("HTTP %d: %v after %d messages", code, err, len(in.got))
@@ -262,9 +205,9 @@ func TestAReceiverThatIsAwayGetsAllInOrderWhenItRecovers(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			var run sync.WaitGroup
 			run.Go(func() { n.Run(ctx) })
-			n.Reconciled(ha, "abc", halted)
+			n.Observe(halted)
 			synctest.Wait()
-			n.Reconciled(ha, "abc", fine)
+			n.Observe(fine)
 			synctest.Wait()
 			if d := cmp.Diff([]string{"halted", "recovered"}, here.got); d != "" {
 				t.Errorf("%s: who is there waits for who is not: %s", name, d)
@@ -287,7 +230,7 @@ func TestAReceiverThatIsAwayGetsAllInOrderWhenItRecovers(t *testing.T) {
 func TestWhatAKilledProcessCouldNotSendTheNextOneSends(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said.json")
 	killed, _ := notifier(t, []Receiver{&pager{}}, file, t.Output())
-	killed.Reconciled(ha, "abc", halted) // and it never runs
+	killed.Observe(halted) // and it never runs
 	next := &pager{}
 	play(t, []Receiver{next}, file, t.Output(), halted)
 	if d := cmp.Diff([]string{"halted"}, next.got); d != "" {
@@ -303,7 +246,7 @@ func TestWhatAKilledProcessCouldNotSendTheNextOneSends(t *testing.T) {
 func TestNothingWaitsForAReceiverThatWasTakenOffTheList(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said.json")
 	n, _ := notifier(t, []Receiver{&pager{}, &pager{}}, file, t.Output())
-	n.Reconciled(ha, "abc", halted)
+	n.Observe(halted)
 	n, _ = notifier(t, []Receiver{&pager{}}, file, t.Output())
 	if left := n.round(t.Context()); left {
 		t.Errorf("it waits: %v", n.saved.Outbox)
@@ -316,7 +259,7 @@ func TestTheOldestNoticeGivesWay(t *testing.T) {
 	var log bytes.Buffer
 	n, _ := notifier(t, []Receiver{p}, filepath.Join(t.TempDir(), "said.json"), &log)
 	for i := range queued + 1 {
-		n.Reconciled(fmt.Sprint("cluster-", i), "abc", halted)
+		n.Observe(haltedAt(fmt.Sprint("cluster-", i)))
 	}
 	if waiting := n.saved.Outbox[name(0, p)]; len(waiting) != queued || waiting[0].Notice.Cluster != "cluster-1" || !strings.Contains(log.String(), "cluster-0") {
 		t.Errorf("%d wait, the first about %s; log: %s", len(waiting), waiting[0].Notice.Cluster, log.String())

@@ -54,9 +54,9 @@ func with(r reconcile.Result, change func(*reconcile.Result)) reconcile.Result {
 
 func repairing(code condition.Code) reconcile.Result {
 	return with(rolling(3, "b"), func(r *reconcile.Result) {
-		var repair controlplane.Repair
-		repair.Group, repair.Reason = group.Ref(), condition.Of(code)
-		r.Report.Halted, r.Report.Repairs = true, []controlplane.Repair{repair}
+		var rollback controlplane.Repair
+		rollback.Group, rollback.Reason = group.Ref(), condition.Of(code)
+		r.Report.Halted, r.Report.Repairs = true, []controlplane.Repair{rollback}
 	})
 }
 
@@ -101,9 +101,9 @@ func TestARolloutHasOneRecord(t *testing.T) {
 				tracker = Open(doc, slog.New(slog.DiscardHandler), func(string, []Record) {})
 				target := Target{Cluster: cluster, Digest: s.digest, LastChange: func() (string, string) { return strings.Repeat(s.digest, 40), "Ada" }}
 				if !s.result.Planned.Plan.Empty() {
-					tracker.Start(target, s.result)
+					tracker.Start(target, s.result.WithStatus().Status)
 				}
-				tracker.Update(target, s.result)
+				tracker.Update(target, s.result.WithStatus().Status)
 			}
 			var got []string
 			for _, r := range tracker.Records(cluster) {
@@ -130,8 +130,8 @@ func TestAWaitThatCountsSecondsChangesNoRecord(t *testing.T) {
 	for seconds := range 5 {
 		result := rolling(3, "a")
 		result.Report.Outcomes[0].Reason.After = fmt.Sprintf(", for %d s", seconds)
-		tracker.Start(target, result)
-		tracker.Update(target, result)
+		tracker.Start(target, result.WithStatus().Status)
+		tracker.Update(target, result.WithStatus().Status)
 	}
 	if changes != 2 {
 		t.Errorf("%d changes, want one for the start and one for the wait", changes)

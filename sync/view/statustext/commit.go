@@ -17,7 +17,7 @@ import (
 // fixes. waited is for how long the cluster has had the same condition.
 func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, string) {
 	why, r := s.SyncReason(), s.Reconcile
-	describe := func(prefix string) string { return commitstatus.Describe(why.Prefix(prefix), "."+s.Name) }
+	describe := func(prefix string) string { return commitstatus.Describe(why.Prefix(prefix), listOmittable(s)...) }
 	switch {
 	case s.Applied:
 		return commitstatus.Success, describeSuccess(s)
@@ -27,16 +27,24 @@ func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, st
 		return commitstatus.Failure, describe("refused: ")
 	case isDown(s):
 		return commitstatus.Error, commitstatus.Describe(s.Health.Why().Prefix("down: "))
-	case s.Sync == status.Blocked && r.Held && !r.Stuck:
+	case s.Sync == status.Blocked && r.Gated && !r.Stuck:
 		return commitstatus.Pending, describe("blocked: ") // the commit is fine, and is applied as it is
 	case s.Sync == status.Blocked:
 		return commitstatus.Failure, describe("")
 	case why.Code == "":
 		return commitstatus.Pending, upgradeStep(s) + s.Summary
-	case r.Held, r.Refused, r.Outcome == status.OutcomeLocked:
+	case r.Gated, r.Refused, r.Outcome == status.OutcomeLocked:
 		return commitstatus.Pending, describe("waiting: ")
 	}
 	return commitstatus.Pending, describeWait(s, waited)
+}
+
+// listOmittable are the texts that a line can lose first: the cluster's name, and the group of an instance that is drained.
+func listOmittable(s status.Status) []string {
+	if why := s.SyncReason(); why.Code == condition.InstanceDraining {
+		return []string{why.About + ": ", "." + s.Name}
+	}
+	return []string{"." + s.Name}
 }
 
 // isDown reports an outage that the commit status would otherwise hide. A reason that is about the commit comes first.
@@ -44,8 +52,7 @@ func isDown(s status.Status) bool {
 	if s.Health.State != health.Down || s.Health.Expected {
 		return false
 	}
-	switch s.SyncReason().Who {
-	case condition.Author, condition.Reviewer:
+	if who := s.SyncReason().Who; who == condition.Author || who == condition.Reviewer {
 		return false
 	}
 	return !s.Reconcile.Stuck && s.Sync != status.Paused && s.Operation.Kind != status.Restore

@@ -32,6 +32,15 @@ func Table(w io.Writer, all []status.Status, now time.Time) error {
 	return table.Flush()
 }
 
+// Line is the status in one sentence.
+func Line(s status.Status) string {
+	line := fmt.Sprintf("%s is %s and %s", s.Name, s.Health.State, s.Sync)
+	if reason := Reason(s); reason != "" {
+		line += ": " + reason
+	}
+	return printable.Line(line)
+}
+
 // Reason is the cause of the most important condition, or else the notices. A restore that is queued comes first.
 func Reason(s status.Status) string {
 	var parts []string
@@ -70,7 +79,7 @@ func describeAge(report health.Report, now time.Time) string {
 func Details(w io.Writer, s status.Status, now time.Time) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Cluster:    %s\n", printable.Line(s.Name))
-	if operation := describeOperation(s.Operation); operation != "" {
+	if operation := describeOperation(s); operation != "" {
 		fmt.Fprintf(&b, "Operation:  %s\n", printable.Line(operation))
 	}
 	writeConditions(&b, now, s.Operation.Restore)
@@ -92,13 +101,16 @@ func Details(w io.Writer, s status.Status, now time.Time) error {
 	return err
 }
 
-func describeOperation(o status.Operation) string {
+func describeOperation(s status.Status) string {
+	o := s.Operation
 	var state string
 	switch {
 	case o.Kind == "":
 		return ""
 	case o.Halted:
 		state = "halted"
+	case o.InFlight && s.Sync == status.Blocked:
+		state = "blocked"
 	case o.InFlight:
 		state = "running"
 	default:
@@ -159,7 +171,7 @@ func describeCondition(c condition.Condition, now time.Time) (lines []string) {
 	} else {
 		lines = append(lines, "waits for: "+string(c.Who))
 	}
-	if remedy := c.Remedy(); remedy != "" {
+	if remedy := c.Remedy(); remedy != "" && !c.PointsToCheck() {
 		lines = append(lines, "next: "+remedy)
 	}
 	return append(lines, "code: "+string(c.Code))

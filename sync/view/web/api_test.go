@@ -17,7 +17,7 @@ import (
 // TestTheAPIAnswersAsItIsDescribed asks for every path of the description, which allows no field that it does not name.
 func TestTheAPIAnswersAsItIsDescribed(t *testing.T) {
 	b, kept := busy(t), plans(t, proposal())
-	b.Planned(planned())
+	b.Planned(planned().Render())
 	must(t, b.heardBy(&paper{}).Begin(begun()))
 	h, _ := healthy(t)
 	handler := Handler(Config{Health: h, Board: b, Plans: kept, Metrics: http.NotFoundHandler()})

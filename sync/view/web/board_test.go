@@ -17,6 +17,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/order"
@@ -27,6 +28,7 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/topology"
 )
@@ -117,11 +119,23 @@ func ended(result audit.Result, reason string) audit.Record {
 	return r
 }
 
-func outcomeA() apply.Outcome {
-	return apply.Outcome{
-		Ref: zoneA, Effect: diff.Roll, State: apply.Waiting, Reason: because("etcd main catches up"), Began: noon, Took: 2 * time.Second,
-		Verdict: &quorum.Verdict{Answer: quorum.Wait, Cluster: "main", Margin: quorum.Margin{Voters: 3, HealthyNow: 3, HealthyAfter: 2, Majority: 2}},
+func outcomeA() audit.Step {
+	return audit.Step{
+		Ref: zoneA.String(), Effect: "roll", State: "waiting", Reason: "etcd main catches up", Began: noon, Milliseconds: 2000,
+		Quorum: &audit.Quorum{Answer: "wait", Cluster: "main", Voters: 3, HealthyNow: 3, HealthyAfter: 2, Majority: 2},
 	}
+}
+
+// reconciled shows a result. Unless it has an error, the cluster is healthy, with the quorum of its report.
+func (b *Board) reconciled(cluster string, commit Commit, r reconcile.Result) {
+	r.Planned.Cluster.Name = cluster
+	if r.Err == nil && r.Status.Health.State == "" {
+		r.Status.Health = health.Report{State: health.Healthy, ObservedAt: b.now()}
+		for _, v := range r.Report.Etcd {
+			r.Status.Health.Etcd = append(r.Status.Health.Etcd, health.Quorum{Name: v.Cluster, Voters: v.Margin.Voters, Healthy: v.Margin.HealthyNow, Majority: v.Margin.Majority})
+		}
+	}
+	b.SetStatus(r.WithStatus().Status, commit)
 }
 
 // shows fails unless the page has all of these, and returns it.
@@ -150,7 +164,7 @@ func must(t *testing.T, errs ...error) {
 func TestAReconcileIsShownWhileItGoesOnAndAfterIt(t *testing.T) {
 	b, paper := board(t), &paper{}
 	trail := b.heardBy(paper)
-	b.Planned(planned())
+	b.Planned(planned().Render())
 	known := begun()
 	known.Author, known.PullRequest, known.Approver = "Grace", "https://git.example.com/pulls/7", "Lin"
 	must(t, trail.Begin(known))
@@ -184,14 +198,14 @@ func because(text string) condition.Condition {
 
 func TestTheClusterIsShownAsTheLastReconcileFoundIt(t *testing.T) {
 	b := board(t)
-	b.Reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
+	b.reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
 		Outcomes: []apply.Outcome{
 			{Ref: zoneA, State: apply.Waiting, Reason: because("pods may not go").By("Deployment/web").Lasting(noon, noon.Add(time.Hour))},
 			{Ref: zoneB, State: apply.Waiting, Behind: zoneA, Reason: because("it comes after")},
 		},
 		Etcd: []quorum.Verdict{{Cluster: "events", Reason: because("All are healthy."), Margin: quorum.Margin{Voters: 5, HealthyNow: 4, Majority: 3}}},
 	}})
-	page := shows(t, b, "/clusters/"+ha, "pods may not go", "RequestFailed", "Deployment/web", "2026-03-01 12:00:00 UTC", "etcd events", "4 of 5 healthy", "3 needed", "All are healthy.")
+	page := shows(t, b, "/clusters/"+ha, "pods may not go", "RequestFailed", "Deployment/web", "2026-03-01 12:00:00 UTC", "etcd events", "4 of 5 healthy", "3 needed")
 	if strings.Contains(page, "it comes after") {
 		t.Error("what only stands behind another step is shown as a wait")
 	}
@@ -201,7 +215,7 @@ func TestTheClusterIsShownAsTheLastReconcileFoundIt(t *testing.T) {
 // TestThePageNamesTheCommitThatTheClusterIsAsGoodAs since a later one may have broken the manifest.
 func TestThePageNamesTheCommitThatTheClusterIsAsGoodAs(t *testing.T) {
 	b := board(t)
-	b.Reconciled(ha, raise, reconcile.Result{})
+	b.reconciled(ha, raise, reconcile.Result{})
 	shows(t, b, "/", "In sync with commit "+commit[:10])
 }
 
@@ -240,7 +254,7 @@ func TestPagesOutliveTheProcess(t *testing.T) {
 	first := boardIn(t, dir)
 	trail := first.heardBy(&paper{})
 	must(t, trail.Begin(begun()), trail.Record(t.Context(), ended(audit.Changed, "")))
-	first.Planned(planned())
+	first.Planned(planned().Render())
 	late := begun()
 	late.Began = noon.Add(time.Hour)
 	must(t, trail.Begin(late)) // and the process is killed
@@ -311,12 +325,12 @@ func TestNothingOfAPageIsTakenForMarkup(t *testing.T) {
 	b := board(t)
 	p := planned()
 	p.Steps[0].Why = evil
-	b.Planned(p)
+	b.Planned(p.Render())
 	r := ended(audit.Failed, evil)
 	r.Author, r.PullRequest, r.Approver, r.Trigger = evil, evil, evil, evil
 	r.Steps[0].Reason, r.Steps[0].Zone, r.Steps[0].Effect, r.Steps[0].Quorum.Cluster = evil, evil, evil, evil
 	must(t, b.heardBy(&paper{}).Record(t.Context(), r))
-	b.Reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
+	b.reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
 		Outcomes: []apply.Outcome{{Ref: topology.Ref{Kind: topology.KindVPC, Name: evil}, State: apply.Waiting, Reason: because(evil).By(evil)}}, Etcd: []quorum.Verdict{{Cluster: evil, Reason: because(evil)}},
 	}})
 	page := shows(t, b, "/runs/"+ha+"/"+commit) + shows(t, b, "/clusters/"+ha) + shows(t, b, "/")
@@ -496,7 +510,7 @@ func TestLinksWorkWhateverThePublicAddress(t *testing.T) {
 
 func TestAPageShowsOnlyWhatCanBeSeen(t *testing.T) {
 	b := board(t)
-	b.Reconciled(ha, raise, reconcile.Result{Err: errors.New("a tag reads harm\u202egnp.\x1b[2J\u200bless")})
+	b.reconciled(ha, raise, reconcile.Result{Err: errors.New("a tag reads harm\u202egnp.\x1b[2J\u200bless")})
 	if body := shows(t, b, "/runs/"+ha, "harmgnp.[2Jless"); strings.ContainsAny(body, "\x1b\u202e\u200b") {
 		t.Errorf("%q", body)
 	}
@@ -508,16 +522,16 @@ func TestTheBoardHasTheMostUrgentClusterFirst(t *testing.T) {
 	waits := func(who condition.Actor) reconcile.Result {
 		return reconcile.Result{Report: apply.Report{Settling: []condition.Condition{because("it boots").By(who)}}}
 	}
-	b.Reconciled("a.example.com", raise, reconcile.Result{})
-	b.Reconciled("b.example.com", raise, waits(condition.AWS))
-	b.Reconciled("c.example.com", raise, reconcile.Result{Err: errors.New("no route to host")})
-	b.Reconciled("d.example.com", raise, waits(condition.Author))
+	b.reconciled("a.example.com", raise, reconcile.Result{})
+	b.reconciled("b.example.com", raise, waits(condition.AWS))
+	b.reconciled("c.example.com", raise, reconcile.Result{Err: errors.New("no route to host")})
+	b.reconciled("d.example.com", raise, waits(condition.Author))
 	all, _, _ := b.clusters()
 	var got []string
 	for _, c := range all {
-		got = append(got, c.Name[:1]+" "+string(c.State))
+		got = append(got, c.Name[:1]+" "+string(c.Health.State)+" "+string(c.Sync))
 	}
-	if d := cmp.Diff([]string{"d blocked", "c unknown", "b in progress", "a ready"}, got); d != "" {
+	if d := cmp.Diff([]string{"c Unknown Failed", "d Healthy Blocked", "b Healthy Progressing", "a Healthy Synced"}, got); d != "" {
 		t.Errorf("-want +got:\n%s", d)
 	}
 }
@@ -526,7 +540,7 @@ func TestTheBoardHasTheMostUrgentClusterFirst(t *testing.T) {
 func TestTheBoardShowsWhatTheBranchDescribes(t *testing.T) {
 	b := board(t)
 	must(t, b.heardBy(&paper{}).Record(t.Context(), ended(audit.Changed, "")))
-	b.Reconciled(ha, raise, reconcile.Result{})
+	b.reconciled(ha, raise, reconcile.Result{})
 	broken := Commit{Hash: strings.Repeat("b", 40), Subject: "Oops"}
 	b.Follow("", broken, map[string]manifests.Unit{"clusters": {Problems: []desired.Problem{{File: "ha.yaml", Line: 7, Severity: desired.Error, Message: "no such zone"}}}})
 	shows(t, b, "/", "Not applied: commit", "Oops", "ha.yaml:7", "no such zone", "/clusters/"+ha)
@@ -537,37 +551,29 @@ func TestTheBoardShowsWhatTheBranchDescribes(t *testing.T) {
 	}
 }
 
-func TestHealthThatWasNotRefreshedIsNotShown(t *testing.T) {
-	refused := reconcile.Result{Planned: planned()}
-	refused.Planned.Plan.Changes[0].Effect, refused.Planned.Plan.Changes[0].Reason = diff.Forbid, condition.Of(condition.VPCRangeImmutable)
-	for state, result := range map[string]reconcile.Result{"unknown": {Err: errors.New("no route to host")}, "blocked": refused} {
-		b := board(t)
-		b.Reconciled(ha, raise, roll())
-		b.now = func() time.Time { return noon.Add(time.Hour) }
-		b.Reconciled(ha, raise, result)
-		if page := shows(t, b, "/clusters/"+ha, state, `Health is unknown. It was last observed <time datetime="2026-03-01T12:00:00Z"`); strings.Contains(page, "of 3 healthy") {
-			t.Errorf("%s: old health is shown:\n%s", state, page)
-		}
-		if page := shows(t, b, "/", state); strings.Contains(page, "2/3") {
-			t.Errorf("%s: old health is listed:\n%s", state, page)
-		}
+func TestUnknownHealthHidesWhatWasSeenBefore(t *testing.T) {
+	b, stale := board(t), roll()
+	stale.Status.Health = health.Report{State: health.Healthy, ObservedAt: noon}.Expire(noon.Add(time.Hour), time.Minute)
+	b.reconciled(ha, raise, stale)
+	if page := shows(t, b, "/clusters/"+ha, "Unknown", "has not been observed for 1 h"); strings.Contains(page, "i-0a") {
+		t.Errorf("old health is shown:\n%s", page)
 	}
 }
 
 func TestAClusterIsShownByZone(t *testing.T) {
 	b := board(t)
-	b.Reconciled(ha, raise, roll())
+	b.reconciled(ha, raise, roll())
 	all, _, _ := b.clusters()
-	want := []Node{
-		{Group: "a", Zone: "us-east-1a", Instance: "i-0a", Launched: noon, State: "ready", Balancer: "healthy", Members: []Member{{Etcd: "events", Name: "a", Role: "follower", Attached: true}, {Etcd: "main", Name: "a", Role: "leader", Attached: true}}},
-		{Group: "b", Zone: "us-east-1b", Instance: "i-0b", Launched: noon, State: "leaving", Turn: 1, Balancer: "draining", Members: []Member{{Etcd: "events", Name: "b", Role: "unhealthy", Reason: "it does not answer"}, {Etcd: "main", Name: "b", Role: "follower", Behind: 14, Attached: true}},
+	want := []status.Node{
+		{Group: "a", Zone: "us-east-1a", Instance: "i-0a", Launched: noon, State: "ready", Balancer: "healthy", Members: []status.Member{{Etcd: "events", Name: "a", Role: "follower", Attached: true}, {Etcd: "main", Name: "a", Role: "leader", Attached: true}}},
+		{Group: "b", Zone: "us-east-1b", Instance: "i-0b", Launched: noon, State: "leaving", Turn: 1, Balancer: "draining", Members: []status.Member{{Etcd: "events", Name: "b", Role: "unhealthy", Reason: "it does not answer"}, {Etcd: "main", Name: "b", Role: "follower", Behind: 14, Attached: true}},
 			Missing: []condition.Condition{condition.Of(condition.InstanceGoes, "instance", "i-0b")}},
-		{Group: "c", Zone: "us-east-1c", Instance: "i-0c", Launched: noon, State: "ready", Turn: 2, Balancer: "healthy", Members: []Member{{Etcd: "events", Name: "c", Role: "leader", Attached: true}, {Etcd: "main", Name: "c", Role: "follower", Attached: true}}},
+		{Group: "c", Zone: "us-east-1c", Instance: "i-0c", Launched: noon, State: "ready", Turn: 2, Balancer: "healthy", Members: []status.Member{{Etcd: "events", Name: "c", Role: "leader", Attached: true}, {Etcd: "main", Name: "c", Role: "follower", Attached: true}}},
 	}
 	if d := cmp.Diff(want, all[0].ControlPlane); d != "" {
 		t.Errorf("control plane (-want +got):\n%s", d)
 	}
-	if d := cmp.Diff([]Group{{Name: "nodes", Zones: []string{"us-east-1a", "us-east-1b"}, Min: 2, Max: 4, InService: 1, Old: 1, Turn: 3, Nodes: []Worker{{Instance: "i-1", State: "InService"}, {Instance: "i-2", State: "pending"}}}}, all[0].Workers); d != "" {
+	if d := cmp.Diff([]status.Group{{Name: "nodes", Zones: []string{"us-east-1a", "us-east-1b"}, Min: 2, Max: 4, InService: 1, Old: 1, Turn: 3, Nodes: []status.Worker{{Instance: "i-1", State: "InService"}, {Instance: "i-2", State: "pending"}}}}, all[0].Workers); d != "" {
 		t.Errorf("workers (-want +got):\n%s", d)
 	}
 }

@@ -57,15 +57,15 @@ func crowded(t *testing.T) *Board {
 	t.Helper()
 	b := board(t)
 	trail := b.heardBy(&paper{})
-	b.Planned(planned())
+	b.Planned(planned().Render())
 	must(t, trail.Begin(begun()), trail.Record(t.Context(), ended(audit.Changed, "")))
-	b.Planned(planned())
+	b.Planned(planned().Render())
 	later := begun()
 	later.Began = noon.Add(time.Hour)
 	must(t, trail.Begin(later))
 	b.Progress(ha, outcomeA())
-	b.Reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
-		Outcomes: []apply.Outcome{{Ref: zoneA, State: apply.Waiting, Reason: because("the pods of Deployment/web may not go yet").By("Deployment/web").Lasting(noon, noon.Add(time.Hour))}},
+	b.reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
+		Outcomes: []apply.Outcome{{Ref: zoneA, State: apply.Waiting, Reason: because("the pods of Deployment/web may not go yet").By("Deployment/web").Begun(noon)}},
 		Etcd:     []quorum.Verdict{{Cluster: "main", Reason: because("All members are healthy."), Margin: quorum.Margin{Voters: 3, HealthyNow: 3, Majority: 2}}},
 	}})
 	return b
@@ -94,7 +94,10 @@ func TestABrowserShowsWhatWasDoneForACommit(t *testing.T) {
 		}
 	}
 	b.Click("nav a")
-	b.Until("document.title === '1 blocked: Clusters – Quorate'")
+	b.Until("document.title === '1 Blocked: Clusters – Quorate'")
+	if got := b.Eval("[...document.querySelectorAll('.axes .state')].map(e => e.title + ' ' + e.textContent).join()"); got != "Health Healthy,Sync Blocked" {
+		t.Errorf("the overview shows %v", got)
+	}
 	if len(b.Errors) > 0 {
 		t.Errorf("the console shows errors: %s", b.Errors)
 	}
@@ -152,7 +155,7 @@ func TestARollIsWatchedLive(t *testing.T) {
 	nodes[2].Leaving = noon
 	next.Planned.Rollout.Stages = next.Planned.Rollout.Stages[1:]
 	next.Report.Outcomes = []apply.Outcome{{Ref: nodes[2].Group, State: apply.Waiting, Reason: because("the leader moves first").By(condition.Service)}}
-	board.Reconciled(ha, raise, next)
+	board.reconciled(ha, raise, next)
 	b.Until("document.querySelector('.zones .leaving h3').textContent.startsWith('us-east-1c')")
 	b.Until("document.querySelector('#now').textContent.includes('the leader moves first')")
 	if b.Eval("window.same && document.activeElement.textContent") != "Check now" {

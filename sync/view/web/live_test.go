@@ -23,7 +23,7 @@ func busy(t *testing.T) *Board {
 	b.Follow("", raise, described(ha, "canary.example.com", "edge.example.com", "shop.example.com", "staging.example.com"))
 	before := ended(audit.Changed, "")
 	before.Began, before.Ended = time.Now().Add(-5*time.Hour), time.Now().Add(-5*time.Hour+time.Minute)
-	b.Planned(planned())
+	b.Planned(planned().Render())
 	must(t, b.heardBy(&paper{}).Record(t.Context(), before))
 	rolls, whole := roll(), roll()
 	for i, of := range []reconcile.Result{rolls, whole} {
@@ -31,7 +31,7 @@ func busy(t *testing.T) *Board {
 			of.Report.Status.Nodes[j].Launched = time.Now().Add(-time.Duration(9*i+j+3) * 24 * time.Hour)
 		}
 	}
-	b.Reconciled(ha, raise, rolls)
+	b.reconciled(ha, raise, rolls)
 	b.SetRollouts(ha, []rollouts.Record{{
 		ID: "A", Cluster: ha, Commit: commit, Change: "upgrade Kubernetes 1.35.5 → 1.36.3", State: rollouts.InProgress, Created: noon, Started: noon,
 		PullRequest: rollouts.PullRequest{Number: 7, URL: "https://git.example.com/pulls/7"}, Approvers: "ada", Instances: 5, Replaced: 1, LowestQuorum: rollouts.Quorum{Healthy: 2, Members: 3},
@@ -42,13 +42,13 @@ func busy(t *testing.T) *Board {
 	whole.Planned.Cluster.Region, whole.Planned.Plan.Changes, whole.Planned.Rollout.Stages, whole.Report.Outcomes = "eu-central-1", nil, nil, nil
 	whole.Report.Etcd[0] = whole.Report.Etcd[1]
 	whole.Report.Etcd[0].Cluster = "events"
-	b.Reconciled("canary.example.com", raise, whole)
-	b.Reconciled("staging.example.com", raise, whole)
-	b.Reconciled("edge.example.com", raise, whole)
-	b.Reconciled("edge.example.com", raise, reconcile.Result{Err: fmt.Errorf("AWS does not answer: no route to host")})
+	b.reconciled("canary.example.com", raise, whole)
+	b.reconciled("staging.example.com", raise, whole)
+	b.reconciled("edge.example.com", raise, whole)
+	b.reconciled("edge.example.com", raise, reconcile.Result{Err: fmt.Errorf("AWS does not answer: no route to host")})
 	stuck := whole
 	stuck.Report.Settling = []condition.Condition{condition.Of(condition.ApprovalsMissing, "risk", "quorum-affecting", "environment", "production", "needed", 2, "whose", "", "has", 1).Begun(time.Now().Add(-50 * time.Minute))}
-	b.Reconciled("shop.example.com", raise, stuck)
+	b.reconciled("shop.example.com", raise, stuck)
 	return b
 }
 

@@ -1,4 +1,4 @@
-package reconcile
+package statustext
 
 import (
 	"strings"
@@ -9,11 +9,14 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
 // why is a reason that only has words.
-func why(text string) condition.Condition { return condition.Of(condition.RequestFailed, "why", text) }
+func why(text string) condition.Condition {
+	return condition.Of(condition.RequestFailed, "why", text).By(condition.AWS)
+}
 
 func TestAStatusBeginsWithWhatMatters(t *testing.T) {
 	master := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "master-us-east-1b.masters.ha.example.com"}
@@ -31,18 +34,17 @@ func TestAStatusBeginsWithWhatMatters(t *testing.T) {
 			"1 of 2 done, waiting: volume/b.etcd-main.ha.example.com: AWS makes it [RequestFailed]"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if _, got := (Result{Report: apply.Report{Outcomes: tt.outcomes}}).Status(tt.waited); got != tt.want {
+			if _, got := CommitStatus(status.Build(status.Input{Report: apply.Report{Outcomes: tt.outcomes}}), tt.waited); got != tt.want {
 				t.Errorf("%q, want %q", got, tt.want)
 			}
 		})
 	}
 }
 
-// TestALongRefusalBeginsWithWhatToDo because Git hosts show the beginning of a status.
-func TestALongRefusalBeginsWithWhatToDo(t *testing.T) {
-	change := diff.Change{Ref: topology.Ref{Kind: topology.KindSubnet, Name: "us-east-1a.ha.example.com"}, Effect: diff.Forbid, Reason: condition.Of(condition.SubnetImmutable)}
-	_, got := Result{Planned: Planned{Plan: diff.Plan{Changes: []diff.Change{change}}}}.Status(0)
-	if !strings.HasPrefix(got, "refused: subnet/us-east-1a.ha.example.com: add a subnet with a new name") {
+func TestALongRefusalBeginsWithItsCause(t *testing.T) {
+	refusal := condition.Of(condition.SubnetImmutable).Prefix("subnet/us-east-1a.ha.example.com: ")
+	_, got := CommitStatus(status.Build(status.Input{Refusals: []condition.Condition{refusal}}), 0)
+	if !strings.HasPrefix(got, "refused: subnet/us-east-1a.ha.example.com: AWS cannot") {
 		t.Errorf("it says %q", got)
 	}
 }
@@ -51,7 +53,7 @@ func TestALengthOfTimeIsToldRoughly(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		48 * time.Second: "40 s", 119 * time.Second: "1 min", 5*time.Minute + 50*time.Second: "5 min", 2*time.Hour + 19*time.Minute: "2 h 10 min",
 	} {
-		if got := printable.Age(inTens(d)); got != want {
+		if got := printable.Age(roundWait(d)); got != want {
 			t.Errorf("%s is %q, want %q", d, got, want)
 		}
 	}

@@ -1,0 +1,207 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+var workers = topology.AutoScalingGroup{Name: "nodes", Role: topology.Worker, Min: 2}
+
+// healthyCluster has the control-plane nodes a, b and c, the workers w1 and w2, and a pod of CoreDNS on each worker.
+func healthyCluster() Observation {
+	o := Observation{Cluster: Cluster{At: noon, Nodes: map[string]kube.Node{}}, Groups: []topology.AutoScalingGroup{workers}}
+	launched := noon.Add(-time.Hour)
+	for _, id := range []string{"a", "b", "c"} {
+		group := topology.AutoScalingGroup{Name: "control-plane-" + id, Role: topology.ControlPlane, Min: 1}
+		o.Groups = append(o.Groups, group)
+		o.ControlPlane = append(o.ControlPlane, ControlPlaneNode{Group: group.Ref(), Zone: id, Instance: id, Launched: launched})
+		o.Instances = append(o.Instances, topology.Instance{ID: id, Group: group.Ref(), Role: topology.ControlPlane, State: "running", Launched: launched})
+		o.Nodes[id] = kube.Node{Name: id, Ready: true}
+		for _, component := range kube.Components {
+			o.Pods = append(o.Pods, kube.Pod{Node: id, Component: component, Ready: true})
+		}
+	}
+	for _, id := range []string{"w1", "w2"} {
+		o.Instances = append(o.Instances, topology.Instance{ID: id, Group: workers.Ref(), Role: topology.Worker, State: "running", Launched: launched})
+		o.Nodes[id] = kube.Node{Name: id, Ready: true}
+		o.Pods = append(o.Pods, kube.Pod{Name: "kube-system/coredns-" + id, Node: id, Workload: "kube-system/Deployment/coredns", Critical: true, Ready: true, Created: launched})
+	}
+	o.Etcd = []EtcdCluster{{Quorum: Quorum{Name: "main", Voters: 3, Healthy: 3, Majority: 2}, HasLeader: true}}
+	return o
+}
+
+// A change alters an observation.
+type change func(*Observation)
+
+func terminate(nodes ...int) change {
+	return func(o *Observation) {
+		for _, i := range nodes {
+			o.ControlPlane[i] = ControlPlaneNode{Group: o.ControlPlane[i].Group, Zone: o.ControlPlane[i].Zone, Faults: []condition.Condition{condition.Of(condition.InstancesMiscounted)}}
+			o.Instances[i].State = "shutting-down"
+		}
+		etcd := &o.Etcd[0]
+		etcd.Down, etcd.Healthy, etcd.HasLeader = len(nodes), 3-len(nodes), len(nodes) < 2
+	}
+}
+
+func rolling(o *Observation) { o.Intent = Intent{Changing: true, ReplacesControlPlane: true} }
+
+func unreachable(o *Observation) {
+	o.KubernetesError = `list nodes: Get "https://api/api/v1/nodes": socks connect tcp 127.0.0.1:1->api:443: unknown error host unreachable`
+	o.Etcd[0].Healthy, o.Etcd[0].HasLeader, o.Etcd[0].Unreachable = 0, false, "no route to host"
+}
+
+func notReady(ids ...string) change {
+	return func(o *Observation) {
+		for _, id := range ids {
+			o.Nodes[id] = kube.Node{Name: id, Reason: "its kubelet stopped reporting"}
+		}
+	}
+}
+
+func justLaunched(indexes ...int) change {
+	return func(o *Observation) {
+		for _, i := range indexes {
+			if o.Instances[i].Launched = noon.Add(-time.Minute); i < 3 {
+				o.ControlPlane[i].Launched = o.Instances[i].Launched
+			}
+		}
+	}
+}
+
+func failPods(state string, created time.Time, count int) change {
+	return func(o *Observation) {
+		for i := len(o.Pods) - count; i < len(o.Pods); i++ {
+			pod := &o.Pods[i]
+			pod.Ready, pod.Problem, pod.State, pod.Created = false, "is not ready", state, created
+		}
+	}
+}
+
+func after(d time.Duration) change { return func(o *Observation) { o.At = o.At.Add(d) } }
+
+func describe(r Report) string {
+	parts := []string{string(r.State)}
+	if r.Expected {
+		parts = append(parts, "expected")
+	}
+	for _, c := range r.Findings {
+		parts = append(parts, string(c.Code))
+	}
+	parts = slices.Compact(parts)
+	if len(r.Pending) > 0 {
+		parts = append(parts, fmt.Sprint(len(r.Pending), " pending"))
+	}
+	return strings.Join(parts, " ")
+}
+
+func TestAssess(t *testing.T) {
+	type step []change
+	noAccess := func(o *Observation) { o.NoKubernetesAccess = true }
+	replaceWorkers := func(o *Observation) {
+		justLaunched(3, 4)(o)
+		o.Instances[3].ID = "w3"
+		o.Instances[4].ID = "w4"
+	}
+	noInstances := func(o *Observation) { o.Instances = nil }
+	noControlPlane := func(o *Observation) { o.ControlPlane, o.Groups = nil, nil }
+	allYoung := justLaunched(0, 1, 2, 3, 4)
+	for name, c := range map[string]struct {
+		steps []step // each is one observation
+		want  string
+	}{
+		"the successors of all workers boot":  {[]step{{notReady("w1", "w2")}, {replaceWorkers}}, "Down NoWorkerReady 2 pending"},
+		"a node that only the manifests have": {[]step{{terminate(0), func(o *Observation) { o.ControlPlane[0].IsNew = true }}}, "Healthy"},
+		"the control plane was deleted":       {[]step{{noControlPlane}}, "Down ControlPlaneMissing"},
+		"a fault passes without credentials":  {[]step{{noAccess}, {noAccess, terminate(0)}, {noAccess}}, "Unknown expected HealthNoAccess"},
+		"nothing is wrong":                    {[]step{{}}, "Healthy"},
+		"one member is down":                  {[]step{{terminate(0)}}, "Degraded ControlPlaneNodeDown"},
+		"two members are down":                {[]step{{terminate(0, 1)}}, "Down QuorumLost ControlPlaneNodeDown"},
+		"no member has a leader":              {[]step{{func(o *Observation) { o.Etcd[0].Leaderless = true }}}, "Down QuorumLost"},
+		"members are being added":             {[]step{{func(o *Observation) { o.Etcd[0].Down, o.Etcd[0].Healthy = 2, 1 }}}, "Healthy"},
+		"etcd is full":                        {[]step{{func(o *Observation) { o.Etcd[0].NoSpace = true }}}, "Down EtcdRejectsWrites"},
+
+		"a planned replacement":                  {[]step{{rolling, terminate(0)}}, "Healthy 1 pending"},
+		"it stays planned when the plan is done": {[]step{{rolling, terminate(0)}, {terminate(0), after(time.Minute)}}, "Healthy 1 pending"},
+		"it takes too long":                      {[]step{{rolling, terminate(0)}, {rolling, terminate(0), after(31 * time.Minute)}}, "Degraded ControlPlaneNodeDown"},
+		"its instance never becomes ready":       {[]step{{rolling, justLaunched(0), notReady("a"), after(15 * time.Minute)}}, "Degraded ControlPlaneNodeDown"},
+		"a rollout begins after a failure":       {[]step{{terminate(0)}, {rolling, terminate(0)}}, "Degraded ControlPlaneNodeDown"},
+		"a second member fails in a rollout":     {[]step{{allYoung}, {allYoung, rolling, terminate(0, 1)}}, "Down QuorumLost 2 pending"},
+
+		"a member does not answer":            {[]step{{silence(0)}}, "Degraded ControlPlaneNodeDown"},
+		"the cluster is unreachable":          {[]step{{unreachable}}, "Unknown ClusterUnreachable"},
+		"it is, and one member is known down": {[]step{{terminate(0), unreachable}}, "Unknown ClusterUnreachable ControlPlaneNodeDown"},
+		"there never were credentials":        {[]step{{noAccess}, {noAccess}}, "Unknown expected HealthNoAccess"},
+		"the credentials were withdrawn":      {[]step{{}, {noAccess}}, "Unknown HealthNoAccess"},
+
+		"one worker is not ready":         {[]step{{notReady("w1")}}, "Degraded WorkerDown"},
+		"no worker is ready":              {[]step{{notReady("w1", "w2")}}, "Down NoWorkerReady WorkerDown"},
+		"workers boot":                    {[]step{{allYoung, notReady("w1", "w2")}}, "Healthy 2 pending"},
+		"young workers were ready before": {[]step{{allYoung}, {allYoung, notReady("w1", "w2")}}, "Down NoWorkerReady WorkerDown"},
+		"an autoscaler removes a worker":  {[]step{{func(o *Observation) { o.Nodes["w1"] = kube.Node{Deleting: true} }}}, "Healthy 1 pending"},
+		"a group is below its minimum":    {[]step{{func(o *Observation) { o.Instances = o.Instances[:4] }}}, "Degraded WorkersMissing"},
+
+		"CoreDNS crashes":              {[]step{{failPods("CrashLoopBackOff", noon, 2)}}, "Degraded SystemPodFailing"},
+		"it crashes during a rollout":  {[]step{{rolling, failPods("CrashLoopBackOff", noon, 1)}}, "Degraded SystemPodFailing"},
+		"one of its pods starts":       {[]step{{failPods("ContainerCreating", noon, 1)}}, "Healthy 1 pending"},
+		"an old pod stops being ready": {[]step{{failPods("not ready", noon.Add(-time.Hour), 1)}}, "Degraded SystemPodFailing"},
+		"none of its pods is ready":    {[]step{{failPods("ContainerCreating", noon, 2)}}, "Degraded SystemPodFailing"},
+
+		"a cluster is created":   {[]step{{noControlPlane, noInstances}, {allYoung, rolling, unreachable}}, "Unknown expected ClusterUnreachable"},
+		"it never comes up":      {[]step{{noControlPlane, noInstances}, {allYoung, rolling, unreachable, after(20 * time.Minute)}}, "Unknown ClusterUnreachable"},
+		"its groups are deleted": {[]step{{}, {noControlPlane}}, "Down ControlPlaneMissing"},
+		"a cluster is stopped":   {[]step{{}, {terminate(0, 1, 2), func(o *Observation) { o.Intent.Downtime = condition.Of(condition.ClusterStopped) }}}, "Down expected ClusterStopped"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var report Report
+			for _, changes := range c.steps {
+				o := healthyCluster()
+				for _, change := range changes {
+					change(&o)
+				}
+				report = Assess(o, report)
+			}
+			if got := describe(report); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestAFindingKeepsItsStartAndHasNoDialErrors(t *testing.T) {
+	o := healthyCluster()
+	unreachable(&o)
+	first := Assess(o, Report{})
+	o.At = noon.Add(time.Minute)
+	why := Assess(o, first).Why()
+	if want := "the Kubernetes API cannot be reached: list nodes: host unreachable"; why.Cause() != want || !why.Since.Equal(noon) {
+		t.Errorf("got %q since %s, want %q since noon", why.Cause(), why.Since, want)
+	}
+}
+
+func TestAStaleReportIsUnknown(t *testing.T) {
+	report := Assess(healthyCluster(), Report{})
+	for age, want := range map[time.Duration]string{time.Minute: "Healthy", 3 * time.Minute: "Unknown HealthStale"} {
+		if got := describe(report.Expire(noon.Add(age), 2*time.Minute)); got != want {
+			t.Errorf("after %s: got %q, want %q", age, got, want)
+		}
+	}
+}
+
+// silence makes the etcd member of a control-plane node stop answering, while the others have quorum.
+func silence(node int) func(*Observation) {
+	return func(o *Observation) {
+		o.ControlPlane[node].SilentIn = o.Etcd[0].Name
+		o.Etcd[0].Healthy--
+		o.Etcd[0].Unreachable = "connection refused"
+	}
+}
