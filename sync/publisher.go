@@ -223,6 +223,7 @@ func storedKey(s status.Status) string {
 		}
 	}
 	if s.Sync == status.Blocked || s.Sync == status.Paused {
+		key.WriteString(s.Commit)
 		key.WriteString(s.SyncReason().Remedy()) // it may have a new ID to confirm
 	}
 	return key.String()

@@ -86,7 +86,9 @@ func (a *assessment) report() Report {
 
 // state is Degraded only if the cluster is known to work.
 func (a *assessment) state() State {
-	provenQuorum := a.seesKubernetes() || !slices.ContainsFunc(a.Etcd, func(e EtcdCluster) bool { return e.Margin() < 0 && !e.HasLeader })
+	lacksMajority := slices.ContainsFunc(a.Etcd, func(e EtcdCluster) bool { return e.Margin() < 0 && !e.HasLeader })
+	// An API server answers from its cache for a while after quorum is lost, so it is only the second best witness.
+	provenQuorum := !lacksMajority || a.NoEtcdAccess && a.seesKubernetes()
 	switch {
 	case len(a.findings[Down]) > 0:
 		return Down
@@ -228,6 +230,8 @@ func (a *assessment) checkControlPlaneNodes() {
 		switch {
 		case n.IsNew && !a.Intent.ReplacesControlPlane:
 			continue // the commit that adds it is not applied yet
+		case n.HasVolumes && HasLostQuorum(a.Observation):
+			continue // without quorum, the last working node fails its checks too
 		case n.Instance == "":
 			finding = nodeDown(n, "it has no running instance")
 		case len(n.Faults) > 0:

@@ -112,6 +112,14 @@ func TestAssess(t *testing.T) {
 		o.Instances[3].ID = "w3"
 		o.Instances[4].ID = "w4"
 	}
+	survivorFails := func(o *Observation) {
+		o.ControlPlane[2].HasVolumes = true
+		o.ControlPlane[2].Faults = o.ControlPlane[0].Faults
+		o.ControlPlane[0].IsNew, o.ControlPlane[1].IsNew = true, true // leaves only the survivor to be named
+	}
+	noMajority := func(o *Observation) {
+		o.Etcd[0] = EtcdCluster{Quorum: Quorum{Name: "main", Voters: 3, Majority: 2}, Down: 1, Unreachable: "timeout"}
+	}
 	noInstances := func(o *Observation) { o.Instances = nil }
 	noControlPlane := func(o *Observation) { o.ControlPlane, o.Groups = nil, nil }
 	allYoung := justLaunched(0, 1, 2, 3, 4)
@@ -119,16 +127,18 @@ func TestAssess(t *testing.T) {
 		steps []step // each is one observation
 		want  string
 	}{
-		"the successors of all workers boot":  {[]step{{notReady("w1", "w2")}, {replaceWorkers}}, "Down NoWorkerReady 2 pending"},
-		"a node that only the manifests have": {[]step{{terminate(0), func(o *Observation) { o.ControlPlane[0].IsNew = true }}}, "Healthy"},
-		"the control plane was deleted":       {[]step{{noControlPlane}}, "Down ControlPlaneMissing"},
-		"a fault passes without credentials":  {[]step{{noAccess}, {noAccess, terminate(0)}, {noAccess}}, "Unknown expected HealthNoAccess"},
-		"nothing is wrong":                    {[]step{{}}, "Healthy"},
-		"one member is down":                  {[]step{{terminate(0)}}, "Degraded ControlPlaneNodeDown"},
-		"two members are down":                {[]step{{terminate(0, 1)}}, "Down QuorumLost ControlPlaneNodeDown"},
-		"no member has a leader":              {[]step{{func(o *Observation) { o.Etcd[0].Leaderless = true }}}, "Down QuorumLost"},
-		"members are being added":             {[]step{{func(o *Observation) { o.Etcd[0].Down, o.Etcd[0].Healthy = 2, 1 }}}, "Healthy"},
-		"etcd is full":                        {[]step{{func(o *Observation) { o.Etcd[0].NoSpace = true }}}, "Down EtcdRejectsWrites"},
+		"the successors of all workers boot":          {[]step{{notReady("w1", "w2")}, {replaceWorkers}}, "Down NoWorkerReady 2 pending"},
+		"a node that only the manifests have":         {[]step{{terminate(0), func(o *Observation) { o.ControlPlane[0].IsNew = true }}}, "Healthy"},
+		"the control plane was deleted":               {[]step{{noControlPlane}}, "Down ControlPlaneMissing"},
+		"a fault passes without credentials":          {[]step{{noAccess}, {noAccess, terminate(0)}, {noAccess}}, "Unknown expected HealthNoAccess"},
+		"the last node is not blamed for lost quorum": {[]step{{terminate(0, 1), survivorFails}}, "Down QuorumLost"},
+		"the API answers from its cache":              {[]step{{terminate(0), noMajority}}, "Unknown ClusterUnreachable ControlPlaneNodeDown"},
+		"nothing is wrong":                            {[]step{{}}, "Healthy"},
+		"one member is down":                          {[]step{{terminate(0)}}, "Degraded ControlPlaneNodeDown"},
+		"two members are down":                        {[]step{{terminate(0, 1)}}, "Down QuorumLost ControlPlaneNodeDown"},
+		"no member has a leader":                      {[]step{{func(o *Observation) { o.Etcd[0].Leaderless = true }}}, "Down QuorumLost"},
+		"members are being added":                     {[]step{{func(o *Observation) { o.Etcd[0].Down, o.Etcd[0].Healthy = 2, 1 }}}, "Healthy"},
+		"etcd is full":                                {[]step{{func(o *Observation) { o.Etcd[0].NoSpace = true }}}, "Down EtcdRejectsWrites"},
 
 		"a planned replacement":                  {[]step{{rolling, terminate(0)}}, "Healthy 1 pending"},
 		"it stays planned when the plan is done": {[]step{{rolling, terminate(0)}, {terminate(0), after(time.Minute)}}, "Healthy 1 pending"},

@@ -52,6 +52,8 @@ type ControlPlaneNode struct {
 	Faults []condition.Condition
 	// IsNew says that only the manifests have it: it has no instance, and etcd lists none of its members.
 	IsNew bool
+	// HasVolumes says that its instance has all its etcd volumes attached.
+	HasVolumes bool
 	// SilentIn names an etcd cluster that has quorum, and whose member on this node does not answer.
 	SilentIn string
 }

@@ -60,11 +60,11 @@ func (s Status) Observation() health.Observation {
 	for _, n := range s.Nodes {
 		o.ControlPlane = append(o.ControlPlane, health.ControlPlaneNode{
 			Group: n.Group, Zone: n.Zone, Instance: n.Instance, Launched: n.Launched, Leaving: n.Leaving, Faults: n.Faults,
-			IsNew: s.isNew(n), SilentIn: s.findSilentMember(n),
+			IsNew: s.isNew(n), HasVolumes: n.hasVolumes(), SilentIn: s.findSilentMember(n),
 		})
 	}
 	for _, report := range s.Etcd {
-		o.Etcd = append(o.Etcd, summarizeEtcd(report))
+		o.Etcd = append(o.Etcd, s.summarizeEtcd(report))
 	}
 	if i := slices.IndexFunc(o.Etcd, func(e health.EtcdCluster) bool { return e.Name == "main" }); i > 0 {
 		o.Etcd[0], o.Etcd[i] = o.Etcd[i], o.Etcd[0] // its findings matter most
@@ -90,14 +90,25 @@ func (s Status) isNew(n Node) bool {
 func (s Status) findSilentMember(n Node) string {
 	for _, report := range s.Etcd {
 		isSilent := func(m Member) bool { return m.Etcd == report.Name && report.Silent[m.Name] }
-		if summarizeEtcd(report).Margin() >= 0 && slices.ContainsFunc(n.Members, isSilent) {
+		if s.summarizeEtcd(report).Margin() >= 0 && slices.ContainsFunc(n.Members, isSilent) {
 			return report.Name
 		}
 	}
 	return ""
 }
 
-func summarizeEtcd(report etcdclient.Report) health.EtcdCluster {
+// hasVolumes reports that the node has an instance, with all its etcd volumes attached.
+func (n Node) hasVolumes() bool {
+	return n.Instance != "" && !slices.ContainsFunc(n.Members, func(m Member) bool { return !m.Attached })
+}
+
+// lacksVolume reports that a member cannot be running, although its group may have an instance.
+func (s Status) lacksVolume(etcd, name string) bool {
+	isDetached := func(m Member) bool { return m.Etcd == etcd && m.Name == name && !m.Attached }
+	return slices.ContainsFunc(s.Nodes, func(n Node) bool { return slices.ContainsFunc(n.Members, isDetached) })
+}
+
+func (s Status) summarizeEtcd(report etcdclient.Report) health.EtcdCluster {
 	etcd := health.EtcdCluster{Quorum: health.Quorum{Name: report.Name}, Leaderless: report.Leaderless, NoSpace: len(report.NoSpace) > 0}
 	etcd.HasLeader = report.ClusterID != 0
 	for _, m := range report.Members {
@@ -111,6 +122,10 @@ func summarizeEtcd(report etcdclient.Report) health.EtcdCluster {
 		case quorum.Unhealthy:
 			etcd.Down++
 		case quorum.Unknown:
+			if s.lacksVolume(report.Name, m.Name) {
+				etcd.Down++
+				continue
+			}
 			etcd.Unreachable = cmp.Or(etcd.Unreachable, report.Reasons[m.Name], "member "+m.Name+" does not answer")
 		}
 	}

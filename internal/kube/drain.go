@@ -53,6 +53,8 @@ func (p Progress) remedy() string {
 	switch {
 	case p.Balancer != "":
 		return "shorten the deregistration delay of " + p.Balancer
+	case p.Endless && len(p.Blocked) > 0:
+		return "give its workload more replicas, a laxer budget or a controller; to free only this node, run " + deletePod(p.Blocked[0].Pod)
 	case len(p.Blocked) > 0:
 		return "make the pod evictable, or run " + deletePod(p.Blocked[0].Pod)
 	case len(p.Leaving) > 0:

@@ -113,8 +113,12 @@ func (i *incident) observeHealth(report health.Report, now time.Time) []Event {
 	case !isConfirmed && kind != EventUnknown && i.KindSince.Equal(i.Began):
 		return nil
 	}
+	var events []Event
+	if i.Last.Kind == EventDown {
+		events = append(events, i.describeRecovery()) // the outage is over, although the incident is not
+	}
 	i.noteFindings(report.Findings...)
-	return i.send(kind, report.Why())
+	return append(events, i.send(kind, report.Why())...)
 }
 
 // enterHealth notes the state, and reports whether it has been observed a second time.
@@ -148,7 +152,7 @@ func (i *incident) sendNewFinding(kind EventKind, report health.Report) []Event 
 		findings = []condition.Condition{report.Why()}
 	}
 	for _, c := range findings {
-		isNew := !slices.Contains(i.Sent, string(c.Code)) && !health.IsAboutAccess(c)
+		isNew := !slices.Contains(i.Sent, findingKey(c)) && !health.IsAboutAccess(c)
 		if isNew && report.ObservedAt.Sub(c.Since) >= healthDelay(report.State, c) {
 			i.noteFindings(c)
 			return i.send(kind, c)
@@ -159,10 +163,18 @@ func (i *incident) sendNewFinding(kind EventKind, report health.Report) []Event 
 
 func (i *incident) noteFindings(findings ...condition.Condition) {
 	for _, c := range findings {
-		if !slices.Contains(i.Sent, string(c.Code)) {
-			i.Sent = append(i.Sent, string(c.Code))
+		if !slices.Contains(i.Sent, findingKey(c)) {
+			i.Sent = append(i.Sent, findingKey(c))
 		}
 	}
+}
+
+// findingKey is the same for all workers, because a cluster can lose hundreds for one reason.
+func findingKey(c condition.Condition) string {
+	if c.Code == condition.WorkerDown {
+		return string(c.Code)
+	}
+	return string(c.Code) + " " + c.About
 }
 
 func hasCode(all []condition.Condition, code condition.Code) bool {
@@ -199,6 +211,9 @@ func (i *incident) observeSync(s Status, isStillUnhealthy bool, now time.Time) [
 	case s.Sync == Blocked && s.Operation.InFlight:
 		return i.report(EventBlocked, why, problemDelay, now)
 	case s.Sync == Blocked:
+		if why.Code == condition.ManifestInvalid {
+			why.About = why.Cause() // another mistake is news
+		}
 		return i.report(EventBlocked, why, 0, now) // no reconcile follows that could end it
 	case hasCode(s.Conditions, condition.RepositoryUnreachable):
 		return i.report(EventFailed, s.Conditions[len(s.Conditions)-1], problemDelay, now)
@@ -264,13 +279,18 @@ func (i *incident) send(kind EventKind, why condition.Condition) []Event {
 
 // resolveAfter closes an incident whose axis has been normal for the delay. One without an event is closed at once.
 func (i *incident) resolveAfter(delay time.Duration, now time.Time) []Event {
-	last, resolved := i.Last, i.KindSince
-	if last.Kind != "" && now.Sub(resolved) < delay {
+	if i.Last.Kind == "" {
+		*i = incident{}
 		return nil
 	}
+	if now.Sub(i.KindSince) < delay {
+		return nil
+	}
+	recovery := i.describeRecovery()
 	*i = incident{}
-	if last.Kind == "" {
-		return nil
-	}
-	return []Event{{Kind: EventRecovered, Code: last.Code, Cause: last.Cause, Since: last.Since, Resolved: resolved}}
+	return []Event{recovery}
+}
+
+func (i *incident) describeRecovery() Event {
+	return Event{Kind: EventRecovered, Code: i.Last.Code, Cause: i.Last.Cause, Since: i.Last.Since, Resolved: i.KindSince}
 }

@@ -119,6 +119,9 @@ func TestEvents(t *testing.T) {
 	}
 	twoProblems := with(Input{}, health.Degraded, condition.WorkerDown)
 	twoProblems.Health.Findings = append(twoProblems.Health.Findings, of(condition.SystemPodFailing).Begun(noon.Add(10*time.Minute)))
+	twoWorkloads := with(Input{}, health.Degraded, condition.SystemPodFailing)
+	twoWorkloads.Health.Findings = append(twoWorkloads.Health.Findings, condition.Condition{Code: condition.SystemPodFailing, About: "coredns", Since: noon.Add(90 * time.Second)})
+	otherTypo := healthy(Input{Failure: condition.Of(condition.ManifestInvalid, "why", "another typo")})
 	booting := healthy(Input{})
 	booting.Health.Pending = []condition.Condition{of(condition.WorkerDown)}
 	noAccess := with(Input{}, health.Unknown, condition.HealthNoAccess)
@@ -143,11 +146,13 @@ func TestEvents(t *testing.T) {
 			[]period{{invalidWhileDegraded, 30}, {degraded, 90}, {invalidWhileDegraded, 30}},
 			[]string{"0 blocked ManifestInvalid", "60 degraded SystemPodFailing", "120 blocked ManifestInvalid"},
 		},
+		"a second workload fails":  {[]period{{degraded, 90}, {twoWorkloads, 600}}, []string{"60 degraded SystemPodFailing", "150 degraded SystemPodFailing"}},
+		"a second typo":            {[]period{{invalid, 60}, {otherTypo, 60}}, []string{"0 blocked ManifestInvalid", "60 blocked ManifestInvalid"}},
 		"a rollout":                {[]period{{rolling, 3600}, {fine, 60}}, nil},
 		"a short outage":           {[]period{{down, 30}, {fine, 60}}, nil},
 		"an outage":                {[]period{{down, 600}, {fine, 60}}, []string{"30 down QuorumLost", "630 recovered QuorumLost"}},
 		"it looks unreachable":     {[]period{{unknown, 30}, {down, 30}, {unknown, 600}}, []string{"30 down QuorumLost"}},
-		"it improves":              {[]period{{down, 60}, {degraded, 600}}, []string{"30 down QuorumLost", "120 degraded SystemPodFailing"}},
+		"it improves":              {[]period{{down, 60}, {degraded, 600}}, []string{"30 down QuorumLost", "120 recovered QuorumLost", "120 degraded SystemPodFailing"}},
 		"a restore is no recovery": {[]period{{down, 60}, {restoring, 600}, {fine, 60}}, []string{"30 down QuorumLost", "690 recovered QuorumLost"}},
 		"a planned restore":        {[]period{{restoring, 600}, {fine, 60}}, nil},
 		"unknown for a minute":     {[]period{{unknown, 60}, {fine, 30}, {unknown, 90}}, []string{"150 unknown ClusterUnreachable"}},

@@ -50,10 +50,20 @@ func Reason(s status.Status) string {
 	switch why := s.Why(); {
 	case why.Code != "":
 		parts = append(parts, why.Cause())
+		parts = append(parts, describeMissingService(s, why)...)
 	case len(s.Notices) > 0:
 		parts = append(parts, condition.Join(s.Notices).String())
 	}
 	return strings.Join(parts, "; ")
+}
+
+// describeMissingService is for a cluster whose reason is another one: without a service, nothing repairs or reports it.
+func describeMissingService(s status.Status, why condition.Condition) []string {
+	isAboutService := func(c condition.Condition) bool { return c.Code == condition.ServiceNotRunning }
+	if isAboutService(why) || !slices.ContainsFunc(slices.Concat(s.Conditions, s.Notices), isAboutService) {
+		return nil
+	}
+	return []string{"no service is running for this cluster"}
 }
 
 // describeQuorum counts the members of the etcd cluster that has the fewest to spare.
@@ -109,6 +119,8 @@ func describeOperation(s status.Status) string {
 		return ""
 	case o.Halted:
 		state = "halted"
+	case s.Sync == status.Paused:
+		state = "paused"
 	case o.InFlight && s.Sync == status.Blocked:
 		state = "blocked"
 	case o.InFlight:
