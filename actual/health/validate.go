@@ -117,7 +117,7 @@ func PodFailure(pod kube.Pod, m topology.Instance) Failure {
 	}
 	f := Failure{
 		Subject: pod.Name, Message: "it " + pod.Problem, Remedy: "kubectl -n " + namespace + " describe pod " + name, Instance: m, Pod: pod,
-		Summary: condition.Long{Whole: "pod " + pod.Name + where + " " + pod.Problem, Short: name + where + ": " + pod.State},
+		Summary: condition.Long{Whole: "pod " + pod.Name + where + " " + pod.Problem, Short: name + ": " + pod.State + where},
 	}
 	if pod.State == missing {
 		f.Subject, f.Message, f.Remedy = pod.Node, "the control-plane node has no pod of "+pod.Component, "read the kubelet's log on instance "+m.ID

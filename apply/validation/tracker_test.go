@@ -228,7 +228,7 @@ func TestDamageNeverJoinsTheBaselineAndAFixMayUndoIt(t *testing.T) {
 	r.reconcile(3)
 	r.set(crash, "dns")
 	r.reconcile(12)
-	r.wantCause("dns-1 on i-b1: " + crash)
+	r.wantCause("dns-1: " + crash + " on i-b1")
 
 	r.in.Digest, r.in.Old["i-new"], r.in.Groups[0].Template = "second", true, "fixed"
 	r.reconcile(20)
