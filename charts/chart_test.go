@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path"
@@ -113,7 +114,7 @@ func TestHelmTakesWhatTheDocumentationSays(t *testing.T) {
 		t.Fatal(err)
 	}
 	blocks := regexp.MustCompile(`(?m)^    (# values\.yaml|repositories:)\n(    .*\n)+`).FindAllString(string(page), -1)
-	if len(blocks) != 2 {
+	if len(blocks) != 3 {
 		t.Fatalf("%d blocks of values", len(blocks))
 	}
 	for _, block := range blocks {
@@ -347,6 +348,65 @@ func TestHelmLetsStrangersReachTheWebhookAlone(t *testing.T) {
 				t.Error("the role of the node is the pod's")
 			}
 		}
+	}
+}
+
+// allowsEgress reports whether a rule lets TCP connections out to the address.
+func allowsEgress(policy networkingv1.NetworkPolicy, address netip.AddrPort) bool {
+	contains := func(cidr string) bool { return netip.MustParsePrefix(cidr).Contains(address.Addr()) }
+	matchesPeer := func(to networkingv1.NetworkPolicyPeer) bool {
+		return to.IPBlock != nil && contains(to.IPBlock.CIDR) && !slices.ContainsFunc(to.IPBlock.Except, contains)
+	}
+	matchesPort := func(p networkingv1.NetworkPolicyPort) bool { return p.Port.IntValue() == int(address.Port()) }
+	return slices.ContainsFunc(policy.Spec.Egress, func(rule networkingv1.NetworkPolicyEgressRule) bool {
+		return slices.ContainsFunc(rule.Ports, matchesPort) && (len(rule.To) == 0 || slices.ContainsFunc(rule.To, matchesPeer))
+	})
+}
+
+func TestHelmLetsTheServiceReachWhatItNeeds(t *testing.T) {
+	const metadata = "169.254.169.254:80 [fd00:ec2::254]:80"
+	for name, c := range map[string]struct{ values, allowed, blocked string }{
+		"by default": {
+			`{}`, "10.0.0.1:443 10.0.0.1:8443 10.0.0.1:4003 10.0.0.1:3994 169.254.170.23:80 [fd00:ec2::23]:80", metadata + " 10.0.0.1:80 10.0.0.1:3128",
+		},
+		"proxies in env": {
+			`{"env": [{"name": "https_proxy", "value": "http://ada:99@[fd00::1]:3128/"}, {"name": "HTTP_PROXY", "value": "proxy"}, {"name": "NO_PROXY", "value": "a:81"}]}`,
+			"10.0.0.1:3128 10.0.0.1:80", metadata + " 10.0.0.1:99 10.0.0.1:81",
+		},
+		"proxies in arguments": {
+			`{"arguments": ["--proxy=socks5://bastion", "--proxy=a.example.com=http://ada:a=b@proxy:8888", "--proxy=b.example.com=", "--listen=:82"]}`,
+			"10.0.0.1:1080 10.0.0.1:8888", "10.0.0.1:80 10.0.0.1:82",
+		},
+		"a proxy in a Secret": {
+			`{"env": [{"name": "HTTPS_PROXY", "valueFrom": {"secretKeyRef": {"name": "proxy", "key": "url"}}}],
+			  "networkPolicy": {"extraEgress": [{"ports": [{"port": 3128}], "to": [{"ipBlock": {"cidr": "10.0.0.0/24"}}]}]}}`,
+			"10.0.0.1:3128", "10.0.1.1:3128 10.0.0.1:80",
+		},
+		"no ports": {`{"networkPolicy": {"egressPorts": []}}`, "", "10.0.0.1:443"},
+	} {
+		policy := only[networkingv1.NetworkPolicy](t, render(t, append(slices.Clone(plain), "--set-json", c.values)...), "NetworkPolicy")
+		for _, rule := range policy.Spec.Egress {
+			if len(rule.Ports) == 0 {
+				t.Errorf("%s: a rule opens all ports to %v", name, rule.To)
+			}
+		}
+		for want, addresses := range map[bool]string{true: c.allowed, false: c.blocked} {
+			for address := range strings.FieldsSeq(addresses) {
+				if got := allowsEgress(policy, netip.MustParseAddrPort(address)); got != want {
+					t.Errorf("%s: %s is allowed: %t, want %t", name, address, got, want)
+				}
+			}
+		}
+	}
+}
+
+func TestHelmAddsVolumesAndInitContainers(t *testing.T) {
+	all := render(t, full...)
+	if mounts, secrets := mounted(t, all); secrets[mounts["/etc/quorate/ca"]] != "private-ca" {
+		t.Errorf("the CA is not mounted: %v of %v", mounts, secrets)
+	}
+	if got := only[appsv1.StatefulSet](t, all, "StatefulSet").Spec.Template.Spec.InitContainers; len(got) != 1 || got[0].Name != "kops" {
+		t.Errorf("init containers: %+v", got)
 	}
 }
 

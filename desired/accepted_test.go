@@ -86,7 +86,7 @@ func TestObjectsOfKubernetesBelongToTheClusterBesideThem(t *testing.T) {
 		"beside two":                {[]File{{"a.yaml", []byte(good)}, {"b.yaml", []byte(other)}, {"more.yaml", []byte(object)}}, false},
 		"alone":                     {[]File{{"more.yaml", []byte(object)}}, false},
 		"a document of Quorate":     {[]File{{"a.yaml", []byte(good + "\n---\napiVersion: quorate.dev/v1\nkind: Rules\n")}}, false},
-		"a version without a group": {[]File{{"a.yaml", []byte(good + "\n---\napiVersion: v1\nkind: ConfigMap\n")}}, true},
+		"a version without a group": {[]File{{"a.yaml", []byte(good + "\n---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n")}}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, problems := Build(tc.files); slices.ContainsFunc(problems, isError) == tc.taken {

@@ -23,6 +23,14 @@ func (m manifest) hostedZone() topology.HostedZone {
 	return zone
 }
 
+// HostedZone is where the cluster keeps its records; zero if it has none.
+func (c Cluster) HostedZone() topology.HostedZone {
+	if !c.manifest.publishesDNS() {
+		return topology.HostedZone{}
+	}
+	return c.manifest.hostedZone()
+}
+
 // dnsRecords are the names under which the cluster is reached. kops writes both types for a load balancer, whatever
 // addresses it has; the others are for the dns-controller to fill.
 func (m manifest) dnsRecords(made topology.Topology) []topology.Resource {

@@ -83,6 +83,7 @@ func (p Policy) changeOf(want, have topology.Resource, found bool, instances []t
 	}
 	c.Fields = append(p.requestedReplacement(c.Ref), rows[c.Ref.Kind].compare(p.resolveKey(want), have)...)
 	p.confirmNetworkSwitch(c.Fields)
+	p.classifyAPIAccess(&c)
 	if group, ok := want.(topology.AutoScalingGroup); ok && !p.Stopped && !p.isFrozen(group) {
 		c.Old = p.outOfDate(group, instances)
 		if c.Old = append(c.Old, p.expired(c, instances)...); p.leavesToOwner(group, c.Old, instances) {

@@ -157,6 +157,32 @@ There is one table for each type of AWS resource. ` + "`make golden`" + ` genera
 - Most in-place changes to a control-plane group [wait for the quorum check](rolling.md#settings-of-control-plane-groups).
 - Adding workers, or changing the template of a group that has no instances, [does not wait](rolling.md#adding-capacity-during-an-outage).
 - Quorate never changes a shared resource (one that the manifest refers to by ID), except for the tags that Kubernetes uses to find subnets.
+
+## Changes to how the API is reached
+
+These changes keep the API servers running, but cut off some of their clients. The plan says who loses access, and its risk is destructive.
+
+| change | who loses access | what to do |
+| --- | --- | --- |
+| add sslCertificate | Clients of port 443 that use a client certificate, or trust only the cluster's CA | Move them to port 8443, and open it in firewalls that kops does not manage. |
+| remove sslCertificate | Clients of port 8443, and those that do not trust the cluster's CA | Move them to port 443, with the cluster's CA. |
+| Route 53 to DNS type None, or to the DNS provider none | Existing workers, once the control plane is replaced: nothing updates api.internal.CLUSTER | [Confirm](confirmations.md) the change, and follow the steps below. |
+| between the DNS types Public and Private | Nodes and clients that still resolve the old zone | Check that they can resolve the new zone. Remove an old private zone from the VPC. |
+
+To leave Route 53:
+
+1. Keep masterPublicName if clients use that name. Without it, the new API servers' certificates do not include it.
+2. Commit the change with its confirmation.
+3. While the first control-plane node is being replaced, set the record api.internal.CLUSTER to the private addresses of the API load balancer.
+   With the DNS provider none, add the address of each new control-plane node instead.
+4. When all workers are replaced, delete the records that nothing uses. Quorate leaves them in the zone.
+
+If the cluster already runs with useForInternalApi, its workers keep their access, and no confirmation is needed. The same is true for moving from None to Route 53.
+
+Quorate refuses a change that would put workers behind sslCertificate, because kubelets use client certificates on port 443. Workers use the load
+balancer with useForInternalApi, with the DNS type None, and in gossip clusters from kops 1.36.
+
+With keys from the state store, Quorate tries the old and the new address of the API during these changes. If you gave it a kubeconfig, update that yourself.
 `
 
 // page is the decisions for people who read documents.

@@ -19,8 +19,8 @@ const kubernetesAPI = "the Kubernetes API"
 // sensitive has the numbers of kops's package wellknownports.
 var sensitive = []sensitivePorts{
 	{"SSH", 22, 22, nil},
-	{kubernetesAPI, 443, 443, []string{"masters", "api-elb"}},
-	{kubernetesAPI, 8443, 8443, []string{"masters", "api-elb"}},
+	{kubernetesAPI, apiPort, apiPort, []string{"masters", "api-elb"}},
+	{kubernetesAPI, apiPassthroughPort, apiPassthroughPort, []string{"masters", "api-elb"}},
 	{"etcd", 2379, 2383, []string{"masters"}}, // peers
 	{"etcd", 3991, 3997, []string{"masters"}}, // etcd-manager and quarantined members
 	{"etcd", 4001, 4005, []string{"masters"}}, // clients

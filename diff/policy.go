@@ -25,7 +25,7 @@ type Policy struct {
 	RestoredAt time.Time
 	// Marked are the ids of instances whose nodes ask to be replaced.
 	Marked map[string]bool
-	// ConfirmNetwork is asked about a change of the network plugin. It returns the value of quorate.dev/confirm that allows it, and
+	// ConfirmNetwork is asked about a change of the network plugin, or the end of DNS updates. It returns the value of quorate.dev/confirm that allows it, and
 	// whether that was given. If it is nil, the change is refused.
 	ConfirmNetwork func(from, to string) (value string, confirmed bool)
 	// KeyARNs has the KMS key that each alias of an etcd volume stands for.

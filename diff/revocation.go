@@ -37,12 +37,23 @@ func isAPIRule(rule topology.SecurityGroupRule) bool {
 	})
 }
 
-// hasMoved reports that the source gets the same access at another security group, such as that of a new load balancer.
-// Its clients need the old rule until their name has moved, too.
+// hasMoved reports that the source gets the same access at another security group, such as that of a new load balancer,
+// or at the API's main port. Its clients need the old rule until their name or listener has moved, too.
 func hasMoved(rule topology.SecurityGroupRule, wanted []topology.SecurityGroupRule) bool {
 	return slices.ContainsFunc(wanted, func(w topology.SecurityGroupRule) bool {
-		return w.Group != rule.Group && coversPorts(w, rule) && coversSource(w, rule)
+		if !coversSource(w, rule) {
+			return false
+		}
+		if w.Group != rule.Group {
+			return coversPorts(w, rule)
+		}
+		return isPassthroughRule(rule) && w.Direction == topology.Ingress && allowsPort(w, apiPort)
 	})
+}
+
+// isPassthroughRule reports whether a rule is for the port that the API has only while its load balancer has a certificate.
+func isPassthroughRule(rule topology.SecurityGroupRule) bool {
+	return isAPIRule(rule) && rule.FromPort == apiPassthroughPort && rule.ToPort == apiPassthroughPort
 }
 
 // isUsedByNodes reports that a running instance is in the rule's range, and in none that stays. Nodes never need SSH, and kops

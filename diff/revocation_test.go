@@ -30,6 +30,8 @@ func TestWhichRulesAreRevokedWithoutWaiting(t *testing.T) {
 		"a range that nodes use":        {deleted: rule("masters", 443, "172.20.0.0/16"), warned: true},
 		"the same, if another has them": {deleted: rule("masters", 443, "172.16.0.0/12"), wanted: rules{rule("masters", 443, "172.20.0.0/16")}, revokes: true, warned: true},
 		"access that moves":             {deleted: rule("masters", 443, "0.0.0.0/0"), wanted: rules{rule("api-elb", 443, "0.0.0.0/0")}},
+		"access that moves to port 443": {deleted: rule("api-elb", 8443, "0.0.0.0/0"), wanted: rules{rule("api-elb", 443, "0.0.0.0/0")}},
+		"port 8443 of a removed range":  {deleted: rule("api-elb", 8443, "0.0.0.0/0"), wanted: rules{rule("api-elb", 443, "198.51.100.0/24")}, revokes: true, warned: true},
 		"a foreign rule does not move":  {deleted: rule("nodes", 22, "0.0.0.0/0"), wanted: rules{rule("bastion", 22, "0.0.0.0/0")}, foreign: true, revokes: true},
 		"a rule between groups":         {deleted: peer},
 	} {

@@ -25,7 +25,7 @@ const (
 	RiskRolling
 	// RiskQuorum takes etcd members out, adds them, or removes them.
 	RiskQuorum
-	// RiskDestructive takes away what holds state, instances or addresses, detaches a load balancer, or removes a permission.
+	// RiskDestructive takes away what holds state, instances or addresses, or cuts access; see [FieldChange.CutsAccess].
 	RiskDestructive
 	// RiskSecurity is that of a plan with a [SecurityFinding]. It stands beside the order of the others: [Plan.Risks] has it,
 	// and [Plan.Risk] never returns it.
@@ -174,9 +174,9 @@ func etcdVolume(r topology.Resource) bool {
 // addresses, be it made anew or not.
 func (c Change) Destroys() bool { return c.Effect >= Replace && c.risk(false) == RiskDestructive }
 
-// CutsAccess reports whether the field detaches a load balancer or removes a permission.
+// CutsAccess reports whether the field detaches a load balancer, removes a permission, or cuts access to the API.
 func (f FieldChange) CutsAccess() bool {
-	return f.Reason.Code == condition.LoadBalancerDetached || f.Reason.Code == condition.PermissionRemoved
+	return f.Reason.Code == condition.LoadBalancerDetached || f.Reason.Code == condition.PermissionRemoved || f.CutsAPIAccess()
 }
 
 // risk of one change; running says that there is a control plane already.

@@ -215,7 +215,7 @@ var unaskedActions = map[string]string{
 	"a dry run tells it": "ec2:RunInstances",
 	"the policy of the bucket or the key may allow it, which IAM does not tell; the lease is written before anything else": `
 		s3:DeleteObject s3:GetObjectAcl s3:PutObject s3:PutObjectAcl kms:CreateGrant kms:Decrypt kms:GenerateDataKeyWithoutPlaintext`,
-	"it changes nothing": "cloudtrail:LookupEvents",
+	"it changes nothing": "cloudtrail:LookupEvents ec2:GetSecurityGroupsForVpc s3:GetBucketVersioning s3:GetLifecycleConfiguration",
 	"only what is found on the way tells whether it is needed": `
 		autoscaling:CompleteLifecycleAction ec2:DeleteSnapshot ec2:DeleteVolume ec2:DetachVolume ec2:DisassociateRouteTable ec2:ReplaceRouteTableAssociation`,
 	"it depends on the values of a field, and a change tells only its path": `

@@ -48,7 +48,7 @@ func (p Plan) memberAvailability() string {
 			members = len(old.Members)
 		}
 	}
-	return fmt.Sprintf("etcd runs on %d of %d members until a new one has copied the data. No API downtime is expected.", members-1, members)
+	return fmt.Sprintf("etcd runs on %d of %d members until a new one has copied the data.", members-1, members) + p.promiseAPI()
 }
 
 // canReplaceMember reports whether a change is of an etcd volume that a revert could replace.

@@ -50,7 +50,7 @@ func Summarize(p Plan) Summary {
 		s.Add("Risk", p.riskLines(len(blockers) > 0)...)
 		s.Add("Replaces", p.replacesLine())
 		s.Add("Deletes", p.deletesLines()...)
-		s.Add("Availability", p.availabilityLine())
+		s.Add("Availability", append(p.listAPIAccessLosses(), p.availabilityLine())...)
 		s.Add("Rollback", p.rollbackLine())
 		s.Add("Blockers", blockers...)
 		s.Add("Security", orElse(p.securityLines(), p.accessLine())...)
@@ -212,7 +212,7 @@ func (p Plan) deletesLines() (lines []string) {
 			refs = append(refs, l.Change.Ref)
 		}
 		for _, f := range l.Change.Fields {
-			if f.CutsAccess() {
+			if f.CutsAccess() && !f.CutsAPIAccess() { // those are under Availability
 				lines = append(lines, l.Change.Ref.String()+": "+f.Reason.String())
 			}
 		}
@@ -232,6 +232,26 @@ func (r Rollout) LowestMargin() (Margin, bool) {
 	return slices.MinFunc(all, func(a, b Margin) int { return (a.During - a.Majority) - (b.During - b.Majority) }), true
 }
 
+// listAPIAccessLosses says who loses the Kubernetes API although it stays up, and what to do.
+func (p Plan) listAPIAccessLosses() (lines []string) {
+	for _, l := range p.Lines {
+		for _, f := range l.Change.Fields {
+			if f.CutsAPIAccess() {
+				lines = append(lines, "⚠ "+f.Reason.String()+".")
+			}
+		}
+	}
+	return lines
+}
+
+// promiseAPI follows a sentence about etcd's margin. It is empty if the plan cuts access to the API.
+func (p Plan) promiseAPI() string {
+	if len(p.listAPIAccessLosses()) > 0 {
+		return ""
+	}
+	return " No API downtime is expected."
+}
+
 func (p Plan) availabilityLine() string {
 	margin, touchesEtcd := p.Rollout.LowestMargin()
 	var sentences []string
@@ -247,7 +267,7 @@ func (p Plan) availabilityLine() string {
 	case touchesEtcd && margin.During < margin.Majority:
 		sentences = append(sentences, "The API is down while the control-plane node is replaced: etcd has no member to spare.")
 	case touchesEtcd:
-		sentences = append(sentences, fmt.Sprintf("etcd stays at %d of %d members or better. No API downtime is expected.", margin.During, margin.Voters))
+		sentences = append(sentences, fmt.Sprintf("etcd stays at %d of %d members or better.", margin.During, margin.Voters)+p.promiseAPI())
 	}
 	replaced, removed := p.countNodes()
 	unavailable := 0

@@ -119,7 +119,7 @@ func (s *Service) pullRequestAccess() *access.Provider {
 	own := s.cfg.Access
 	roles := maps.Collect(maps.All(own.Roles))
 	maps.Copy(roles, s.cfg.PullRequests.Roles)
-	return s.access.Derive(access.Config{Role: cmp.Or(s.cfg.PullRequests.Role, own.Role), Roles: roles, Proxy: own.Proxy, Environment: own.Environment, ReadOnly: true})
+	return s.access.Derive(access.Config{Role: cmp.Or(s.cfg.PullRequests.Role, own.Role), Roles: roles, Environment: own.Environment, ReadOnly: true})
 }
 
 // liveFacts are those of the merged cluster with the name of a proposed one.

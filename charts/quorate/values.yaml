@@ -124,8 +124,11 @@ networkPolicy:
   # to the namespace, and the webhook port to all sources.
   webFrom: []
   webhookFrom: []
-  # Ports that the service may reach, anywhere: https, ssh, and etcd's client ports of kops.
-  egressPorts: [443, 22, 4001, 4002]
+  # Ports that the service may reach, anywhere: https, ssh, a Kubernetes API with an ACM certificate, and the client and
+  # quarantine ports of etcd. The chart adds the port of each proxy whose URL is written in env or arguments.
+  egressPorts: [443, 22, 8443, 4001, 4002, 4003, 4004, 3992, 3994, 3995, 4005]
+  # More NetworkPolicyEgressRules, such as for Prometheus, or for a proxy whose URL is in a Secret.
+  extraEgress: []
 
 log:
   level: info
@@ -134,6 +137,11 @@ log:
 arguments: []
 # More environment, such as HTTPS_PROXY; see the Container of Kubernetes.
 env: []
+
+# More Volumes, VolumeMounts and init Containers, such as for a private CA or another kops: see docs/deploying.md.
+extraVolumes: []
+extraVolumeMounts: []
+extraInitContainers: []
 
 # Where kops comes from; see docs/kops-versions.md. The image has the default version.
 kops:

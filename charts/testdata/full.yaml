@@ -30,3 +30,11 @@ notifications: {secret: quorate-people, key: people}
 serviceMonitor: {enabled: true, interval: 30s, labels: {release: prometheus}}
 prometheusRule: {enabled: true, labels: {release: prometheus}}
 grafanaDashboard: {enabled: true}
+extraVolumes: [{name: ca, secret: {secretName: private-ca}}, {name: kops, emptyDir: {}}]
+extraVolumeMounts: [{name: ca, mountPath: /etc/quorate/ca, readOnly: true}, {name: kops, mountPath: /opt/kops, readOnly: true}]
+extraInitContainers:
+  - name: kops
+    image: registry.example.com/kops:1.35.1
+    command: [cp, /kops, /opt/kops/kops-1.35.1]
+    volumeMounts: [{name: kops, mountPath: /opt/kops}]
+    securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}

@@ -21,11 +21,11 @@ func doctorCommand() *cobra.Command {
 		Short: "Check that Quorate has the access that it needs to manage clusters",
 		Example: `  quorate doctor clusters --role-arn arn:aws:iam::123456789012:role/quorate
   quorate doctor clusters --plan-only`,
-		Long: `Check the AWS credentials and their permissions, the state store bucket, the
-cluster's lease (its lock), the kops version, the connections to Kubernetes and
-etcd, and that planning works. All problems are listed at once, each with a
-remedy. Nothing is changed: write permissions are tested with the IAM policy
-simulator.
+		Long: `Check the AWS credentials and their permissions, the state store bucket and the
+expiry of its old versions, the cluster's lease (its lock), the kops version,
+the connections to Kubernetes and etcd, and that planning works. All problems
+are listed at once, each with a remedy. Nothing is changed: write permissions
+are tested with the IAM policy simulator.
 
 Run it where the service will run, with the same credentials and flags.
 

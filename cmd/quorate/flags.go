@@ -32,8 +32,16 @@ func accessFlags(c *cobra.Command, useKeys bool) func() access.Config {
 	c.Flags().StringToStringVar(&cfg.ExternalIDs, "cluster-external-id", nil, "external ID for one cluster's role, overriding --external-id, as `CLUSTER=ID`; may be repeated")
 	c.Flags().StringVar(&cfg.Kubeconfig, "kubeconfig", "", "kubeconfig file with a context named after the cluster (as kops export kubeconfig writes it), or a folder with one file named after each cluster")
 	c.Flags().BoolVar(&cfg.UseKeys, "keys-from-state", useKeys, "use the CA keys in the kops state store, if the role can read them, to issue in-memory client certificates: for etcd health checks, and for admin access to clusters that --kubeconfig does not cover")
-	c.Flags().StringVar(&cfg.Proxy, "proxy", "", "SOCKS5 proxy for connections to etcd members, e.g. socks5://127.0.0.1:1080 (ssh -D) (default $QUORATE_PROXY)")
-	cfg.Proxy = os.Getenv("QUORATE_PROXY")
+	proxies := c.Flags().StringArray("proxy", nil, "SOCKS5 or HTTP proxy for the Kubernetes API and etcd, such as socks5://127.0.0.1:1080 (ssh -D), as `[CLUSTER=]URL`; may be repeated (default $QUORATE_PROXY, then $HTTPS_PROXY)")
+	// This is no pflag.Value, because pflag would print an invalid value with its password.
+	cli.AddCheck(c, func() error {
+		for _, value := range append([]string{os.Getenv("QUORATE_PROXY")}, *proxies...) {
+			if err := cfg.SetProxy(value); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 	return func() access.Config {
 		cfg.RequireKeys = c.Flags().Changed("keys-from-state")
 		return cfg

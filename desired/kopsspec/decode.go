@@ -85,6 +85,9 @@ func (d *decoder) problem(v *value, path, format string, args ...any) {
 }
 
 func (d *decoder) document(v *value) {
+	if d.refuseEncrypted(v) {
+		return
+	}
 	kind, ok := d.kind(v)
 	if !ok {
 		return
@@ -119,7 +122,7 @@ func (d *decoder) kind(v *value) (string, bool) {
 		return "", false
 	}
 	if !isKops(version.text) {
-		return kind.text, d.checkObject(v, version, kind)
+		return kind.text, d.checkObject(v, version, kind) && d.checkAddon(v)
 	}
 	return kind.text, d.checkVersion(version) && d.checkKind(kind)
 }

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -58,14 +60,57 @@ func (p *proxy) serveDownload(w http.ResponseWriter, r *http.Request) {
 	case p.Sketch:
 		fmt.Fprint(w, strings.Repeat("0", 64))
 	default:
-		text, err := p.job.fetchChecksum(r.Context(), url)
-		if err != nil {
-			p.fail(w, fmt.Errorf("kops %s needs %s: %w", p.job.kops.Version, url, err))
-			return
-		}
-		p.record(func(o *updateOutput) { o.Downloads.Checksums[url] = text })
-		fmt.Fprint(w, text)
+		p.serveChecksum(w, r, url)
 	}
+}
+
+// missingChecksum matches kops's errors for a file whose checksum it found on no mirror.
+var missingChecksum = regexp.MustCompile(`cannot determine hash for|not staged your files`)
+
+// A failedDownload is a checksum that could not be fetched.
+type failedDownload struct {
+	host, url string
+	err       error
+}
+
+// serveChecksum lets kops go on to the next suffix or mirror if a checksum cannot be fetched. It answers 403 then, because
+// kops sleeps and retries after a 404.
+func (p *proxy) serveChecksum(w http.ResponseWriter, r *http.Request, url string) {
+	if p.hasFailedBefore(r.Host, url) {
+		w.WriteHeader(http.StatusForbidden)
+		return
+	}
+	text, err := p.job.fetchChecksum(r.Context(), url)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err != nil {
+		p.failedDownloads = append(p.failedDownloads, failedDownload{r.Host, url, err})
+		w.WriteHeader(http.StatusForbidden)
+		return
+	}
+	p.output.Downloads.Checksums[url] = text
+	fmt.Fprint(w, text)
+}
+
+// hasFailedBefore also spares a host that does not answer a second timeout.
+func (p *proxy) hasFailedBefore(host, url string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.failedDownloads) > maxDownloads || slices.ContainsFunc(p.failedDownloads, func(d failedDownload) bool {
+		_, isUnreachable := errors.AsType[net.Error](d.err)
+		return d.url == url || d.host == host && isUnreachable
+	})
+}
+
+// firstFailedDownload is nil if none has failed.
+func (p *proxy) firstFailedDownload() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.failedDownloads) == 0 {
+		return nil
+	}
+	first := p.failedDownloads[0]
+	return fmt.Errorf("kops %s needs %s: %w", p.job.kops.Version, first.url, first.err)
 }
 
 // serveDigest speaks as much of a registry as the lookup of a digest needs.

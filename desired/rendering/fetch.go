@@ -43,7 +43,7 @@ func Checksums(region string, others ...string) Fetch {
 		if err != nil || !slices.Contains(allowed, u.Host) || !strings.Contains(u.Path, ".sha256") {
 			return "", fmt.Errorf("kops wants %s, and this service fetches checksums only from %s; QUORATE_CHECKSUM_HOSTS allows others", address, strings.Join(allowed, ", "))
 		}
-		if region != "" {
+		if region != "" && !strings.HasPrefix(u.Path, Published) {
 			text, err := get(ctx, client, strings.TrimRight(region, "/")+Published+u.Host+u.Path)
 			if err == nil && checksum.MatchString(text) {
 				return text, nil

@@ -25,6 +25,8 @@ const (
 	s3EndpointHost = "s3." + secretPlaceholder + ".invalid"
 	// mirrorPlaceholder stands for [job.loopbackMirror].
 	mirrorPlaceholder = "https://mirror." + placeholder + ".invalid"
+	// channelPlaceholder stands for [job.loopbackChannel].
+	channelPlaceholder = "https://channel." + placeholder + ".invalid"
 )
 
 // placeholders stand for the variables that kops copies into what instances boot from, and that it must not see.
@@ -39,6 +41,11 @@ func (j *job) loopbackMirror() string {
 	return loopbackOrigin.FindString(j.request.Environment["KOPS_BASE_URL"])
 }
 
+// loopbackChannel is the scheme and host of a channel on this host. kops would bypass its proxy, and retry for seven seconds.
+func (j *job) loopbackChannel() string {
+	return loopbackOrigin.FindString(j.documents.cluster.field("spec").text("channel"))
+}
+
 var releaseSuffix = regexp.MustCompile(`(/v?)\d+\.\d+\.\d+(/?)$`)
 
 // baseURL is KOPS_BASE_URL for this kops. kops takes the version at its end for its own, and would give nodes another version's nodeup.
@@ -49,7 +56,7 @@ func (j *job) baseURL() string {
 
 // substitutions are pairs of a placeholder and its value.
 func (j *job) substitutions() []string {
-	pairs := []string{natInstanceAlias, "", mirrorPlaceholder, j.loopbackMirror()}
+	pairs := []string{natInstanceAlias, "", mirrorPlaceholder, j.loopbackMirror(), channelPlaceholder, j.loopbackChannel()}
 	for name, placeholder := range placeholders {
 		if value := j.request.Environment[name]; value != "" {
 			pairs = append(pairs, placeholder, value)

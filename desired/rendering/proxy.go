@@ -46,6 +46,8 @@ type proxy struct {
 	objects map[string]string // by URL
 	written map[string]string // by path below the cluster's folder
 	output  updateOutput      // without files
+	// failedDownloads are the checksums that could not be fetched, in the order in which kops asked.
+	failedDownloads []failedDownload
 }
 
 // newProxy serves files by their path below the cluster's folder.
@@ -65,10 +67,13 @@ func (p *proxy) run(ctx context.Context, w *kopsbin.Workspace, args ...string) e
 	p.mu.Lock()
 	p.stop = stop
 	p.mu.Unlock()
-	w.Log = &retryWatcher{stop: stop}
+	w.Log = &retryWatcher{stop: stop, failed: taskError{}}
 	_, err := w.Run(ctx, args...)
 	if cause := context.Cause(ctx); cause != nil {
-		return cause
+		err = cause
+	}
+	if download := p.firstFailedDownload(); err != nil && download != nil && missingChecksum.MatchString(err.Error()) {
+		return download // kops does not say why, and the manifests may be right
 	}
 	return err
 }

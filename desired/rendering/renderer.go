@@ -174,8 +174,11 @@ func (j *job) saveFacts() {
 // predictRequest guesses the full request that will follow a sketch, from the facts of the last one. A plan needs both, and
 // if the guess is right they cost one run of kops. If it is wrong, the run has still produced the sketch.
 func (j *job) predictRequest() (full Request, known bool) {
-	sketch, base := j.request, j.documents.configBase
-	if !sketch.Sketch || !sketch.Predict || !j.cache.load(base, factsEntry(j.request.Manifests), &full) && !j.cache.load(base, lastFacts, &full) {
+	sketch := j.request
+	if !sketch.Sketch || sketch.Predict == nil {
+		return full, false
+	}
+	if full, known = j.loadFacts(); !known {
 		return full, false
 	}
 	full.Manifests, full.Environment, full.Registries = sketch.Manifests, sketch.Environment, sketch.Registries
@@ -186,6 +189,17 @@ func (j *job) predictRequest() (full Request, known bool) {
 		return !slices.ContainsFunc(full.Network.Subnets, func(seen Subnet) bool { return seen.ID == s.ID })
 	}
 	return full, full.Network.ID == sketch.Network.ID && !slices.ContainsFunc(sketch.Network.Subnets, isNew)
+}
+
+// loadFacts prefers the cache, because that costs no request to AWS.
+func (j *job) loadFacts() (facts Request, known bool) {
+	for _, name := range []string{factsEntry(j.request.Manifests), lastFacts} {
+		if j.cache.load(j.documents.configBase, name, &facts) {
+			return facts, true
+		}
+	}
+	facts, err := j.request.Predict()
+	return facts, err == nil // the full request reports the error
 }
 
 // merge prefers the entries of the second map.

@@ -2,6 +2,7 @@ package rendering_test
 
 import (
 	"context"
+	"errors"
 	"io"
 	"maps"
 	"net/http"
@@ -79,7 +80,7 @@ func TestAChangeCostsOneRunOfKops(t *testing.T) {
 	}
 
 	request.Manifests[0] = strings.Replace(request.Manifests[0], "\nspec:\n", "\nspec:\n  cloudLabels: {team: '${shop}'}\n", 1)
-	sketch := rendering.Request{Sketch: true, Predict: true, Manifests: request.Manifests, Account: request.Account}
+	sketch := rendering.Request{Sketch: true, Predict: func() (rendering.Request, error) { return rendering.Request{}, errors.New("the cache has the facts") }, Manifests: request.Manifests, Account: request.Account}
 	if render(t, r, sketch).Files != nil {
 		t.Error("a sketch has files")
 	}
@@ -224,4 +225,34 @@ func TestWhatIsNoChecksumIsNeitherKeptNorBelieved(t *testing.T) {
 		}
 	}
 	render(t, newRenderer(t, cache, published), example())
+}
+
+func TestKopsGoesOnToTheNextChecksum(t *testing.T) {
+	onlyLongSuffix := func(ctx context.Context, url string) (string, error) {
+		if strings.HasSuffix(url, ".sha256") {
+			return "", errors.New("404 Not Found")
+		}
+		return published(ctx, url)
+	}
+	render(t, newRenderer(t, t.TempDir(), onlyLongSuffix), example())
+}
+
+// kops would retry each of these for ten minutes.
+func TestAFailedTaskOfKopsIsReportedAtOnce(t *testing.T) {
+	for containerd, want := range map[string]string{
+		"{version: 2.2.5}":           "unable to find runc config",
+		"{version: 2.2.5, runc: {}}": "unable to find runc version",
+		"{runc: {version: 1.0.0}}":   "unsupported runc version",
+		"{runc: {version: latest}}":  "unable to parse version string",
+		"{runc: {packages: {urlAmd64: 'https://example.com/runc', hashAmd64: abc}}}": "unable to parse asset hash",
+		"{runc: {packages: {urlArm64: '://example.com/runc', hashArm64: abc}}}":      "unable to parse asset URL",
+	} {
+		request := example()
+		request.Sketch = true
+		request.Manifests[0] = strings.Replace(request.Manifests[0], "\nspec:\n", "\nspec:\n  containerd: "+containerd+"\n", 1)
+		result, err := rendertest.New(t).Render(t.Context(), "", request)
+		if err != nil || len(result.Problems) != 1 || !strings.Contains(result.Problems[0].Message, want) {
+			t.Errorf("%s: got %v, %v; want %q", containerd, result.Problems, err, want)
+		}
+	}
 }

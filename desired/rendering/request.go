@@ -39,9 +39,10 @@ type Request struct {
 	// files, is left out of the answer.
 	Sketch bool `json:"sketch,omitempty"`
 
-	// Predict lets a sketch be rendered with the facts of the cluster's last full request, so that the next full request is
-	// answered from the cache. The topology then has real values in the place of made-up ones.
-	Predict bool `json:"-"`
+	// Predict, if set, lets a sketch be rendered with the facts of the cluster's last full request, so that the next full
+	// request is answered from the cache. It is called for those facts if the cache has none. The topology then has real
+	// values in the place of made-up ones.
+	Predict func() (Request, error) `json:"-"`
 
 	// Make are the paths of the keysets and secrets to make; only for [Renderer.Keys].
 	Make []string `json:"make,omitempty"`

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -51,6 +50,9 @@ func (j *job) newUpdateInput(c created, channelImages string) (updateInput, []Pr
 		}
 	}
 	in.Files[clusterFile] = natInstance.ReplaceAllString(in.Files[clusterFile], "${1}"+natInstanceAlias+"${2}")
+	if origin := j.loopbackChannel(); origin != "" {
+		in.Files[clusterFile] = strings.Replace(in.Files[clusterFile], "\n  channel: "+origin, "\n  channel: "+channelPlaceholder, 1)
+	}
 	for path, text := range r.Store { // as after `kops replace -f`, these stay if the manifests have none
 		if in.Files[path] == "" && (path == addonsFile || strings.HasPrefix(path, sshFolder)) {
 			in.Files[path] = text
@@ -180,32 +182,4 @@ func readOutput(workspace fs.FS) (map[string]string, error) {
 		files[strings.TrimPrefix(path, outDir+"/")] = string(data)
 		return err
 	})
-}
-
-// A taskError is a failed task of kops's, which kops would retry for ten minutes.
-type taskError string
-
-func (e taskError) Error() string { return string(e) }
-
-var taskFailure = regexp.MustCompile(`error running task ("[^"]*") \([^)]*\): (.*)`)
-
-// A retryWatcher reads kops's log, and stops kops when it begins to wait for a task that failed: nothing changes meanwhile.
-type retryWatcher struct {
-	stop    context.CancelCauseFunc
-	partial string
-	failure taskError
-}
-
-func (w *retryWatcher) Write(data []byte) (int, error) {
-	w.partial += string(data)
-	end := strings.LastIndexByte(w.partial, '\n') + 1
-	for line := range strings.Lines(w.partial[:end]) {
-		if found := taskFailure.FindStringSubmatch(line); found != nil {
-			w.failure = taskError(found[2] + " (task " + found[1] + ")")
-		} else if strings.Contains(line, "No progress made, sleeping") && w.failure != "" {
-			w.stop(w.failure)
-		}
-	}
-	w.partial = w.partial[end:]
-	return len(data), nil
 }

@@ -104,6 +104,8 @@ var mayRead = map[string]string{
 	"internal/awsapi/errors.go":              "it classifies AWS's errors",
 	"internal/awsapi/explain.go":             "it renders AWS's errors",
 	"preflight/launches.go":                  "EC2 names what it refused only in its message",
+	"desired/rendering/proxy.go":             "kops reports a missing checksum as text",
+	"sync/hosts/host/gitlabstatus.go":        "it posts a pending status again only if its text has changed",
 	"sync/publisher.go":                      "it does not write \"halted\" twice",
 	"sync/git/gitrepo/errors.go":             "Git servers and SSH report errors as text",
 	"sync/hosts/commitstatus/status.go":      "it shortens a sentence without cutting its remedy",

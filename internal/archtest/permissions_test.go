@@ -18,9 +18,10 @@ var callers = []string{"actual", "actual/history", "actual/inventory", "actual/v
 
 // implied are what AWS asks for besides the actions of the calls: an Auto Scaling group starts instances in the name of
 // who made it, the first one of an account, like the first load balancer, makes a role of AWS's own, and EC2 uses keys
-// for who has a volume encrypted. A write with an ACL is two actions. The first load balancer also reads the account's attributes.
+// for who has a volume encrypted. A write with an ACL is two actions. The first load balancer also reads the account's attributes,
+// and a network load balancer the security groups of its VPC.
 var implied = []string{
-	"ec2:DescribeAccountAttributes", "ec2:RunInstances", "iam:CreateServiceLinkedRole", "iam:PassRole", "s3:PutObjectAcl",
+	"ec2:DescribeAccountAttributes", "ec2:GetSecurityGroupsForVpc", "ec2:RunInstances", "iam:CreateServiceLinkedRole", "iam:PassRole", "s3:PutObjectAcl",
 	"kms:CreateGrant", "kms:Decrypt", "kms:DescribeKey", "kms:GenerateDataKeyWithoutPlaintext",
 }
 
@@ -28,7 +29,10 @@ var implied = []string{
 var iamService = map[string]string{"elasticloadbalancingv2": "elasticloadbalancing", "eventbridge": "events"}
 
 // iamAction is how IAM calls an action that is not named like its call.
-var iamAction = map[string]string{"s3:ListObjectsV2": "s3:ListBucket", "s3:HeadBucket": "s3:ListBucket", "s3:HeadObject": "s3:GetObject"}
+var iamAction = map[string]string{
+	"s3:ListObjectsV2": "s3:ListBucket", "s3:HeadBucket": "s3:ListBucket", "s3:HeadObject": "s3:GetObject",
+	"s3:GetBucketLifecycleConfiguration": "s3:GetLifecycleConfiguration",
+}
 
 // actions are those of the calls that the files of a package make: none can be made without naming its input.
 func actions(t *testing.T, pkg string) map[string]bool {

@@ -142,7 +142,7 @@ func TestAnAuthoritySignsForAnAdministratorForAnHourAndAgainBeforeItIsOver(t *te
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := &http.Client{Transport: a.Transport(toServer(server), now)}
+	client := &http.Client{Transport: a.Transport(toServer(server), nil, now)}
 	for i := range 20 { // five hours, by one client
 		answer, err := client.Get("https://api.ha.example.com/")
 		if err != nil {
@@ -175,7 +175,7 @@ func TestAServerOfAnotherAuthorityIsNotBelieved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := &http.Client{Transport: a.Transport(toServer(server), time.Now)}
+	client := &http.Client{Transport: a.Transport(toServer(server), nil, time.Now)}
 	answer, err := client.Get("https://api.ha.example.com/")
 	if err == nil {
 		answer.Body.Close()

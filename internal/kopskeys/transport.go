@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/url"
 	"sync"
 	"time"
 )
@@ -11,18 +12,19 @@ import (
 // Dial connects to an address.
 type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Transport speaks to the API servers of the cluster as an administrator.
+// Transport speaks to the API servers of the cluster as an administrator. dial and proxy are those of [http.Transport], and may be nil.
 //
 // The API server checks the certificate of a connection with every request, so connections are made anew,
 // with another certificate, when half of its life is over.
-func (a Authority) Transport(dial Dial, now func() time.Time) http.RoundTripper {
-	return &renewing{authority: a, dial: dial, now: now}
+func (a Authority) Transport(dial Dial, proxy func(*http.Request) (*url.URL, error), now func() time.Time) http.RoundTripper {
+	return &renewing{authority: a, dial: dial, proxy: proxy, now: now}
 }
 
 // renewing is a transport with a certificate that does not run out.
 type renewing struct {
 	authority Authority
 	dial      Dial
+	proxy     func(*http.Request) (*url.URL, error)
 	now       func() time.Time
 
 	mu      sync.Mutex
@@ -50,7 +52,7 @@ func (r *renewing) transport() *http.Transport {
 	}
 	r.renew = now.Add(r.authority.purpose.lifetime / 2)
 	r.current = &http.Transport{
-		DialContext: r.dial, ForceAttemptHTTP2: true, IdleConnTimeout: 90 * time.Second, TLSHandshakeTimeout: 10 * time.Second,
+		DialContext: r.dial, Proxy: r.proxy, ForceAttemptHTTP2: true, IdleConnTimeout: 90 * time.Second, TLSHandshakeTimeout: 10 * time.Second,
 		TLSClientConfig: TLS(r.now, r.authority),
 	}
 	return r.current

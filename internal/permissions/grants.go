@@ -283,6 +283,13 @@ var changing = []grant{
 			return Conditions{"StringLike": {"kms:ViaService": {"ec2.*"}}}
 		}},
 	{id: "AskWhoChangedSomething", actions: "cloudtrail:LookupEvents", when: regionally},
+	// Elastic Load Balancing makes this call in the name of the role that creates a network load balancer.
+	{id: "CheckSecurityGroups", actions: "ec2:GetSecurityGroupsForVpc", when: regionally},
+	// For quorate doctor. A role that only plans writes nothing, and so leaves no old versions.
+	{id: "CheckVersioning", actions: "s3:GetBucketVersioning s3:GetLifecycleConfiguration", on: within("s3", func(c Cluster) []string {
+		folder, _ := c.store()
+		return buckets([]string{folder})
+	})},
 }
 
 // named are the things that a service calls after the cluster, whatever comes behind.

@@ -32,7 +32,7 @@ var taskActions = map[string]string{
 	"IAMRolePolicy":                             "iam:AttachRolePolicy iam:PutRolePolicy",
 	"InternetGateway":                           "ec2:AttachInternetGateway ec2:CreateInternetGateway ec2:DeleteInternetGateway ec2:DetachInternetGateway",
 	"NatGateway":                                "ec2:CreateNatGateway ec2:DeleteNatGateway",
-	"NetworkLoadBalancer":                       "elasticloadbalancing:SetIpAddressType elasticloadbalancing:SetSecurityGroups elasticloadbalancing:SetSubnets",
+	"NetworkLoadBalancer":                       "ec2:GetSecurityGroupsForVpc elasticloadbalancing:SetIpAddressType elasticloadbalancing:SetSecurityGroups elasticloadbalancing:SetSubnets",
 	"NetworkLoadBalancer NetworkLoadBalancerListener": "elasticloadbalancing:DeleteListener",
 	"NetworkLoadBalancerListener":                     "elasticloadbalancing:CreateListener elasticloadbalancing:ModifyListener",
 	"Route":                                           "ec2:CreateRoute ec2:ReplaceRoute",

@@ -84,6 +84,8 @@ func TestAPolicyIsNarrowedByWhatIsKnown(t *testing.T) {
 		{"their ACLs", Scope{Clusters: []Cluster{far}}, "KeepIssuerPublic", "arn:aws:s3:::public/a/openid/*", "state"},
 		{"their bucket's policy", Scope{Clusters: []Cluster{far}}, "CheckIssuerBucket", "arn:aws:s3:::public", "/"},
 		{"all their buckets", Scope{Clusters: []Cluster{far}}, "FindState", "arn:aws:s3:::backups arn:aws:s3:::public arn:aws:s3:::state", "*"},
+		{"what a new load balancer reads", Scope{Clusters: []Cluster{one}}, "CheckSecurityGroups", "aws:RequestedRegion:[eu-west-1]", ""},
+		{"the versioning of the state store only", Scope{Clusters: []Cluster{far}}, "CheckVersioning", "arn:aws:s3:::state ", "backups"},
 		{"another part of AWS", Scope{Clusters: []Cluster{{Name: "a", Region: "cn-north-1"}}}, "Make", "arn:aws-cn:ec2:cn-north-1:*:*", "arn:aws:"},
 		{"two clusters", Scope{Clusters: []Cluster{one, {Name: "b"}}}, "Make", "[b ha.example.com]", ""},
 	} {

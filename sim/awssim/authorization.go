@@ -66,6 +66,7 @@ var iamNames = map[string]string{"monitoring": "cloudwatch"}
 var s3Actions = map[string]string{
 	"ListBuckets": "ListAllMyBuckets", "HeadBucket": "ListBucket", "ListObjectsV2": "ListBucket", "HeadObject": "GetObject", "DeleteObjects": "DeleteObject",
 	"GetBucketEncryption": "GetEncryptionConfiguration", "DeletePublicAccessBlock": "PutBucketPublicAccessBlock",
+	"GetBucketLifecycleConfiguration": "GetLifecycleConfiguration", "PutBucketLifecycleConfiguration": "PutLifecycleConfiguration",
 }
 
 // permit asks IAM about a call, and about what AWS does in the caller's name along the way.

@@ -10,6 +10,7 @@ import (
 	scalingtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
+	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
@@ -66,6 +67,17 @@ func TestToTagWhatIsMadeIsAnActionOfItsOwn(t *testing.T) {
 	}
 	call(w.ec2.CreateVpc(ctx, with)).must(t)
 	call(w.ec2.CreateTags(ctx, &ec2.CreateTagsInput{Resources: []string{*id}, Tags: with.TagSpecifications[0].Tags})).refused(t, "UnauthorizedOperation")
+}
+
+func TestANetworkLoadBalancerReadsSecurityGroupsInItsCreatorsName(t *testing.T) {
+	w := newWorld(t)
+	if err := w.Enforce(allowing("elasticloadbalancing:*,iam:CreateServiceLinkedRole,ec2:Describe*")); err != nil {
+		t.Fatal(err)
+	}
+	_, err := elb.NewFromConfig(w.aws).CreateLoadBalancer(t.Context(), &elb.CreateLoadBalancerInput{Name: aws.String("api"), Type: "network", SecurityGroups: []string{"sg-00000001"}})
+	if err == nil || !strings.Contains(err.Error(), "to perform: ec2:GetSecurityGroupsForVpc") {
+		t.Errorf("got %v", err)
+	}
 }
 
 func TestWhoMakesAGroupMustBeAllowedToStartItsInstances(t *testing.T) {

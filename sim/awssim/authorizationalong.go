@@ -43,6 +43,10 @@ func (w *world) along(service, operation string, in request) (list []question) {
 		role := subject{arn: w.iamARN("role/aws-service-role/" + made[0] + "/" + made[1])}
 		list = append(list, w.ask("iam:CreateServiceLinkedRole", role, "iam:awsservicename", made[0]))
 	}
+	// AWS asks this in some accounts only. A policy must work in all of them.
+	if operation == "CreateLoadBalancer" && slices.Contains(in.values["Type"], "network") && in.values["SecurityGroups"] != nil {
+		list = append(list, w.ask("ec2:GetSecurityGroupsForVpc", subject{arn: "*"}))
+	}
 	if operation == "AddRoleToInstanceProfile" {
 		list = append(list, w.passing(in.values["RoleName"]...)...)
 	}

@@ -20,6 +20,10 @@ type bucket struct {
 	// Policy is empty for none. A public one is refused until the public access block is deleted.
 	Policy      string
 	MayBePublic bool
+	// Versioning is Enabled, Suspended, or empty if it was never set.
+	Versioning string
+	// Lifecycle is the configuration as it was sent, in XML; empty for none. TransitionMinimum was sent with it.
+	Lifecycle, TransitionMinimum string
 }
 
 // bucketName follows the naming rules of general purpose buckets.
@@ -60,7 +64,7 @@ func (w *world) createBucket(in s3Request) (s3Answer, error) {
 	var body createBucketXML
 	if len(in.Body) > 0 {
 		if err := xml.Unmarshal(in.Body, &body); err != nil {
-			return s3Answer{}, refuse("MalformedXML", "The XML you provided was not well-formed or did not validate against our published schema")
+			return s3Answer{}, malformedXML()
 		}
 	}
 	if name, left := body.surplus(); left {
@@ -82,6 +86,10 @@ func (w *world) createBucket(in s3Request) (s3Answer, error) {
 	}
 	w.Buckets[in.Bucket] = &bucket{Name: in.Bucket, Region: region, Created: w.now(), Objects: map[string]*object{}}
 	return made, nil
+}
+
+func malformedXML() *apiError {
+	return refuse("MalformedXML", "The XML you provided was not well-formed or did not validate against our published schema")
 }
 
 // AddBucket gives the account a bucket in this region, as somebody does who begins with kops.

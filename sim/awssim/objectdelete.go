@@ -33,7 +33,7 @@ func (w *world) deleteObjects(in s3Request) (s3Answer, error) {
 	}
 	var body deleteObjectsXML
 	if err := xml.Unmarshal(content.data, &body); err != nil || len(body.Objects) == 0 || len(body.Objects) > maxObjectsPage {
-		return s3Answer{}, refuse("MalformedXML", "The XML you provided was not well-formed or did not validate against our published schema")
+		return s3Answer{}, malformedXML()
 	}
 	if name, left := body.surplus(); left {
 		return s3Answer{}, notImplemented("the element " + name)

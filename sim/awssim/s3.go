@@ -33,6 +33,12 @@ var s3Operations = map[string]operation{
 	"GetBucketPolicyStatus":      present((*world).getBucketPolicyStatus),
 	"PutBucketPolicy":            mutates((*world).putBucketPolicy),
 	"DeletePublicAccessBlock":    mutates((*world).deletePublicAccessBlock),
+
+	// bucketlifecycle.go
+	"GetBucketVersioning":             present((*world).getBucketVersioning),
+	"PutBucketVersioning":             mutates((*world).putBucketVersioning),
+	"GetBucketLifecycleConfiguration": present((*world).getBucketLifecycle),
+	"PutBucketLifecycleConfiguration": mutates((*world).putBucketLifecycle),
 }
 
 // present makes the row of a read that is never stale.
@@ -88,6 +94,10 @@ var s3Routes = []s3Route{
 	{http.MethodGet, onBucket, "GetBucketPolicyStatus", "policyStatus", nil},
 	{http.MethodPut, onBucket, "PutBucketPolicy", "policy", nil},
 	{http.MethodDelete, onBucket, "DeletePublicAccessBlock", "publicAccessBlock", nil},
+	{http.MethodGet, onBucket, "GetBucketVersioning", "versioning", nil},
+	{http.MethodPut, onBucket, "PutBucketVersioning", "versioning", nil},
+	{http.MethodGet, onBucket, "GetBucketLifecycleConfiguration", "lifecycle", nil},
+	{http.MethodPut, onBucket, "PutBucketLifecycleConfiguration", "lifecycle", nil},
 }
 
 // takes reports whether the parameters are those of the route. The SDK names the operation in one
@@ -196,6 +206,7 @@ func (s3XML) refusal(requestID string, e *apiError) response {
 var plainHeaders = []string{
 	"x-amz-date", "x-amz-content-sha256", "x-amz-security-token", "x-amz-user-agent", "x-amz-decoded-content-length", "x-amz-trailer",
 	"x-amz-sdk-checksum-algorithm", "x-amz-checksum-mode", "x-amz-checksum-algorithm", "x-amz-request-payer", "x-amz-expected-bucket-owner", "x-amz-acl",
+	transitionMinimumHeader,
 }
 
 // strangeHeader finds one that asks for something that the simulator does not do.

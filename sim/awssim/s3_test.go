@@ -182,7 +182,7 @@ func TestBucketsAreRefusedAsInS3(t *testing.T) {
 			return only(client.PutObject(ctx, &s3.PutObjectInput{Bucket: aws.String("store"), Key: aws.String("x"), IfNoneMatch: aws.String("*"), Body: strings.NewReader("z")}))
 		}, "PreconditionFailed"},
 		{"what is not simulated", func() error {
-			return only(client.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: aws.String("store"), VersioningConfiguration: &types.VersioningConfiguration{}}))
+			return only(client.GetBucketWebsite(ctx, &s3.GetBucketWebsiteInput{Bucket: aws.String("store")}))
 		}, "NotImplemented"},
 	})
 	where := call(client.GetBucketLocation(ctx, &s3.GetBucketLocationInput{Bucket: aws.String("irish")})).must(t)

@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // checkCall sees every AWS call before it takes effect. The service may terminate an instance or delete a group only for
@@ -100,7 +101,7 @@ func (w *world) groupMaxima() map[string]int {
 // A view is what the user is shown at one moment.
 type view struct {
 	statuses   string // of the head commit, a line for each
-	state      string // of the cluster on the board; empty if the service does not answer
+	ready      bool   // the UI shows the cluster as Healthy and Synced
 	reconciles int    // since the seed began
 }
 
@@ -136,9 +137,9 @@ func (w *world) readView() (v view) {
 	}
 	if response, err := (&http.Client{Timeout: *patience}).Get("http://" + w.listen + "/api/clusters"); err == nil {
 		defer response.Body.Close()
-		var board struct{ Clusters []struct{ State string } }
+		var board struct{ Clusters []status.Status }
 		if json.NewDecoder(response.Body).Decode(&board) == nil && len(board.Clusters) > 0 {
-			v.state = board.Clusters[0].State
+			v.ready = board.Clusters[0].Sync == status.Synced && board.Clusters[0].Health.IsSteady()
 		}
 	}
 	return v
@@ -196,8 +197,8 @@ func (w *world) compareWithHead() string {
 // staleClaim returns what the user is shown although it is no longer true. The service needs a reconcile to notice.
 func (w *world) staleClaim(v view) string {
 	switch {
-	case v.state == "ready" && w.outage:
-		return "the board says ready, but an instance is missing"
+	case v.ready && w.outage:
+		return "the UI says Healthy and Synced, but an instance is missing"
 	case v.noDrift() && len(w.tampering) > 0:
 		return fmt.Sprintf("the status says no drift, but the user %s", slices.Sorted(maps.Keys(w.tampering))[0])
 	}

@@ -137,7 +137,7 @@ func (w *world) watch() {
 // settle notes that the head has converged, if it has: from then on, earlier commits allow no removal.
 func (w *world) settle(v view, current bool) {
 	corrected := len(w.tampering) == 0 || w.head().drift != "fix" && strings.Contains(v.statuses, "confirm: drift-")
-	if !current || !v.applied() || !corrected || w.outage || w.pausedCLI || w.head().paused != "" || v.state != "ready" && len(w.tampering) == 0 {
+	if !current || !v.applied() || !corrected || w.outage || w.pausedCLI || w.head().paused != "" || !v.ready && len(w.tampering) == 0 {
 		return
 	}
 	if !w.etcd.Look(w.t.Context()).Whole("") || !slices.ContainsFunc(w.liveInstances(), func(i awssim.Instance) bool { return groupOf(i) == "nodes" && i.Up }) {
@@ -202,7 +202,7 @@ func (w *world) converge() {
 					follow = func() { r.follow(w, m[1]) }
 				}
 			}
-			return follow != nil || w.settled && (v.noDrift() || upToDate.MatchString(v.statuses)) && v.state == "ready"
+			return follow != nil || w.settled && (v.noDrift() || upToDate.MatchString(v.statuses)) && v.ready
 		})
 		if follow == nil {
 			w.tell("converged")

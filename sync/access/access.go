@@ -10,12 +10,9 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/url"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/net/proxy"
 
 	"github.com/quorate/quorate/actual/history"
 	"github.com/quorate/quorate/apply"
@@ -42,8 +39,9 @@ type Config struct {
 	// ExternalID is sent when a role is assumed; empty for none. ExternalIDs overrides it by cluster name.
 	ExternalID  string
 	ExternalIDs map[string]string
-	// Proxy is the URL of a SOCKS5 proxy in front of the instances; empty to connect directly.
-	Proxy string
+	// Proxy is the URL of an HTTP or SOCKS5 proxy in front of the clusters; empty for none. Proxies overrides it by cluster name.
+	Proxy   string
+	Proxies map[string]string
 	// Kubeconfig is a file with a context for each cluster, or a directory with a file for each.
 	Kubeconfig string
 	// UseKeys allows signing client certificates with the CA keys in the state store. If the role may not read them, that
@@ -111,8 +109,10 @@ func New(cfg Config) *Provider {
 	return &Provider{cfg: cfg, immutable: newAWSCache(cfg.Environment), calls: &awsapi.Calls{}, pool: awsapi.NewPool(cfg.RateLimit), accounts: map[Account]*accountClients{}, clusters: map[string]*clients{}}
 }
 
-// Derive makes a Provider with other roles or rights, which shares this one's connections and rate limits.
+// Derive makes a Provider with other roles or rights, which shares this one's connections, proxies and rate limits.
 func (p *Provider) Derive(cfg Config) *Provider {
+	cfg.Proxy = p.cfg.Proxy
+	cfg.Proxies = p.cfg.Proxies
 	derived := New(cfg)
 	derived.pool = p.pool
 	return derived
@@ -291,25 +291,6 @@ func (p *Provider) Events(ctx context.Context, cluster desired.Cluster) (drift.E
 		}
 		return events, err
 	}, nil
-}
-
-// dialer reaches instances directly, or through the SOCKS5 proxy.
-func (p *Provider) dialer() (Dialer, error) {
-	if dial := p.cfg.Environment.Dial; dial != nil {
-		return dial, nil
-	}
-	if p.cfg.Proxy == "" {
-		return (&net.Dialer{}).DialContext, nil
-	}
-	u, err := url.Parse(p.cfg.Proxy)
-	if err != nil {
-		return nil, fmt.Errorf("--proxy: %w", err)
-	}
-	d, err := proxy.FromURL(u, proxy.Direct)
-	if err != nil {
-		return nil, fmt.Errorf("--proxy: %w", err)
-	}
-	return d.(proxy.ContextDialer).DialContext, nil
 }
 
 type cacheEntry struct {

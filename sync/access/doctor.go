@@ -55,7 +55,7 @@ func (p *Provider) Diagnose(ctx context.Context, cluster desired.Cluster, planOn
 		run   func(context.Context) findings
 	}{
 		{"permissions", checkLimit, d.checkPermissions}, {"bucket", requestLimit, d.checkBucket}, {"lease", requestLimit, d.checkLease},
-		{"kops", checkLimit, d.checkKops}, {"sandbox", requestLimit, checkSandbox},
+		{"versioning", requestLimit, d.checkVersioning}, {"kops", checkLimit, d.checkKops}, {"sandbox", requestLimit, checkSandbox},
 		{"kubernetes", requestLimit, d.checkKubernetes}, {"etcd", 2 * requestLimit, d.checkEtcd}, {"plan", checkLimit, d.checkPlan},
 	}
 	results := make([]findings, len(checks))

@@ -21,7 +21,7 @@ const forwardTimeout = 5 * time.Second
 
 // prober probes the etcd members of a cluster: through the Kubernetes API if there is access to it, else directly.
 func (p *Provider) prober(ctx context.Context, cluster desired.Cluster, nodes *kube.Cluster) (etcdclient.Prober, error) {
-	dial, err := p.dialer()
+	dial, err := p.newInstanceDialer(cluster.Name)
 	prober := etcdclient.Prober{Dial: blockingDialer(dial), Pause: p.cfg.Environment.ProbeInterval, Timeout: p.cfg.Environment.ProbeTimeout}
 	if err != nil || !p.cfg.UseKeys {
 		return prober, err

@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -81,9 +82,16 @@ func (p *Provider) kops(ctx context.Context, cluster desired.Cluster) (reconcile
 			environment[name] = value
 		}
 	}
-	return &bootfiles.Furnisher{Renderer: kops, Schema: p.KopsSchema, Stores: c.stores, Environment: environment, Registries: p.registries, Account: func(ctx context.Context) (bootfiles.Account, error) {
-		return p.account(ctx, c.reader.STS, cluster.Name)
-	}}, nil
+	return &bootfiles.Furnisher{
+		Renderer: kops, Schema: p.KopsSchema, Stores: c.stores, Environment: environment, Registries: p.registries,
+		Account: func(ctx context.Context) (bootfiles.Account, error) {
+			return p.account(ctx, c.reader.STS, cluster.Name)
+		},
+		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
+			scope.Cache = p.cacheOf(cluster.Name)
+			return actual.Observe(ctx, c.reader, scope)
+		},
+	}, nil
 }
 
 // account is the AWS account of the cluster's credentials.

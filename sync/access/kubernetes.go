@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -100,16 +99,43 @@ func (p *Provider) loadKubeconfig(cluster string) (*rest.Config, error) {
 		case err != nil:
 			return nil, err
 		case file.Contexts[cluster] != nil:
-			return configOf(file, cluster)
+			return p.buildConfig(file, cluster, cluster)
 		case found.IsDir():
-			return configOf(file, file.CurrentContext)
+			return p.buildConfig(file, file.CurrentContext, cluster)
 		}
 	}
 	return nil, nil
 }
 
-func configOf(file *clientcmdapi.Config, context string) (*rest.Config, error) {
-	return clientcmd.NewNonInteractiveClientConfig(*file, context, nil, nil).ClientConfig()
+// buildConfig prefers the file's proxy-url to --proxy. With neither, client-go follows HTTPS_PROXY and NO_PROXY.
+func (p *Provider) buildConfig(file *clientcmdapi.Config, context, cluster string) (*rest.Config, error) {
+	proxy, err := p.findProxy(cluster)
+	if err != nil {
+		return nil, err
+	}
+	if entry := findClusterEntry(file, context); entry != nil && entry.ProxyURL != "" {
+		proxy, err = parseProxy(entry.ProxyURL)
+		if err != nil {
+			return nil, fmt.Errorf("proxy-url of %s: %w", cluster, err)
+		}
+		entry.ProxyURL = "" // client-go's errors would quote it with its password
+	}
+	config, err := clientcmd.NewNonInteractiveClientConfig(*file, context, nil, nil).ClientConfig()
+	if err != nil {
+		return nil, err
+	}
+	if proxy != nil {
+		config.Proxy = http.ProxyURL(proxy)
+	}
+	return config, nil
+}
+
+// findClusterEntry returns nil if the file lacks the context or its cluster.
+func findClusterEntry(file *clientcmdapi.Config, context string) *clientcmdapi.Cluster {
+	if file.Contexts[context] == nil {
+		return nil
+	}
+	return file.Clusters[file.Contexts[context].Cluster]
 }
 
 // administrator is access by an authority that was read from a state store. The config has no certificate and no
@@ -132,8 +158,15 @@ func (p *Provider) administrator(ctx context.Context, cluster desired.Cluster) (
 		if err != nil {
 			return administrator{}, err
 		}
-		dial, err := p.dialer()
-		return administrator{authority.PEM(time.Now), rest.Config{Transport: authority.Transport(dial, time.Now)}, servers}, err
+		proxy, err := p.chooseAPIProxy(cluster.Name)
+		if err != nil {
+			return administrator{}, err
+		}
+		transport := authority.Transport(nil, proxy, time.Now)
+		if dial := p.cfg.Environment.Dial; dial != nil { // a simulated network has no proxy
+			transport = authority.Transport(dial, nil, time.Now)
+		}
+		return administrator{authority.PEM(time.Now), rest.Config{Transport: transport, Proxy: proxy}, servers}, nil
 	})
 	if err == nil {
 		a.config.Host = firstThatAnswers(ctx, a.config.Transport, a.servers)
@@ -197,14 +230,7 @@ func (p *Provider) streamConfig(ctx context.Context, cluster desired.Cluster) (*
 	if err != nil {
 		return nil, err
 	}
-	config := &rest.Config{Host: known.config.Host}
-	if p.cfg.Proxy != "" {
-		through, err := url.Parse(p.cfg.Proxy)
-		if err != nil {
-			return nil, fmt.Errorf("--proxy: %w", err)
-		}
-		config.Proxy = http.ProxyURL(through)
-	}
+	config := &rest.Config{Host: known.config.Host, Proxy: known.config.Proxy}
 	config.CAData, config.CertData, config.KeyData, err = known.pem()
 	return config, err
 }

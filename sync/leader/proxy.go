@@ -61,7 +61,7 @@ func (f *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case leader != "" && r.Header.Get(forwardedHeader) == "" && !slices.Contains(localPaths, r.URL.Path):
-		(&httputil.ReverseProxy{Rewrite: func(p *httputil.ProxyRequest) {
+		(&httputil.ReverseProxy{Transport: directTransport, Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(&url.URL{Scheme: "http", Host: leader})
 			p.Out.Host = p.In.Host
 			p.Out.Header.Set(forwardedHeader, mark)
@@ -94,3 +94,10 @@ func advertisedAddress(ctx context.Context, listen string) string {
 	}
 	return listen
 }
+
+// directTransport ignores HTTP_PROXY: requests to the leader carry a secret, and stay in the cluster's network.
+var directTransport = func() *http.Transport {
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.Proxy = nil
+	return transport
+}()

@@ -86,6 +86,9 @@ func (s *Service) endPending(ctx context.Context, open map[int]host.PullRequest)
 	for _, r := range s.running {
 		heads[r.head] = true
 	}
+	for _, group := range s.mergeGroups {
+		heads[group.listed.Head] = true
+	}
 	for _, status := range s.cfg.Pending() {
 		if ours := status.Context == rollUp || status.Context == rollUp+"@"+s.cfg.Shard || strings.HasPrefix(status.Context, rollUp+"/"); ours && !heads[status.Commit] {
 			s.post(ctx, commitstatus.Status{

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -194,17 +193,16 @@ func (r row) rest() string {
 	return fmt.Sprintf("For the full plan, run `quorate plan` on %s at this commit", span(r.path))
 }
 
-// footer says which commit was planned.
+// footer says which commit was planned. It has no time, so that an equal plan is an equal comment: an edit would make
+// earlier approvals seem older than the plan.
 func (f finding) footer(b *strings.Builder) {
 	link := ""
 	if f.all != "" {
 		link = fmt.Sprintf(" [Full plan](<%s>).", f.all)
 	}
-	fmt.Fprintf(b, "\n<sub>Commit `%.7s` into `%s`, planned %s.%s Commands: `/quorate plan`, `explain`, `pause REASON`, `resume`, `roll GROUP`, `approve`.</sub>\n",
-		f.pr.Head, render.Code(clip(f.pr.Base)), clock(f.at), link)
+	fmt.Fprintf(b, "\n<sub>Commit `%.7s` into `%s`.%s Commands: `/quorate plan`, `explain`, `pause REASON`, `resume`, `roll GROUP`, `approve`.</sub>\n",
+		f.pr.Head, render.Code(clip(f.pr.Base)), link)
 }
-
-func clock(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // span is a text as it is, in a span of code: on one line, without what cannot be printed.
 func span(text string) string {

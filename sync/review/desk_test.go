@@ -3,6 +3,7 @@ package review
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"maps"
@@ -88,7 +89,7 @@ func (d *desk) propose(number int, name string, files map[string]string, more ..
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.commits[hash(name)] = files
-	ref := "refs/pull/" + string(rune('0'+number)) + "/head"
+	ref := fmt.Sprintf("refs/pull/%d/head", number)
 	d.refs[ref] = hash(name)
 	pr := host.PullRequest{Number: number, Head: hash(name), HeadRef: ref, Base: "main", BaseCommit: d.refs["refs/heads/main"], Author: "bob", Updated: time.Now()}
 	for _, set := range more {
@@ -195,6 +196,8 @@ func (d *desk) PullRequests(context.Context) ([]host.PullRequest, error) {
 	defer d.mu.Unlock()
 	return slices.Collect(maps.Values(d.pulls)), d.down
 }
+
+func (d *desk) MergeGroups(context.Context, string) ([]host.PullRequest, error) { return nil, nil }
 
 func (d *desk) Keep(_ context.Context, number int, r host.StickyComment) error {
 	d.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/sync/reconcile"
@@ -82,10 +83,16 @@ func (s *Service) watchCluster(cluster string) {
 	}
 }
 
-// unwatchClusters forgets those that no open pull request touches. It needs the turn.
+// unwatchClusters forgets those that no open pull request or merge group touches. It needs the turn.
 func (s *Service) unwatchClusters() {
+	pulls := slices.Collect(maps.Values(s.pulls))
+	for _, group := range s.mergeGroups {
+		if group.planned != nil {
+			pulls = append(pulls, group.planned)
+		}
+	}
 	touched := map[string]bool{}
-	for _, p := range s.pulls {
+	for _, p := range pulls {
 		for _, c := range p.touched.changes {
 			touched[c.name] = true
 		}

@@ -74,6 +74,10 @@ func (s *Service) kopsOutOfTurn(pr host.PullRequest, kops manifests.Kops) manife
 }
 
 func (s *Service) handleTrigger(ctx context.Context, trigger schedule.Trigger) {
+	if _, queued := host.ParseMergeGroup(trigger.Cluster, s.cfg.Branch); queued {
+		s.reviewMergeGroup(ctx, trigger.Cluster)
+		return
+	}
 	number, _ := strconv.Atoi(trigger.Cluster) // 0 for a poll
 	if r, running := s.running[number]; running {
 		r.wake[trigger.Cluster] = true
@@ -89,6 +93,7 @@ func (s *Service) handleTrigger(ctx context.Context, trigger schedule.Trigger) {
 			s.schedule.Fails(trigger.Cluster)
 		}
 	case trigger.Cluster == "":
+		s.syncMergeGroups(ctx, open)
 		s.sift(ctx, open)
 		s.followMerged(ctx, open, 0)
 	case isOpen:

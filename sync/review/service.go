@@ -38,6 +38,8 @@ type Service struct {
 	tracked map[int]host.PullRequest
 	// merged are the pull requests whose rollouts are followed.
 	merged map[int]*mergedPull
+	// mergeGroups are those of the branch's merge queue, by ref.
+	mergeGroups map[string]*mergeGroup
 
 	mu sync.Mutex
 	// moved has the clusters that open pull requests have plans of, with the time at which each was last seen to change.
@@ -55,7 +57,8 @@ type pull struct {
 	refused condition.Condition
 	rows    map[string]row
 	told    string // the comment as it was kept last
-	at      time.Time
+	// toldUntil is when a freeze begins or ends, so that the comment must be written again; zero for never.
+	toldUntil time.Time
 	// permitted is the head of a fork that a reviewer asked to plan.
 	permitted string
 	// closed says that it is heard for the last time.
@@ -93,7 +96,8 @@ func (s *Service) Hear(e host.Heard) {
 		s.mu.Unlock()
 		s.schedule.Wake(strconv.Itoa(e.Number))
 	}
-	if e.Ref == "refs/heads/"+s.cfg.Branch {
+	_, queued := host.ParseMergeGroup(e.Ref, s.cfg.Branch)
+	if queued || e.Ref == "refs/heads/"+s.cfg.Branch {
 		s.schedule.Wake("")
 	}
 }
@@ -121,10 +125,46 @@ func (s *Service) sift(ctx context.Context, open map[int]host.PullRequest) {
 			continue
 		}
 		p := s.pulls[number]
-		if p == nil || p.unsettled || !p.seen.Updated.Equal(pr.Updated) || p.seen.Head != pr.Head || p.seen.BaseCommit != pr.BaseCommit || s.aged(p) {
+		if p.hasMoved(pr) || p.hasNews(pr) || s.aged(p) {
 			s.schedule.Waits(strconv.Itoa(number), 0)
 		}
 	}
+}
+
+// hasMoved reports that the pull request is new, which p is nil for, or that its head or its base has changed.
+func (p *pull) hasMoved(pr host.PullRequest) bool {
+	return p == nil || p.seen.Head != pr.Head || p.seen.BaseCommit != pr.BaseCommit
+}
+
+// hasNews reports that there may be comments to read or to write, although the plans may still hold.
+func (p *pull) hasNews(pr host.PullRequest) bool {
+	outdated := !p.toldUntil.IsZero() && !time.Now().Before(p.toldUntil)
+	return outdated || p.unsettled || !p.seen.Updated.Equal(pr.Updated)
+}
+
+// needsRetry reports a failure that may end without a change of the pull request.
+func (p *pull) needsRetry() bool {
+	for _, r := range p.rows {
+		if r.again {
+			return true
+		}
+	}
+	return p.touched.retry
+}
+
+// findNextFreezeChange returns the first time after now at which a freeze begins or ends; zero if none does.
+func findNextFreezeChange(r rules.Rules, now time.Time) time.Time {
+	var changes []time.Time
+	for _, environment := range r.Environments {
+		for _, freeze := range environment.Freezes {
+			changes = append(changes, freeze.From, freeze.To)
+		}
+	}
+	changes = slices.DeleteFunc(changes, func(at time.Time) bool { return !at.After(now) })
+	if len(changes) == 0 {
+		return time.Time{}
+	}
+	return slices.MinFunc(changes, time.Time.Compare)
 }
 
 func (s *Service) aged(p *pull) bool {
@@ -160,7 +200,7 @@ func (s *Service) one(ctx context.Context, pr host.PullRequest) {
 // all was said.
 func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (again bool, err error) {
 	p := s.pulls[pr.Number]
-	moved := p == nil || p.seen.Head != pr.Head || p.seen.BaseCommit != pr.BaseCommit
+	moved := p.hasMoved(pr)
 	if moved {
 		fresh, err := s.open(ctx, pr, s.mayPlan(pr, p))
 		if err != nil {
@@ -176,7 +216,7 @@ func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (
 		s.pulls[pr.Number] = p
 	}
 	var unheard error // it does not block a plan
-	if moved || heard || p.unsettled || !p.seen.Updated.Equal(pr.Updated) {
+	if moved || heard || p.hasNews(pr) {
 		unheard = s.runCommands(ctx, pr, p)
 	}
 	p.unsettled = unheard != nil || heard || moved || !p.seen.Updated.Equal(pr.Updated)
@@ -198,10 +238,8 @@ func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (
 	if err := s.tell(ctx, p, f); err != nil {
 		return false, err
 	}
-	for _, r := range f.rows {
-		again = again || r.again
-	}
-	return again || p.touched.retry, unheard
+	p.toldUntil = findNextFreezeChange(f.rules, f.at)
+	return p.needsRetry(), unheard
 }
 
 // mayPlan reports whether kops may see the head of a pull request. p is nil for a new one.
@@ -224,7 +262,7 @@ func (s *Service) expandAgain(ctx context.Context, pr host.PullRequest, p *pull,
 
 // open reads what the pull request touches. What its author must repair is no error.
 func (s *Service) open(ctx context.Context, pr host.PullRequest, mayPlan bool) (*pull, error) {
-	p := &pull{at: time.Now()}
+	p := &pull{}
 	t, err := s.touch(ctx, pr, mayPlan)
 	switch {
 	case errors.Is(err, gitrepo.ErrTooLarge):
@@ -295,7 +333,7 @@ func (s *Service) between(ctx context.Context, pr host.PullRequest, mayPlan bool
 
 // find plans what may be planned.
 func (s *Service) find(ctx context.Context, pr host.PullRequest, p *pull) finding {
-	f := finding{pull: p, pr: pr, rules: s.readRules(pr.BaseCommit)}
+	f := finding{pull: p, pr: pr, rules: s.readRules(pr.BaseCommit), at: time.Now()}
 	if !s.mayPlan(pr, p) && len(p.touched.changes) > 0 && p.refused.Code == "" {
 		f.blocked = condition.Of(condition.ForkNotPlanned)
 	}
@@ -310,11 +348,6 @@ func (s *Service) find(ctx context.Context, pr host.PullRequest, p *pull) findin
 		s.post(ctx, commitstatus.Status{Commit: pr.Head, Context: rollUp, State: commitstatus.Pending, Description: "planning"})
 	}
 	s.yieldTurn(func() { p.rows = s.plan(ctx, p.touched.changes, p.rows) })
-	for _, r := range p.rows {
-		if r.at.After(p.at) {
-			p.at = r.at
-		}
-	}
 	f.all = s.show(pr, p)
 	return f
 }

@@ -28,6 +28,8 @@ type finding struct {
 	blocked condition.Condition
 	// rules are those of the branch.
 	rules rules.Rules
+	// at is the time for which the rules are described.
+	at time.Time
 	// all is where the pages of the plans are; empty if nowhere.
 	all string
 }
@@ -127,6 +129,7 @@ func (s *Service) post(ctx context.Context, statuses ...commitstatus.Status) {
 		if status.Context == rollUp && s.cfg.Shard != "" {
 			status.Context += "@" + s.cfg.Shard
 		}
+		status.MergeCheck = true
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
 		if err := s.cfg.Poster.Post(limited, status); err != nil {
 			s.cfg.Log.Warn("status not posted yet", "context", status.Context, "commit", status.Commit, "error", err)

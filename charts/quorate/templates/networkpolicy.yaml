@@ -25,12 +25,19 @@ spec:
     - ports: [{port: web}{{ if .Values.webhook.enabled }}, {port: webhook}{{ end }}]
       to: [{podSelector: {matchLabels: {{ $selector }}}}]
     - ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]
+    # The agent of EKS Pod Identity, which hands a pod only the credentials of its own service account.
+    - ports: [{port: 80, protocol: TCP}]
+      to: [{ipBlock: {cidr: 169.254.170.23/32}}, {ipBlock: {cidr: "fd00:ec2::23/128"}}]
+    {{- /* A rule without ports would open all of them. */}}
+    {{- with concat (toStrings (.Values.networkPolicy.egressPorts | default list)) (include "quorate.proxyPorts" . | splitList " ") | compact | uniq }}
     - ports:
-        {{- range .Values.networkPolicy.egressPorts }}
+        {{- range . }}
         - {port: {{ . }}, protocol: TCP}
         {{- end }}
       to:
         # Anywhere, except to the node's own credentials.
         - ipBlock: {cidr: 0.0.0.0/0, except: [169.254.169.254/32]}
         - ipBlock: {cidr: "::/0", except: ["fd00:ec2::254/128"]}
+    {{- end }}
+    {{- with .Values.networkPolicy.extraEgress }}{{ toYaml . | nindent 4 }}{{ end }}
 {{- end }}

@@ -40,6 +40,9 @@ spec:
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
+      {{- with .Values.extraInitContainers }}
+      initContainers: {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: quorate
           image: {{ include "quorate.image" . | quote }}
@@ -142,6 +145,7 @@ spec:
             {{- if .Values.notifications.secret }}
             - {name: notifications, mountPath: /etc/quorate/notifications, readOnly: true}
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       topologySpreadConstraints:
         - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {{ include "quorate.selector" . | fromYaml | toJson }}}}
       volumes:
@@ -171,6 +175,7 @@ spec:
         - name: notifications
           secret: {secretName: {{ . | quote }}, defaultMode: 0440}
         {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
       {{- with .Values.nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
       {{- end }}

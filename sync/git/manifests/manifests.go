@@ -208,6 +208,7 @@ func (m *Reader) build(u gitrepo.Unit, e expansion, store string, schemaOf desir
 		problems = append(problems, desired.Problem{File: name(r.Path), Severity: desired.Error, Message: r.Reason})
 	}
 	if u.Template != nil {
+		replaceIgnoreRemedy(problems, templates.OutputName(name(u.Template.Config)))
 		problems = append(problems, withLocalNames(checkCluster(u.Template, files), name)...)
 		clusters = slices.DeleteFunc(clusters, func(c desired.Cluster) bool { return c.Name != u.Template.Cluster })
 		for i := range clusters {

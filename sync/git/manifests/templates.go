@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -29,6 +30,9 @@ func (m *Reader) expand(u gitrepo.Unit, expand templates.ExpandFunc) (e expansio
 	case expand == nil:
 		return expansion{err: errNotExpanded}
 	}
+	if problems := refuseEncryptedInputs(in); len(problems) > 0 {
+		return expansion{problems: problems}
+	}
 	if known, ok := m.expansions.lookup(u.TreeHash); ok {
 		return known
 	}
@@ -37,6 +41,27 @@ func (m *Reader) expand(u gitrepo.Unit, expand templates.ExpandFunc) (e expansio
 		return e
 	}
 	return m.expansions.get(u.TreeHash, func() expansion { return e })
+}
+
+// refuseEncryptedInputs runs before kops does: a template can encode an encrypted value, which hides it in the result.
+func refuseEncryptedInputs(in *templates.Input) (problems []desired.Problem) {
+	const message = "the file is encrypted with SOPS, which Quorate does not decrypt; to exclude it, remove it from " + templates.ConfigFile +
+		" and list it in " + gitrepo.IgnoreFile
+	for _, f := range slices.Concat(in.Templates, in.Values, in.Snippets) {
+		if line, found := kopsspec.FindEncryptedLine(f.Data); found {
+			problems = append(problems, desired.Problem{File: f.Path, Line: line, Column: 1, Severity: desired.Error, Message: message})
+		}
+	}
+	return problems
+}
+
+// replaceIgnoreRemedy corrects the problems of expanded templates, to which no ignore file applies.
+func replaceIgnoreRemedy(problems []desired.Problem, output string) {
+	for i, p := range problems {
+		if p.File == output {
+			problems[i].Message = strings.Replace(p.Message, kopsspec.IgnoreRemedy, "remove it from the templates", 1)
+		}
+	}
 }
 
 // checkCluster requires that a templated unit describes the cluster that it names, and no other. So a shared file cannot add,

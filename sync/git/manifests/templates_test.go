@@ -2,6 +2,7 @@ package manifests_test
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
@@ -89,5 +90,49 @@ func TestAKopsThatCannotRunIsTriedAgain(t *testing.T) {
 	units := readTemplated(t, func(templates.Input) ([]byte, []kopsspec.Problem, error) { return nil, nil, errors.New("no kops") }, nil)
 	if dev := units["clusters/dev"]; !dev.Retry || len(dev.Errors()) != 1 || len(dev.Names) != 1 || outcome(units) != kept {
 		t.Errorf("got %+v", dev)
+	}
+}
+
+func TestARefusedAddonSaysHowToExcludeIt(t *testing.T) {
+	const (
+		encrypted  = "user: me\npassword: ENC[AES256_GCM,data:hunter2,iv:AAAA,tag:AAAA,type:str]\n"
+		kubeconfig = "apiVersion: v1\nkind: Config\nusers: [{user: {token: hunter2}}]\n"
+	)
+	template := strings.ReplaceAll(string(examples.HA), "ha.example.com", "{{ .clusterName }}")
+	for name, c := range map[string]struct {
+		files files
+		want  []string
+	}{
+		"files": {
+			files{"clusters/ha/db.yaml": encrypted, "clusters/ha/admin.yaml": kubeconfig},
+			[]string{"clusters/ha/db.yaml:2:", "clusters/ha/admin.yaml:1:", "list the file in .quorateignore"},
+		},
+		"ignored files": {
+			files: files{"clusters/ha/db.yaml": encrypted, "clusters/ha/admin.yaml": kubeconfig, "clusters/ha/.quorateignore": "db.yaml\nadmin.yaml\n"},
+		},
+		"a document of a template": {
+			files{"clusters/templates/cluster.yaml": kubeconfig + "---\n" + template},
+			[]string{"(quorate render):1:", "remove it from the templates"},
+		},
+		"values of a template": {
+			files{devConfig: templateConfig("values: [values.yaml]"), "clusters/dev/values.yaml": encrypted},
+			[]string{"clusters/dev/values.yaml:2:", "SOPS", "remove it from quorate-template.yaml"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var refused manifests.Unit
+			for _, unit := range readTemplated(t, substituteName, c.files) {
+				refused.Problems = append(refused.Problems, unit.Errors()...)
+			}
+			got := fmt.Sprint(refused.Problems)
+			if (len(refused.Problems) == 0) != (len(c.want) == 0) || strings.Contains(got, "hunter2") {
+				t.Errorf("the errors are %s", got)
+			}
+			for _, want := range c.want {
+				if !strings.Contains(got, want) {
+					t.Errorf("want %q in %s", want, got)
+				}
+			}
+		})
 	}
 }

@@ -18,6 +18,17 @@ const (
 	stateShare = 100
 )
 
+// tooSoonDelay is how long a pending status waits after [ErrTooSoon].
+const tooSoonDelay = 30 * time.Second
+
+// isDue reports whether the queued status may be posted.
+func (e entry) isDue(now time.Time) bool {
+	if e.Queued.State == Pending && now.Before(e.PendingAfter) {
+		return false
+	}
+	return !now.Before(e.LastPosted.Add(e.pause(*e.Queued, now)))
+}
+
 // pause is the least time between the last status and this one.
 func (e entry) pause(s Status, now time.Time) time.Duration {
 	age := now.Sub(e.FirstPosted)

@@ -45,6 +45,8 @@ type entry struct {
 	// Queued is what is to be posted; nil if nothing is.
 	Queued   *Status   `json:"queued,omitempty"`
 	QueuedAt time.Time `json:"queuedAt,omitzero"`
+	// PendingAfter is the earliest time at which a pending status is tried again.
+	PendingAfter time.Time `json:"-"`
 }
 
 const (
@@ -182,7 +184,7 @@ func (s *Spool) groupDue(first key) (groups [][]entry) {
 	var due []entry
 	now := time.Now()
 	for k := range s.queued {
-		if e := s.get(k); !now.Before(e.LastPosted.Add(e.pause(*e.Queued, now))) {
+		if e := s.get(k); e.isDue(now) {
 			due = append(due, e)
 		}
 	}
@@ -215,6 +217,8 @@ func (s *Spool) send(ctx context.Context, group []entry) error {
 		switch {
 		case err == nil:
 			e = e.afterPosting(sent, now)
+		case errors.Is(err, ErrTooSoon):
+			e.PendingAfter = now.Add(tooSoonDelay)
 		case !errors.Is(err, ErrRejected) && now.Sub(sent.QueuedAt) < maxDeferred:
 			deferred = fmt.Errorf("%w: %w", ErrDeferred, err)
 		default:
@@ -262,6 +266,7 @@ func (e entry) afterPosting(sent entry, now time.Time) entry {
 // settled is the entry with nothing left to be posted.
 func (e entry) settled() entry {
 	e.Queued, e.QueuedAt = nil, time.Time{}
+	e.PendingAfter = time.Time{}
 	return e
 }
 

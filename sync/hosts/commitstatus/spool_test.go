@@ -57,6 +57,25 @@ func TestAStatusSurvivesAnUnreachableRemoteAndARestart(t *testing.T) {
 	}
 }
 
+func TestAPendingStatusThatCameTooSoonIsPostedLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &board{away: ErrTooSoon}
+		spool := newSpool(t, t.TempDir(), b)
+		rolling := applying("a", Pending, "rolling")
+		done := applying("b", Success, "converged")
+		err := errors.Join(spool.Post(t.Context(), rolling), spool.Post(t.Context(), applying("b", Pending, "rolling")))
+		b.away = nil
+		err = errors.Join(err, spool.Post(t.Context(), done))
+		if err != nil || len(b.shown) != 1 || b.shown[done.key()] != done {
+			t.Fatalf("only the result should be shown at once: %v, %v", b.shown, err)
+		}
+		time.Sleep(tooSoonDelay)
+		if err := spool.Flush(t.Context()); err != nil || b.shown[rolling.key()] != rolling {
+			t.Errorf("later: %v, %v", b.shown, err)
+		}
+	})
+}
+
 func TestFlushPostsWhatWaited(t *testing.T) {
 	b, dir := &board{away: errAway}, t.TempDir()
 	spool := newSpool(t, dir, b)

@@ -45,10 +45,15 @@ type Status struct {
 	// First says that the status is posted only if none was before, for this commit and context. A service that starts
 	// again checks commits that have a result already, and must not take that back meanwhile.
 	First bool `json:"first,omitempty"`
+	// MergeCheck says that the status decides whether a pull request may be merged.
+	MergeCheck bool `json:"mergeCheck,omitempty"`
 }
 
 // ErrRejected says that a status will never be accepted as it is: trying it again is of no use.
 var ErrRejected = errors.New("the status is not accepted")
+
+// ErrTooSoon says that the text of a pending status cannot be replaced yet. A [Spool] posts it later.
+var ErrTooSoon = errors.New("the pending status was replaced a moment ago")
 
 // Poster makes a status visible. Posting the same commit and context again replaces what stood
 // there. An error means that it may not be visible; posting again is always allowed.

@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"regexp"
@@ -16,6 +17,8 @@ type address struct {
 	maker maker    // nil for plain Git
 	web   *url.URL // of the host, without a slash at the end
 	path  string   // of the repository on the host: owner/name; GitLab has groups within groups
+
+	transport http.RoundTripper // nil for the network
 }
 
 // String names the host, not the repository.

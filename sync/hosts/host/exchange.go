@@ -58,15 +58,23 @@ type exchange struct {
 
 // client makes an HTTP client for the host. A nil credential leaves requests as they are.
 func (a address) client(as credential) *http.Client {
+	transport := a.transport
+	if transport == nil {
+		transport = newNetworkTransport()
+	}
+	return &http.Client{
+		Timeout:       requestLimit,
+		Transport:     withConditionalRequests(&exchange{origin: a.api(), as: as, next: transport}),
+		CheckRedirect: checkRedirect,
+	}
+}
+
+func newNetworkTransport() *http.Transport {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.DialContext = (&net.Dialer{Timeout: 10 * time.Second, KeepAlive: 30 * time.Second}).DialContext
 	transport.ResponseHeaderTimeout = requestLimit / 2
 	transport.MaxResponseHeaderBytes = 64 << 10
-	return &http.Client{
-		Timeout:       requestLimit,
-		Transport:     &exchange{origin: a.api(), as: as, next: transport},
-		CheckRedirect: checkRedirect,
-	}
+	return transport
 }
 
 // checkRedirect follows a renamed repository. Where Go would make a POST a GET, it is an error: nothing

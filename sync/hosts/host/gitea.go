@@ -63,11 +63,11 @@ func giteaOptions(page int) gitea.ListOptions {
 	return gitea.ListOptions{Page: page, PageSize: giteaPage}
 }
 
-func nextAtGitea(resp *gitea.Response) int {
+func nextAtGitea(resp *gitea.Response, page, items int) int {
 	if resp == nil {
 		return 0
 	}
-	return resp.NextPage
+	return nextPage(resp.Response, page, resp.NextPage, items == giteaPage)
 }
 
 // post adds a status; Gitea shows the latest of each context.
@@ -94,7 +94,7 @@ func (h *giteaHost) lost(ctx context.Context, err error, commit string) bool {
 func (h *giteaHost) pullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
 	opts := gitea.ListPullRequestsOptions{State: gitea.StateOpen, ListOptions: giteaOptions(page)}
 	some, resp, err := h.client(ctx).ListRepoPullRequests(h.owner, h.name, opts)
-	return convert(some, giteaPullRequest), nextAtGitea(resp), err
+	return convert(some, giteaPullRequest), nextAtGitea(resp, page, len(some)), err
 }
 
 // giteaPullRequest counts one as a fork also if the repository that it came from is gone.
@@ -136,7 +136,7 @@ func (h *giteaHost) pullRequestsFrom(ctx context.Context, author, branch string,
 			break
 		}
 	}
-	return all, nextAtGitea(resp), nil
+	return all, nextAtGitea(resp, page, len(issues)), nil
 }
 
 func (h *giteaHost) createPullRequest(ctx context.Context, base, branch string, text Description) (int, error) {
@@ -202,7 +202,7 @@ func (h *giteaHost) comments(ctx context.Context, number int, since time.Time, p
 	some, resp, err := h.client(ctx).ListIssueComments(h.owner, h.name, int64(number), opts)
 	return convert(some, func(c *gitea.Comment) Comment {
 		return Comment{ID: c.ID, Author: giteaLogin(c.Poster), Body: c.Body, At: c.Updated, Edited: !c.Updated.Equal(c.Created)}
-	}), nextAtGitea(resp), err
+	}), nextAtGitea(resp, page, 0), err // never a full page: the next would repeat it
 }
 
 func (h *giteaHost) write(ctx context.Context, number int, body string) error {
@@ -237,7 +237,7 @@ func (h *giteaHost) reviews(ctx context.Context, number, page int) ([]Review, in
 			return Review{}
 		}
 		return Review{Author: giteaLogin(r.Reviewer), Commit: r.CommitID, At: r.Submitted, Approved: r.State == gitea.ReviewStateApproved && !r.Dismissed}
-	}), nextAtGitea(resp), err
+	}), nextAtGitea(resp, page, len(some)), err
 }
 
 // maxTeams bounds the teams of an organization that are checked.
@@ -252,7 +252,7 @@ func (h *giteaHost) inTeam(ctx context.Context, team, user string) (bool, error)
 	}
 	all, err := pages(maxTeams, func(page int) ([]*gitea.Team, int, error) {
 		some, resp, err := h.client(ctx).ListOrgTeams(org, gitea.ListTeamsOptions{ListOptions: giteaOptions(page)})
-		return present(some), nextAtGitea(resp), err
+		return present(some), nextAtGitea(resp, page, len(some)), err
 	})
 	i := slices.IndexFunc(all, func(t *gitea.Team) bool { return strings.EqualFold(t.Name, name) })
 	if err != nil || i < 0 {

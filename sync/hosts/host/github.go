@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/go-github/v88/github"
@@ -63,16 +64,18 @@ type gitHub struct {
 	owner, name string
 	client      *github.Client
 	app         *installation // nil if we speak with a token
+	// noRefsUntil is a Unix time. A server that cannot list refs answers 404, and each of those counts against the rate limit.
+	noRefsUntil atomic.Int64
 }
 
 // gitHubPage is shorter than GitHub allows, since texts of 65,536 characters may be on it.
 const gitHubPage = 30
 
-func nextAtGitHub(resp *github.Response) int {
+func nextAtGitHub(resp *github.Response, page, items int) int {
 	if resp == nil {
 		return 0
 	}
-	return resp.NextPage
+	return nextPage(resp.Response, page, resp.NextPage, items == gitHubPage)
 }
 
 // post adds a status; GitHub shows the latest of each context. It takes a thousand per commit and context:
@@ -89,7 +92,26 @@ func (h *gitHub) post(ctx context.Context, s commitstatus.Status) error {
 func (h *gitHub) pullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
 	opts := &github.PullRequestListOptions{State: "open", ListOptions: github.ListOptions{Page: page, PerPage: gitHubPage}}
 	some, resp, err := h.client.PullRequests.List(ctx, h.owner, h.name, opts)
-	return convert(some, gitHubPullRequest), nextAtGitHub(resp), err
+	return convert(some, gitHubPullRequest), nextAtGitHub(resp, page, len(some)), err
+}
+
+// mergeGroups reads the queue's branches, because the REST API has no list of merge groups. The list has no pages:
+// https://docs.github.com/en/rest/git/refs#list-matching-references
+func (h *gitHub) mergeGroups(ctx context.Context, branch string) ([]PullRequest, error) {
+	if time.Now().Unix() < h.noRefsUntil.Load() {
+		return nil, nil
+	}
+	refs, _, err := h.client.Git.ListMatchingRefs(ctx, h.owner, h.name, mergeQueuePrefix+branch)
+	if errors.Is(err, ErrNotFound) {
+		h.noRefsUntil.Store(time.Now().Add(time.Hour).Unix())
+	}
+	var groups []PullRequest
+	for _, ref := range present(refs) {
+		if number, ok := ParseMergeGroup(ref.GetRef(), branch); ok {
+			groups = append(groups, PullRequest{Number: number, Head: ref.GetObject().GetSHA(), HeadRef: ref.GetRef(), Base: branch})
+		}
+	}
+	return groups, err
 }
 
 // gitHubPullRequest counts one as a fork also if the repository that it came from is gone.
@@ -109,7 +131,7 @@ func (h *gitHub) pullRequestsFrom(ctx context.Context, _, branch string, page in
 			return OwnPullRequest{}
 		}
 		return OwnPullRequest{gitHubPullRequest(pr), Description{pr.GetTitle(), pr.GetBody()}, pr.GetState() == "open", pr.MergedAt != nil}
-	}), nextAtGitHub(resp), err
+	}), nextAtGitHub(resp, page, len(some)), err
 }
 
 func (h *gitHub) createPullRequest(ctx context.Context, base, branch string, text Description) (int, error) {
@@ -139,7 +161,7 @@ const maxOfCommit = 100
 func (h *gitHub) merged(ctx context.Context, branch, commit string) (PullRequest, error) {
 	all, err := pages(maxOfCommit, func(page int) ([]*github.PullRequest, int, error) {
 		some, resp, err := h.client.PullRequests.ListPullRequestsWithCommit(ctx, h.owner, h.name, commit, &github.ListOptions{Page: page, PerPage: gitHubPage})
-		return present(some), nextAtGitHub(resp), err
+		return present(some), nextAtGitHub(resp, page, len(some)), err
 	})
 	if errors.Is(err, ErrRejected) {
 		return PullRequest{}, nil // that is how GitHub says that it has no such commit
@@ -177,7 +199,7 @@ func (h *gitHub) comments(ctx context.Context, number int, since time.Time, page
 			ID: c.GetID(), Author: c.GetUser().GetLogin(), Body: c.GetBody(), At: c.GetUpdatedAt().Time,
 			Edited: !c.GetUpdatedAt().Equal(c.GetCreatedAt()),
 		}
-	}), nextAtGitHub(resp), err
+	}), nextAtGitHub(resp, page, len(some)), err
 }
 
 func (h *gitHub) write(ctx context.Context, number int, body string) error {
@@ -211,7 +233,7 @@ func (h *gitHub) reviews(ctx context.Context, number, page int) ([]Review, int, 
 			return Review{Author: r.GetUser().GetLogin(), Commit: r.GetCommitID(), At: r.GetSubmittedAt().Time, Approved: r.GetState() == "APPROVED"}
 		}
 		return Review{}
-	}), nextAtGitHub(resp), err
+	}), nextAtGitHub(resp, page, len(some)), err
 }
 
 // inTeam knows the members of child teams, too.

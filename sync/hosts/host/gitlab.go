@@ -3,18 +3,14 @@ package host
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
 	gitlab "gitlab.com/gitlab-org/api/client-go/v2"
-
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
 // GitLab is gitlab.com and self-managed ones.
@@ -86,56 +82,24 @@ type gitLab struct {
 	client *gitlab.Client
 }
 
-// gitLabOptions are of short pages, since texts of a million characters may be on them.
+// gitLabPage is short, since texts of a million characters may be on it.
+const gitLabPage = 20
+
 func gitLabOptions(page int) gitlab.ListOptions {
-	return gitlab.ListOptions{Page: int64(page), PerPage: 20}
+	return gitlab.ListOptions{Page: int64(page), PerPage: gitLabPage}
 }
 
-func nextAtGitLab(resp *gitlab.Response) int {
+func nextAtGitLab(resp *gitlab.Response, page, items int) int {
 	if resp == nil {
 		return 0
 	}
-	return int(resp.NextPage)
-}
-
-// gitLabStates has no word for an error of our own.
-var gitLabStates = map[commitstatus.State]gitlab.BuildStateValue{
-	commitstatus.Pending: gitlab.Pending,
-	commitstatus.Success: gitlab.Success,
-	commitstatus.Failure: gitlab.Failed,
-	commitstatus.Error:   gitlab.Failed,
-}
-
-// post sets a status; GitLab shows it as a job of a pipeline of its own. A status that is pending already
-// cannot be made pending, which GitLab refuses although it takes the sentence: then what stands there counts.
-// https://docs.gitlab.com/api/commits/#set-commit-pipeline-status
-func (h *gitLab) post(ctx context.Context, s commitstatus.Status) error {
-	opts := &gitlab.SetCommitStatusOptions{State: gitLabStates[s.State], Name: &s.Context, Description: &s.Description}
-	if s.URL != "" {
-		opts.TargetURL = &s.URL
-	}
-	_, _, err := h.client.Commits.SetCommitStatus(h.path, s.Commit, opts, gitlab.WithContext(ctx))
-	if err != nil && errors.Is(classed(ctx, err), ErrRejected) && h.stands(ctx, s) {
-		return nil
-	}
-	if gone, ok := errors.AsType[*Error](err); ok && errors.Is(gone, ErrNotFound) && strings.Contains(strings.ToLower(gone.Detail), "commit") {
-		gone.Class = ErrRejected // rather than a project that is not shown to us
-	}
-	return err
-}
-
-// stands says that the latest status of the context has the state already.
-func (h *gitLab) stands(ctx context.Context, s commitstatus.Status) bool {
-	latest, _, err := h.client.Commits.GetCommitStatuses(h.path, s.Commit, &gitlab.GetCommitStatusesOptions{Name: &s.Context}, gitlab.WithContext(ctx))
-	return err == nil && slices.ContainsFunc(present(latest), func(have *gitlab.CommitStatus) bool {
-		return have.Name == s.Context && have.Status == string(gitLabStates[s.State])
-	})
+	return nextPage(resp.Response, page, int(resp.NextPage), items == gitLabPage)
 }
 
 func (h *gitLab) pullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
 	opts := &gitlab.ListProjectMergeRequestsOptions{State: new("opened"), ListOptions: gitLabOptions(page)}
 	some, resp, err := h.client.MergeRequests.ListProjectMergeRequests(h.path, opts, gitlab.WithContext(ctx))
-	return convert(some, gitLabPullRequest), nextAtGitLab(resp), err
+	return convert(some, gitLabPullRequest), nextAtGitLab(resp, page, len(some)), err
 }
 
 func gitLabPullRequest(mr *gitlab.BasicMergeRequest) PullRequest {
@@ -161,7 +125,7 @@ func (h *gitLab) pullRequestsFrom(ctx context.Context, _, branch string, page in
 	return convert(some, func(mr *gitlab.BasicMergeRequest) OwnPullRequest {
 		merged := mr.State == "merged" || mr.State == "locked" // which it is while it is being merged
 		return OwnPullRequest{gitLabPullRequest(mr), Description{mr.Title, mr.Description}, mr.State == "opened", merged}
-	}), nextAtGitLab(resp), err
+	}), nextAtGitLab(resp, page, len(some)), err
 }
 
 func (h *gitLab) createPullRequest(ctx context.Context, base, branch string, text Description) (int, error) {
@@ -219,7 +183,7 @@ func (h *gitLab) comments(ctx context.Context, number int, _ time.Time, page int
 			return Comment{}
 		}
 		return Comment{ID: n.ID, Author: n.Author.Username, Body: n.Body, At: *n.UpdatedAt, Edited: !n.UpdatedAt.Equal(*n.CreatedAt)}
-	}), nextAtGitLab(resp), err
+	}), nextAtGitLab(resp, page, len(some)), err
 }
 
 func (h *gitLab) write(ctx context.Context, number int, body string) error {
@@ -288,7 +252,7 @@ func (h *gitLab) reviews(ctx context.Context, number, _ int) ([]Review, int, err
 	versions, err := pages(maxReviews, func(page int) ([]*gitlab.MergeRequestDiffVersion, int, error) {
 		opts := &gitlab.GetMergeRequestDiffVersionsOptions{ListOptions: gitLabOptions(page)}
 		some, resp, err := h.client.MergeRequests.GetMergeRequestDiffVersions(h.path, int64(number), opts, gitlab.WithContext(ctx))
-		return present(some), nextAtGitLab(resp), err
+		return present(some), nextAtGitLab(resp, page, len(some)), err
 	})
 	return convert(given.ApprovedBy, func(a *gitlab.MergeRequestApproverUser) Review {
 		switch {

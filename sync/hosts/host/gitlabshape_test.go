@@ -1,13 +1,16 @@
 package host_test
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -17,12 +20,64 @@ func TestGitLabShapeKeepsTheContract(t *testing.T) {
 	contract(t, newGitLabShape(t))
 }
 
+func TestGitLabStatusesJoinTheProjectsPipelineOnlyAsMergeChecks(t *testing.T) {
+	for _, mergeCheck := range []bool{false, true} {
+		g := newGitLabShape(t)
+		g.startPipeline(forgeTip, "main")
+		s := status(t, g, commitstatus.Failure, "drifted")
+		s.MergeCheck = mergeCheck
+		post(t, g.open(t), s)
+		if _, joined := g.pipelines[0].jobs[s.Context]; joined != mergeCheck {
+			t.Errorf("merge check: %v, joined the project's pipeline: %v", mergeCheck, joined)
+		}
+	}
+}
+
+func TestGitLabLeavesNoPendingJobInAnOlderPipeline(t *testing.T) {
+	g := newGitLabShape(t)
+	h := g.open(t)
+	s := status(t, g, commitstatus.Pending, "planning")
+	s.MergeCheck = true
+	post(t, h, s)
+	g.startPipeline(forgeTip, "refs/merge-requests/1/head")
+	s.State = commitstatus.Success
+	post(t, h, s)
+	for _, p := range g.pipelines {
+		if got := p.jobs[s.Context].Status; got != "success" {
+			t.Errorf("the job in the pipeline of %s is %q", p.ref, got)
+		}
+	}
+}
+
+func TestGitLabReplacesANewPendingJobOnlyWithAResult(t *testing.T) {
+	g := newGitLabShape(t)
+	g.jobAge = 0
+	h := g.open(t)
+	s := status(t, g, commitstatus.Pending, "1/3")
+	post(t, h, s)
+	post(t, h, s)
+	s.Description = "2/3"
+	if err := h.Post(t.Context(), s); !errors.Is(err, commitstatus.ErrTooSoon) {
+		t.Errorf("another text at once: %v", err)
+	}
+	s.State = commitstatus.Success
+	post(t, h, s)
+	if got := g.posted[forgeTip]; len(got) != 2 {
+		t.Errorf("posted %v", got)
+	}
+}
+
 // gitLabShape speaks of a forge as GitLab does. Requests are checked against a description written after
 // GitLab's documentation; answers have the fields of the examples there.
-type gitLabShape struct{ *forgeGround }
+type gitLabShape struct {
+	*forgeGround
+
+	pipelines []pipeline
+	jobAge    time.Duration // that a job has as soon as it is created
+}
 
 func newGitLabShape(t *testing.T) *gitLabShape {
-	g := &gitLabShape{forgeGround: &forgeGround{forge: newForge()}}
+	g := &gitLabShape{forgeGround: &forgeGround{forge: newForge()}, jobAge: time.Hour}
 	mux := http.NewServeMux()
 	const mr = "/projects/{id}/merge_requests/{iid}"
 	for pattern, serve := range map[string]http.HandlerFunc{
@@ -103,65 +158,76 @@ func (g *gitLabShape) users(w http.ResponseWriter, r *http.Request) {
 	replyPage(w, r, found, g.person)
 }
 
-// finished says that a status of that state is never changed: the next one is a new one.
-func finished(s commitstatus.State) bool { return s == "success" || s == "failed" }
+// job is a commit status in a pipeline. A pipeline's ID is its position in gitLabShape.pipelines, from 1.
+type job struct {
+	Name        string    `json:"name"`
+	Status      string    `json:"status"`
+	Description string    `json:"description"`
+	URL         string    `json:"target_url"`
+	Ref         string    `json:"ref"`
+	Pipeline    int       `json:"pipeline_id"`
+	Created     time.Time `json:"created_at"`
+}
 
-// postStatus changes the status of the name while it is not finished, and refuses to make it what it is
-// already, though only after it has taken the sentence.
+type pipeline struct {
+	sha, ref string
+	jobs     map[string]job // the latest of each name
+}
+
+// startPipeline returns the ID of a new pipeline.
+func (g *gitLabShape) startPipeline(sha, ref string) int {
+	g.pipelines = append(g.pipelines, pipeline{sha, ref, map[string]job{}})
+	return len(g.pipelines)
+}
+
+// selectPipeline finds the newest pipeline that matches, or starts one.
+func (g *gitLabShape) selectPipeline(sha, ref string) int {
+	for i, p := range slices.Backward(g.pipelines) {
+		if p.sha == sha && (ref == "" || p.ref == ref) {
+			return i + 1
+		}
+	}
+	return g.startPipeline(sha, cmp.Or(ref, "main"))
+}
+
+// postStatus refuses to make a pending job pending, and then keeps its text.
 func (g *gitLabShape) postStatus(w http.ResponseWriter, r *http.Request) {
-	var in struct{ State, Name, Description string }
+	var in struct {
+		job
+		State string
+	}
 	json.NewDecoder(r.Body).Decode(&in)
 	sha := r.PathValue("sha")
 	if !g.knows(sha) {
 		reply(w, http.StatusNotFound, map[string]string{"message": "404 Commit Not Found"})
 		return
 	}
-	next := commitstatus.Status{Context: in.Name, State: commitstatus.State(in.State), Description: in.Description}
-	for i := range g.posted[sha] {
-		old := &g.posted[sha][i]
-		if old.Context != next.Context || finished(old.State) {
-			continue
-		}
-		old.Description = next.Description
-		if old.State == next.State {
-			reply(w, http.StatusBadRequest, map[string]string{
-				"message": `Cannot transition status via :enqueue from :pending (Reason(s): Status cannot transition via "enqueue")`,
-			})
-			return
-		}
-		old.State = next.State
-		reply(w, http.StatusCreated, renderStatus(*old))
+	if in.Pipeline == 0 {
+		in.Pipeline = g.selectPipeline(sha, in.Ref)
+	}
+	p := g.pipelines[in.Pipeline-1]
+	if p.jobs[in.Name].Status == "pending" && in.State == "pending" {
+		reply(w, http.StatusBadRequest, map[string]string{"message": "Cannot transition status via :enqueue from :pending"})
 		return
 	}
-	g.posted[sha] = append(g.posted[sha], next)
-	reply(w, http.StatusCreated, renderStatus(next))
-}
-
-func renderStatus(s commitstatus.Status) map[string]any {
-	return map[string]any{"id": 93, "name": s.Context, "status": s.State, "description": s.Description, "allow_failure": false}
+	in.Status = in.State
+	in.Ref = p.ref
+	in.Created = g.now().Add(-g.jobAge)
+	p.jobs[in.Name] = in.job
+	// The contract has our words, in which failed is failure.
+	state := commitstatus.State(strings.Replace(in.State, "failed", "failure", 1))
+	g.posted[sha] = append(g.posted[sha], commitstatus.Status{Context: in.Name, State: state, Description: in.Description})
+	reply(w, http.StatusCreated, in.job)
 }
 
 func (g *gitLabShape) listStatuses(w http.ResponseWriter, r *http.Request) {
-	latest := map[string]commitstatus.Status{}
-	for _, s := range g.posted[r.PathValue("sha")] {
-		if s.Context == r.URL.Query().Get("name") {
-			latest[s.Context] = s
+	jobs := []job{}
+	for _, p := range g.pipelines {
+		if j, found := p.jobs[r.FormValue("name")]; found && p.sha == r.PathValue("sha") {
+			jobs = append(jobs, j)
 		}
 	}
-	all := []any{}
-	for _, s := range latest {
-		all = append(all, renderStatus(s))
-	}
-	reply(w, http.StatusOK, all)
-}
-
-// statuses are in the words of ours, in which failure is not failed.
-func (g *gitLabShape) statuses(t *testing.T, commit string) map[string]string {
-	seen := g.forgeGround.statuses(t, commit)
-	for name, text := range seen {
-		seen[name] = strings.Replace(text, "failed: ", "failure: ", 1)
-	}
-	return seen
+	reply(w, http.StatusOK, jobs)
 }
 
 func (g *gitLabShape) branch(w http.ResponseWriter, r *http.Request) {

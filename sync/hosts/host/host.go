@@ -3,7 +3,7 @@
 // Start with [Host], the one interface, and register.go, which says what a kind of host needs. github.go, gitlab.go and gitea.go
 // have what is special about each, hosted.go has what they share, and plain.go is Git without a host. All requests go
 // through exchange.go. It bounds time and size, obeys rate limits, and turns every answer that is not a success into
-// one of the classes of errors.go.
+// one of the classes of errors.go. cache.go makes repeated reads conditional.
 //
 // What a host answers comes from strangers. It is bounded, and its author is believed only if the host itself names
 // them.
@@ -12,6 +12,7 @@ package host
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -29,6 +30,10 @@ type Host interface {
 
 	// PullRequests lists the open ones, by number.
 	PullRequests(ctx context.Context) ([]PullRequest, error)
+
+	// MergeGroups lists the commits that the merge queue of a branch is checking. Each has the number of the last pull
+	// request in it, its own head and ref, and the base; no other field is set.
+	MergeGroups(ctx context.Context, branch string) ([]PullRequest, error)
 
 	// Keep makes a comment the one comment of ours with its name on a pull request: written if there is
 	// none, edited in place if it says something else, left alone if it says the same.
@@ -115,6 +120,8 @@ type Config struct {
 	App App `yaml:"app"`
 	// Notes is how plain Git posts.
 	Notes commitstatus.Poster `yaml:"-"`
+	// Transport, if set, replaces the network.
+	Transport http.RoundTripper `yaml:"-"`
 }
 
 // Locate says which make of host the repository is on, and its path there: owner/name.
@@ -132,6 +139,7 @@ func Open(cfg Config) (Host, error) {
 	if at.kind == Git {
 		return plain{cfg.Notes}, nil
 	}
+	at.transport = cfg.Transport
 	as, err := cfg.credential(at.kind)
 	if err != nil {
 		return nil, fmt.Errorf("speak to %s: %w", at, err)

@@ -76,6 +76,12 @@ func everything(t *testing.T, h host.Host) []error {
 	_, err5 := h.Reviews(t.Context(), 1)
 	err6 := h.Keep(t.Context(), 1, host.StickyComment{Name: "plan", Body: "x"})
 	err7 := h.Post(t.Context(), commitstatus.Status{Commit: fmt.Sprintf("%040d", 1), Context: "quorate/plan", State: commitstatus.Success})
+	groups, _ := h.MergeGroups(t.Context(), "main") // only GitHub is asked
+	for _, group := range groups {
+		if group.Number <= 0 || len(group.Head) != 40 {
+			t.Errorf("%s: %+v", h, group)
+		}
+	}
 	return []error{err1, err3, err4, err5, err6, err7}
 }
 

@@ -14,6 +14,8 @@ func (plain) String() string { return "plain Git" }
 
 func (plain) PullRequests(context.Context) ([]PullRequest, error) { return nil, nil }
 
+func (plain) MergeGroups(context.Context, string) ([]PullRequest, error) { return nil, nil }
+
 func (plain) Keep(context.Context, int, StickyComment) error { return errPlain }
 
 func (plain) StickyComments(context.Context, int) (map[string]Comment, error) { return nil, errPlain }

@@ -45,6 +45,8 @@ type Furnisher struct {
 	Schema  func(ctx context.Context) desired.SchemaFunc
 	Stores  kopsstore.Opener
 	Account func(ctx context.Context) (Account, error)
+	// Observe reads AWS. Without it, a cluster that is not in the cache costs two runs of kops.
+	Observe func(ctx context.Context, scope actual.Scope) (actual.State, error)
 	// Environment are variables that kops takes into what it renders, as S3_ENDPOINT for stores that are not AWS's.
 	Environment map[string]string
 	// Registries tell the digests of images that are new to a cluster. Without them, these go by their tags.

@@ -15,10 +15,8 @@ import (
 // the store has it, pinned or not, so that a moved tag starts no rollout. Only a new image costs a request. If that fails it
 // goes by its tag, as with kops, and a warning says so.
 func (f Furnisher) render(ctx context.Context, version string, r request) (result rendering.Result, warnings []string, err error) {
-	hasPins := slices.ContainsFunc(r.imageFiles, func(s topology.BootFile) bool { return strings.Contains(s.Content, "@sha256:") })
-	if r.Registries = f.Registries; hasPins || f.Registries != nil {
-		r.Digests = r.storedPins(nil)
-	}
+	r.Registries = f.Registries
+	r.Digests = f.guessPins(r)
 	if result, err = f.Renderer.Render(ctx, version, r.Request); err != nil || len(result.Pins) == 0 {
 		return result, nil, err
 	}
@@ -42,6 +40,15 @@ func (f Furnisher) render(ctx context.Context, version string, r request) (resul
 		}
 	}
 	return result, warnings, err
+}
+
+// guessPins takes every image in the store for one that is still used. It is nil if kops is not to look up digests at all.
+func (f Furnisher) guessPins(r request) map[string]string {
+	hasPins := slices.ContainsFunc(r.imageFiles, func(s topology.BootFile) bool { return strings.Contains(s.Content, "@sha256:") })
+	if !hasPins && f.Registries == nil {
+		return nil
+	}
+	return r.storedPins(nil)
 }
 
 // storedPins returns the digests of the images in the store, by [rendering.ImageName]; empty for one that goes by its tag.

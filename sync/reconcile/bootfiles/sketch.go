@@ -15,11 +15,13 @@ import (
 // SomeAccount stands for an account that is not known yet. It is the one of AWS's own examples.
 const SomeAccount = "123456789012"
 
-// Sketch gives a cluster what kops puts on AWS for it, as far as its manifests tell. Its only call to AWS reads which version of
-// kops wrote the state store: another one may reject the manifests.
+// Sketch gives a cluster what kops puts on AWS for it, as far as its manifests tell. It reads which version of kops wrote the
+// state store, because another one may reject the manifests.
 func (f Furnisher) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
 	request := c.Sketch(SomeAccount)
-	request.Predict, request.Environment, request.Registries = true, f.Environment, f.Registries
+	request.Environment = f.Environment
+	request.Registries = f.Registries
+	request.Predict = func() (rendering.Request, error) { return f.observeFacts(ctx, c, request) }
 	sketched, err := renderSketch(ctx, f.Renderer, c, kopsVersion(c, rendering.Request{Store: f.readKopsVersion(ctx, c)}), request)
 	if errors.Is(err, kopsbin.ErrNotFound) || errors.Is(err, kopsbin.ErrUnsupported) {
 		// Another kops is good enough to know what to observe. Complete fails, and the planner then knows enough to name a remedy.

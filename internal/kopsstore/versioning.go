@@ -1,0 +1,92 @@
+package kopsstore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// Versioning says what a bucket does with the old versions of [Notes].
+type Versioning struct {
+	// Bucket and Prefix locate the folder .quorate.
+	Bucket, Prefix string
+	// Enabled is false if versioning is off or suspended. The fields below are then not read.
+	Enabled bool
+	// Expires reports that a lifecycle rule deletes the noncurrent versions of all objects under Prefix.
+	Expires bool
+	// HasRules reports that the bucket has a lifecycle configuration.
+	HasRules bool
+	// LegacyRules reports that its rules have a Prefix instead of a Filter. S3 rejects a mix of the two.
+	LegacyRules bool
+	// TransitionsSmallObjects reports that the configuration has the setting varies_by_storage_class, which is not the default.
+	TransitionsSmallObjects bool
+}
+
+// ReadVersioning reads the settings of the bucket that has the folder of a cluster, given as an s3:// URL.
+func (b *Buckets) ReadVersioning(ctx context.Context, cluster string) (Versioning, error) {
+	location, isS3 := strings.CutPrefix(topology.NoteURL(cluster, ""), "s3://")
+	if !isS3 {
+		return Versioning{}, fmt.Errorf("%s is not in a bucket", cluster)
+	}
+	var v Versioning
+	v.Bucket, v.Prefix, _ = strings.Cut(location, "/")
+	client, err := b.client(ctx, v.Bucket)
+	if err != nil {
+		return Versioning{}, err
+	}
+	versioning, err := client.GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: aws.String(v.Bucket)})
+	if err != nil {
+		return Versioning{}, fmt.Errorf("read the versioning of s3://%s: %w", v.Bucket, err)
+	}
+	v.Enabled = versioning.Status == s3types.BucketVersioningStatusEnabled
+	if !v.Enabled {
+		return v, nil
+	}
+	lifecycle, err := client.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: aws.String(v.Bucket)})
+	if awsapi.Code(err) == "NoSuchLifecycleConfiguration" {
+		return v, nil
+	}
+	if err != nil {
+		return Versioning{}, fmt.Errorf("read the lifecycle rules of s3://%s: %w", v.Bucket, err)
+	}
+	v.HasRules = true
+	v.Expires = slices.ContainsFunc(lifecycle.Rules, func(r s3types.LifecycleRule) bool { return expiresOldVersions(r, v.Prefix) })
+	v.LegacyRules = slices.ContainsFunc(lifecycle.Rules, func(r s3types.LifecycleRule) bool { return r.Filter == nil })
+	v.TransitionsSmallObjects = lifecycle.TransitionDefaultMinimumObjectSize == s3types.TransitionDefaultMinimumObjectSizeVariesByStorageClass
+	return v, nil
+}
+
+func expiresOldVersions(rule s3types.LifecycleRule, prefix string) bool {
+	if rule.Status != s3types.ExpirationStatusEnabled || rule.NoncurrentVersionExpiration == nil {
+		return false
+	}
+	if rule.Filter == nil {
+		return strings.HasPrefix(prefix, aws.ToString(rule.Prefix)) //nolint:staticcheck // older buckets still have such rules
+	}
+	return selectsAll(*rule.Filter, prefix)
+}
+
+// selectsAll reports whether a filter matches all notes under a prefix. They have no tags, and may have any size.
+func selectsAll(filter s3types.LifecycleRuleFilter, prefix string) bool {
+	if and := filter.And; and != nil {
+		if len(and.Tags) > 0 {
+			return false
+		}
+		filter = s3types.LifecycleRuleFilter{Prefix: and.Prefix, ObjectSizeGreaterThan: and.ObjectSizeGreaterThan, ObjectSizeLessThan: and.ObjectSizeLessThan}
+	}
+	if filter.Tag != nil {
+		return false
+	}
+	if aws.ToInt64(filter.ObjectSizeGreaterThan) > 0 || aws.ToInt64(filter.ObjectSizeLessThan) > 0 {
+		return false
+	}
+	return strings.HasPrefix(prefix, aws.ToString(filter.Prefix))
+}

@@ -1,0 +1,99 @@
+package access
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/http/httpproxy"
+	"golang.org/x/net/proxy"
+)
+
+// errProxyURL does not quote the URL, which may contain a password.
+var errProxyURL = errors.New("write a URL such as socks5://HOST:PORT, http://HOST:PORT or https://HOST:PORT, and percent-encode a password")
+
+// SetProxy takes one value of --proxy: URL for all clusters, or CLUSTER=URL for one. An empty URL means none.
+func (c *Config) SetProxy(value string) error {
+	cluster, address, found := strings.Cut(value, "=")
+	if !found || strings.Contains(cluster, ":") { // the = is part of a password
+		if _, err := parseProxy(value); err != nil {
+			return fmt.Errorf("--proxy: %w", err)
+		}
+		c.Proxy = value
+		return nil
+	}
+	if _, err := parseProxy(address); err != nil {
+		return fmt.Errorf("--proxy for %s: %w", cluster, err)
+	}
+	if c.Proxies == nil {
+		c.Proxies = map[string]string{}
+	}
+	c.Proxies[cluster] = address
+	return nil
+}
+
+// parseProxy returns nil for an empty address.
+func parseProxy(address string) (*url.URL, error) {
+	if address == "" {
+		return nil, nil
+	}
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" {
+		return nil, errProxyURL
+	}
+	if u.User == nil && strings.Contains(address, "@") { // a part of the password would be dialed, and logged, as the host
+		return nil, errProxyURL
+	}
+	if u.Scheme == "socks5h" { // Go lets the proxy resolve names under either scheme, and client-go knows only one
+		u.Scheme = "socks5"
+	}
+	if !slices.Contains([]string{"http", "https", "socks5"}, u.Scheme) {
+		return nil, errProxyURL
+	}
+	return u, nil
+}
+
+// findProxy returns what --proxy says for the cluster; nil for none.
+func (p *Provider) findProxy(cluster string) (*url.URL, error) {
+	if address, found := p.cfg.Proxies[cluster]; found {
+		return parseProxy(address)
+	}
+	return parseProxy(p.cfg.Proxy)
+}
+
+// chooseAPIProxy follows --proxy, or else HTTPS_PROXY and NO_PROXY.
+func (p *Provider) chooseAPIProxy(cluster string) (func(*http.Request) (*url.URL, error), error) {
+	u, err := p.findProxy(cluster)
+	if err != nil {
+		return nil, err
+	}
+	if u != nil {
+		return http.ProxyURL(u), nil
+	}
+	fromEnvironment := httpproxy.FromEnvironment().ProxyFunc()
+	return func(r *http.Request) (*url.URL, error) { return fromEnvironment(r.URL) }, nil
+}
+
+// newInstanceDialer reaches the cluster's instances through its SOCKS5 proxy, or else directly. An HTTP proxy is only for the
+// Kubernetes API.
+func (p *Provider) newInstanceDialer(cluster string) (Dialer, error) {
+	if dial := p.cfg.Environment.Dial; dial != nil {
+		return dial, nil
+	}
+	u, err := p.findProxy(cluster)
+	if err != nil {
+		return nil, err
+	}
+	if u == nil || u.Scheme != "socks5" {
+		return (&net.Dialer{}).DialContext, nil
+	}
+	socks, err := proxy.FromURL(u, proxy.Direct)
+	if err != nil {
+		return nil, fmt.Errorf("--proxy: %w", err)
+	}
+	return socks.(proxy.ContextDialer).DialContext, nil
+}

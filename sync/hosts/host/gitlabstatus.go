@@ -1,0 +1,122 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	gitlab "gitlab.com/gitlab-org/api/client-go/v2"
+
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+)
+
+// GitLab makes each status a job of the newest pipeline of its commit and ref, and creates a pipeline if there is none:
+// https://docs.gitlab.com/ci/ci_cd_for_external_repos/external_commit_statuses/
+const (
+	// gitLabStatusRef is no branch, so its pipeline has none of the project's jobs. A rollout or a drift would otherwise
+	// delay or fail the project's own pipeline.
+	gitLabStatusRef = "quorate/status"
+	// minPendingAge limits how often a pending job is replaced, because a pipeline takes only so many jobs.
+	minPendingAge = time.Minute
+	// maxPipelines bounds the pipelines of one commit that are searched for a status.
+	maxPipelines = 1000
+)
+
+// gitLabStates has no word for an error of our own.
+var gitLabStates = map[commitstatus.State]gitlab.BuildStateValue{
+	commitstatus.Pending: gitlab.Pending,
+	commitstatus.Success: gitlab.Success,
+	commitstatus.Failure: gitlab.Failed,
+	commitstatus.Error:   gitlab.Failed,
+}
+
+func (h *gitLab) post(ctx context.Context, s commitstatus.Status) error {
+	err := h.replaceStatus(ctx, s)
+	failure, ok := errors.AsType[*Error](err)
+	if ok && errors.Is(failure, ErrNotFound) && strings.Contains(strings.ToLower(failure.Detail), "commit") {
+		failure.Class = ErrRejected // rather than a project that is not shown to us
+	}
+	return err
+}
+
+func (h *gitLab) replaceStatus(ctx context.Context, s commitstatus.Status) error {
+	pending, err := h.listPendingJobs(ctx, s)
+	if err != nil {
+		return err
+	}
+	if s.State == commitstatus.Pending {
+		return h.replacePendingJobs(ctx, s, pending)
+	}
+	job, err := h.setStatus(ctx, s)
+	if err != nil || job == nil {
+		return err
+	}
+	// If a pipeline has started since the status became pending, the older pipeline would wait for ever.
+	older := slices.DeleteFunc(pending, func(other *gitlab.CommitStatus) bool { return other.PipelineID == job.PipelineID })
+	return h.finishJobs(ctx, s, older, gitLabStates[s.State])
+}
+
+// replacePendingJobs changes the text of a pending status. GitLab takes a text only with a change of state, so the job is
+// canceled and added again. A skipped job would let the pipeline succeed in between.
+func (h *gitLab) replacePendingJobs(ctx context.Context, s commitstatus.Status, pending []*gitlab.CommitStatus) error {
+	for _, job := range pending {
+		if job.Description == s.Description && job.TargetURL == s.URL {
+			return nil
+		}
+		if job.CreatedAt != nil && time.Since(*job.CreatedAt) < minPendingAge {
+			return &Error{Class: commitstatus.ErrTooSoon}
+		}
+	}
+	if err := h.finishJobs(ctx, s, pending, gitlab.Canceled); err != nil {
+		return err
+	}
+	_, err := h.setStatus(ctx, s)
+	return err
+}
+
+// listPendingJobs has at most one job of each pipeline.
+func (h *gitLab) listPendingJobs(ctx context.Context, s commitstatus.Status) ([]*gitlab.CommitStatus, error) {
+	jobs, err := pages(maxPipelines, func(page int) ([]*gitlab.CommitStatus, int, error) {
+		opts := &gitlab.GetCommitStatusesOptions{Name: &s.Context, ListOptions: gitLabOptions(page)}
+		some, resp, err := h.client.Commits.GetCommitStatuses(h.path, s.Commit, opts, gitlab.WithContext(ctx))
+		return present(some), nextAtGitLab(resp, page, len(some)), err
+	})
+	return slices.DeleteFunc(jobs, func(job *gitlab.CommitStatus) bool {
+		return job.Name != s.Context || job.Status != string(gitlab.Pending)
+	}), err
+}
+
+// finishJobs leaves alone the pipelines that have been archived or deleted.
+func (h *gitLab) finishJobs(ctx context.Context, s commitstatus.Status, jobs []*gitlab.CommitStatus, state gitlab.BuildStateValue) error {
+	for _, job := range jobs {
+		opts := newStatusOptions(s)
+		opts.State = state
+		opts.Ref = &job.Ref
+		opts.PipelineID = &job.PipelineID
+		_, _, err := h.client.Commits.SetCommitStatus(h.path, s.Commit, opts, gitlab.WithContext(ctx))
+		if err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrRefused) {
+			return err
+		}
+	}
+	return nil
+}
+
+// setStatus adds a merge check to the merge request's own pipeline, the only one that can block the merge.
+func (h *gitLab) setStatus(ctx context.Context, s commitstatus.Status) (*gitlab.CommitStatus, error) {
+	opts := newStatusOptions(s)
+	if !s.MergeCheck {
+		opts.Ref = new(gitLabStatusRef)
+	}
+	job, _, err := h.client.Commits.SetCommitStatus(h.path, s.Commit, opts, gitlab.WithContext(ctx))
+	return job, err
+}
+
+func newStatusOptions(s commitstatus.Status) *gitlab.SetCommitStatusOptions {
+	opts := &gitlab.SetCommitStatusOptions{State: gitLabStates[s.State], Name: &s.Context, Description: &s.Description}
+	if s.URL != "" {
+		opts.TargetURL = &s.URL
+	}
+	return opts
+}

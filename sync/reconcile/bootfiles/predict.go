@@ -1,0 +1,47 @@
+package bootfiles
+
+import (
+	"context"
+	"errors"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/topology"
+)
+
+// observeFacts reads what the full request for a cluster will have, before kops has said which resources the cluster has.
+// That costs some fifty requests to AWS, and saves a run of kops.
+func (f Furnisher) observeFacts(ctx context.Context, c desired.Cluster, sketch rendering.Request) (rendering.Request, error) {
+	if f.Observe == nil || c.ConfigBase == "" || c.Policy.Deletion {
+		return rendering.Request{}, errors.New("no full request follows")
+	}
+	state, err := f.Observe(ctx, scopeOfFacts(c, sketch))
+	if err != nil {
+		return rendering.Request{}, err
+	}
+	c.Topology = state.Topology
+	full, err := f.of(c).request(ctx, c, state)
+	if id, found := state.Bindings.ID(topology.HostedZoneRef(c.Name)); found {
+		full.HostedZone = sketch.HostedZone
+		full.HostedZone.ID = id
+	}
+	full.Digests = f.guessPins(full)
+	return full.Request, err
+}
+
+// scopeOfFacts has what the manifests give by name or ID.
+func scopeOfFacts(c desired.Cluster, sketch rendering.Request) actual.Scope {
+	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Zone: c.HostedZone(), InstanceTypes: c.UnlistedTypes()}
+	scope.APIAddresses = scope.Zone.Name == ""
+	if sketch.Network.ID != "" {
+		scope.Shared = append(scope.Shared, topology.Ref{Kind: topology.KindVPC, Name: sketch.Network.ID})
+	}
+	for _, subnet := range sketch.Network.Subnets {
+		scope.Shared = append(scope.Shared, topology.Ref{Kind: topology.KindSubnet, Name: subnet.ID})
+	}
+	for profile := range sketch.Profiles {
+		scope.Shared = append(scope.Shared, topology.Ref{Kind: topology.KindInstanceProfile, Name: profile})
+	}
+	return scope
+}

@@ -1,0 +1,97 @@
+package review
+
+import (
+	"context"
+	"slices"
+
+	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/sync/hosts/host"
+)
+
+// A mergeGroup is the commit that a merge queue will put on the branch once its required statuses succeed. It combines
+// several pull requests, so it gets a plan of its own. It has no comment, and takes no commands or approvals.
+type mergeGroup struct {
+	listed host.PullRequest
+	// planned is nil until its commit has been read.
+	planned *pull
+	running bool
+}
+
+// syncMergeGroups lists the merge groups, and schedules those that need a plan. Their key in the schedule is their ref.
+func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullRequest) {
+	listed, err := s.cfg.Host.MergeGroups(ctx, s.cfg.Branch)
+	if err != nil {
+		if ctx.Err() == nil {
+			s.cfg.Log.Warn("cannot list the merge groups", "error", err)
+		}
+		return
+	}
+	// The ref of a group can outlive its pull request.
+	listed = slices.DeleteFunc(listed, func(pr host.PullRequest) bool { return open[pr.Number].Number == 0 })
+	// A ref does not say which other pull requests the group includes.
+	hasFork := slices.ContainsFunc(listed, func(pr host.PullRequest) bool { return open[pr.Number].Fork })
+	groups := map[string]*mergeGroup{}
+	for _, pr := range listed {
+		pr.Fork = hasFork
+		group := s.mergeGroups[pr.HeadRef]
+		if group == nil {
+			group = &mergeGroup{}
+		}
+		group.listed = pr
+		groups[pr.HeadRef] = group
+		if !group.running && (group.hasMoved() || s.aged(group.planned)) {
+			s.schedule.Waits(pr.HeadRef, 0)
+		}
+	}
+	s.mergeGroups = groups
+}
+
+func (g *mergeGroup) hasMoved() bool { return g.planned == nil || g.planned.seen != g.listed }
+
+// reviewMergeGroup posts the statuses of a merge group, and schedules a retry if that failed.
+func (s *Service) reviewMergeGroup(ctx context.Context, ref string) {
+	group := s.mergeGroups[ref]
+	if group == nil {
+		s.schedule.Settles(ref)
+		return
+	}
+	if group.running {
+		return
+	}
+	group.running = true
+	retry, err := s.planMergeGroup(kopsbin.ForPullRequest(ctx, group.listed.Fork), group)
+	group.running = false
+	if ctx.Err() != nil {
+		return
+	}
+	if retry || err != nil {
+		s.cfg.Log.Warn("cannot plan a merge group", "ref", ref, "error", err, "again", s.schedule.Fails(ref))
+		return
+	}
+	s.schedule.Settles(ref)
+}
+
+func (s *Service) planMergeGroup(ctx context.Context, group *mergeGroup) (retry bool, err error) {
+	pr := group.listed
+	// Only a user with write access can queue a pull request, and that permits the plan of a fork.
+	permitted := &pull{permitted: pr.Head}
+	p, err := s.open(ctx, pr, s.mayPlan(pr, permitted))
+	if err != nil {
+		return false, err
+	}
+	p.seen = pr
+	p.permitted = pr.Head
+	if group.planned != nil {
+		p.rows = group.planned.rows
+	}
+	group.planned = p
+	if p.touched.landed {
+		return false, nil // the status that let it merge stays
+	}
+	f := s.find(ctx, pr, p)
+	if ctx.Err() != nil {
+		return false, ctx.Err()
+	}
+	s.post(ctx, f.statuses()...)
+	return p.needsRetry(), nil
+}
