@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -210,7 +211,7 @@ func newServiceConfig(template *Template, repository, stateDir string, emit func
 	renderer := renamingRenderer{rendering.New(rendertest.Config()), template.Endpoint, template.Balancer}
 	return sync.Config{
 		Repository: repositories.Repository{Git: gitrepo.Config{URL: repository, Branch: "main"}},
-		Schedule:   schedule.Config{Rollout: schedule.RolloutInterval},
+		Schedule:   schedule.Config{Rollout: schedule.RolloutInterval, Rand: rand.New(rand.NewPCG(1, 1)).Float64},
 		StateDir:   stateDir,
 		// The figures of a fleet exclude probes of health. A test that wants them sets zero.
 		HealthInterval: 10_000 * time.Hour,

@@ -221,6 +221,7 @@ func startOnCall(t *testing.T, f *Fleet) *onCall {
 	o := &onCall{Fleet: f, t: t, name: f.Names[0], audited: map[string]bool{}}
 	o.service = f.Start(func(cfg *sync.Config) {
 		cfg.HealthInterval = 0
+		cfg.Schedule.Rand = func() float64 { return 0.5 } // the same jitter, in whatever order goroutines ask for it
 		cfg.Receivers = []notify.Receiver{o}
 		cfg.Log = slog.New(slog.NewJSONHandler(o, nil))
 		onResult := cfg.Listeners.OnResult
@@ -474,6 +475,8 @@ var volatile = []struct {
 	{regexp.MustCompile(`waiting( DURATION)?: (.{40}).*…`), "waiting DURATION: ${2}…"},
 	// What a booting instance lacks depends on the second.
 	{regexp.MustCompile(`(\(us-east-1b: |is down: )(volume/|instance i-ID is Pending)[^)\n]*`), "${1}BOOTING"},
+	// Which call fails first depends on whether a quick check or a full one is due.
+	{regexp.MustCompile(`AWS refused \w+: (ServiceUnavailable: [^(\n]*\.)( \(and \d+ more\))?`), "AWS refused CALL: ${1}"},
 	{regexp.MustCompile(`/tmp/\S+/\d{3}`), "DIR"},
 }
 
