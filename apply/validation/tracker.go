@@ -239,11 +239,24 @@ func (t *Tracker) isStarting(id string) bool {
 
 func isInstance(id string) bool { return !strings.Contains(id, "/") }
 
+// watchStart returns when the time limit of a newly failing subject begins. For an instance that has just launched, that is
+// its launch. Repairs count from there too, and would otherwise halt the rollout before its cause is on record.
+func (t *Tracker) watchStart(id string) time.Time {
+	launched := t.instances[id].Launched
+	if t.isStarting(id) && t.in.At.Sub(launched) < time.Minute {
+		return launched
+	}
+	return t.in.At
+}
+
 func (t *Tracker) updateWatches() {
 	r := &t.Record
 	for id, p := range t.problems {
 		w := r.Watches[id]
-		if w == nil || w.Problem.Unknown != p.Unknown { // the time in which it was unknown does not count against it
+		switch {
+		case w == nil:
+			w = &Watch{Since: t.watchStart(id)}
+		case w.Problem.Unknown != p.Unknown: // the time in which it was unknown does not count against it
 			w = &Watch{Since: t.in.At}
 		}
 		w.Successes, w.Problem, r.Watches[id] = 0, p, w
