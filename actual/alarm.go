@@ -48,7 +48,8 @@ func observeAlarmTags(ctx context.Context, o *observation) (err error) {
 // convertAlarms binds alarms to their names: nearly all calls take these.
 func convertAlarms(o *observation) {
 	for i, a := range o.alarms.found {
-		tags, name := o.alarms.tags[i], aws.ToString(a.AlarmName)
+		tags := o.alarms.tags[i]
+		name := aws.ToString(a.AlarmName)
 		if !o.owns(tags) {
 			o.addLeftover(candidate{kind: topology.KindAlarm, id: aws.ToString(a.AlarmArn), tags: tags}, foreignName)
 			continue

@@ -63,7 +63,8 @@ func follows(g asgtypes.AutoScalingGroup) string {
 
 func convertAutoScalingGroups(o *observation) {
 	for _, g := range o.groups.found {
-		name, tags := aws.ToString(g.AutoScalingGroupName), groupTags(g.Tags)
+		name := aws.ToString(g.AutoScalingGroupName)
+		tags := groupTags(g.Tags)
 		if !o.owns(tags) {
 			continue
 		}

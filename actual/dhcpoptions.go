@@ -19,7 +19,8 @@ func observeDHCPOptions(ctx context.Context, o *observation) (err error) {
 
 func convertDHCPOptions(o *observation) {
 	for _, d := range o.dhcpOptions {
-		id, tags := aws.ToString(d.DhcpOptionsId), ec2Tags(d.Tags)
+		id := aws.ToString(d.DhcpOptionsId)
+		tags := ec2Tags(d.Tags)
 		who, ok := o.identify(candidate{kind: topology.KindDHCPOptions, id: id, tags: tags})
 		if !ok {
 			continue

@@ -56,7 +56,9 @@ func (o *observation) observeEgressOnly(ctx context.Context, filters []ec2types.
 
 func convertEgressOnlyGateways(o *observation) {
 	for _, g := range o.egressOnly.found {
-		id, tags, vpc := aws.ToString(g.EgressOnlyInternetGatewayId), ec2Tags(g.Tags), attachment(g.Attachments)
+		id := aws.ToString(g.EgressOnlyInternetGatewayId)
+		tags := ec2Tags(g.Tags)
+		vpc := attachment(g.Attachments)
 		if who, ok := o.identifyBy(vpc, candidate{kind: topology.KindEgressOnlyGateway, id: id, tags: tags}); ok {
 			o.add(id, topology.EgressOnlyGateway{Name: who.name, VPC: o.ref(vpc), Tags: tags, Ownership: who.owner})
 		}

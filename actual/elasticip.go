@@ -35,7 +35,8 @@ func observeElasticIPs(ctx context.Context, o *observation) (err error) {
 
 func convertElasticIPs(o *observation) {
 	for _, a := range o.elasticIPs {
-		id, tags := aws.ToString(a.AllocationId), ec2Tags(a.Tags)
+		id := aws.ToString(a.AllocationId)
+		tags := ec2Tags(a.Tags)
 		if who, ok := o.identifyBy(a.PublicIp, candidate{kind: topology.KindElasticIP, id: id, tags: tags}); ok {
 			o.add(id, topology.ElasticIP{Name: who.name, Tags: tags, Ownership: who.owner})
 		}

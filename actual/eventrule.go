@@ -78,7 +78,8 @@ func observeEventRuleTargets(ctx context.Context, o *observation) error {
 // this one's.
 func convertEventRules(o *observation) {
 	for i, r := range o.eventRules.found {
-		name, tags := aws.ToString(r.Name), o.eventRules.tags[i]
+		name := aws.ToString(r.Name)
+		tags := o.eventRules.tags[i]
 		if !o.owns(tags) {
 			continue
 		}

@@ -89,7 +89,8 @@ func (o *observation) zonesNamed(ctx context.Context, names []string) ([]dnstype
 				return distinct(found, zoneKey), nil
 			}
 			listed = awsapi.DNSOrder(aws.ToString(out.NextDNSName))
-			in.DNSName, in.HostedZoneId = out.NextDNSName, out.NextHostedZoneId
+			in.DNSName = out.NextDNSName
+			in.HostedZoneId = out.NextHostedZoneId
 		}
 	}
 	return distinct(found, zoneKey), nil

@@ -103,7 +103,8 @@ func convertIAMRoles(o *observation) {
 		return
 	}
 	for _, r := range o.roles.found {
-		name, tags := aws.ToString(r.RoleName), iamTags(r.Tags)
+		name := aws.ToString(r.RoleName)
+		tags := iamTags(r.Tags)
 		if !o.owns(tags) && !o.belongsToOthers(topology.KindIAMRole, name) {
 			o.addLeftover(candidate{topology.KindIAMRole, name, tags, aws.ToTime(r.CreateDate)}, foreignName)
 			continue

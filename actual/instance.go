@@ -53,7 +53,8 @@ const (
 // madeFrom is the template version that an instance was made from. The instance knows
 // best, the group's word is for instances that do not say.
 func (o *observation) madeFrom(i ec2types.Instance, m membership) templateVersion {
-	id, version := awsapi.TagOf(i.Tags, tagTemplateID), awsapi.TagOf(i.Tags, tagTemplateVersion)
+	id := awsapi.TagOf(i.Tags, tagTemplateID)
+	version := awsapi.TagOf(i.Tags, tagTemplateVersion)
 	if id != "" && version != "" {
 		return templateVersion{id, version}
 	}

@@ -49,7 +49,8 @@ func convertInstanceProfiles(o *observation) {
 		return
 	}
 	for _, p := range o.profiles {
-		name, tags := aws.ToString(p.InstanceProfileName), iamTags(p.Tags)
+		name := aws.ToString(p.InstanceProfileName)
+		tags := iamTags(p.Tags)
 		role := o.named(topology.KindIAMRole, aws.ToString(first(p.Roles).RoleName))
 		switch {
 		case o.isShared(topology.KindInstanceProfile, name):

@@ -21,7 +21,9 @@ func observeInternetGateways(ctx context.Context, o *observation) (err error) {
 
 func convertInternetGateways(o *observation) {
 	for _, g := range o.gateways {
-		id, tags, vpc := aws.ToString(g.InternetGatewayId), ec2Tags(g.Tags), attachment(g.Attachments)
+		id := aws.ToString(g.InternetGatewayId)
+		tags := ec2Tags(g.Tags)
+		vpc := attachment(g.Attachments)
 		// A manifest knows the gateway of a shared VPC by the VPC: it has one at most.
 		if who, ok := o.identifyBy(vpc, candidate{kind: topology.KindInternetGateway, id: id, tags: tags}); ok {
 			o.add(id, topology.InternetGateway{Name: who.name, VPC: o.ref(vpc), Tags: tags, Ownership: who.owner})

@@ -26,7 +26,8 @@ func observeKeyPairs(ctx context.Context, o *observation) (err error) {
 // Name tag.
 func convertKeyPairs(o *observation) {
 	for _, k := range o.keyPairs {
-		name, tags := aws.ToString(k.KeyName), ec2Tags(k.Tags)
+		name := aws.ToString(k.KeyName)
+		tags := ec2Tags(k.Tags)
 		switch {
 		case o.isShared(topology.KindKeyPair, name):
 			o.add(name, topology.KeyPair{Name: name, Tags: tags, Ownership: topology.Shared})

@@ -88,7 +88,8 @@ func (o *observation) describeVersions(ctx context.Context, t ec2types.LaunchTem
 		return nil, err
 	}
 	// A version that an instance was made from is gone; take whichever there are.
-	question.Versions, question.MaxResults = nil, page200
+	question.Versions = nil
+	question.MaxResults = page200
 	pages := ec2.NewDescribeLaunchTemplateVersionsPaginator(o.clients.EC2, &question)
 	return awsapi.All(ctx, pages, func(p *ec2.DescribeLaunchTemplateVersionsOutput) []ec2types.LaunchTemplateVersion {
 		return p.LaunchTemplateVersions
@@ -150,7 +151,8 @@ func convertLaunchTemplates(o *observation) {
 	for _, t := range o.launchTemplates.found {
 		names[aws.ToString(t.LaunchTemplateId)] = aws.ToString(t.LaunchTemplateName)
 	}
-	o.launchTemplates.digests, o.launchTemplates.bootHashes = map[templateVersion]string{}, map[templateVersion]string{}
+	o.launchTemplates.digests = map[templateVersion]string{}
+	o.launchTemplates.bootHashes = map[templateVersion]string{}
 	for version, v := range o.launchTemplates.versions {
 		content := o.templateContent(names[version.template], v)
 		o.launchTemplates.digests[version] = content.Digest()
@@ -162,7 +164,9 @@ func convertLaunchTemplates(o *observation) {
 }
 
 func (o *observation) convertNewest(t ec2types.LaunchTemplate) {
-	id, name, tags := aws.ToString(t.LaunchTemplateId), aws.ToString(t.LaunchTemplateName), ec2Tags(t.Tags)
+	id := aws.ToString(t.LaunchTemplateId)
+	name := aws.ToString(t.LaunchTemplateName)
+	tags := ec2Tags(t.Tags)
 	if !o.owns(tags) {
 		return
 	}

@@ -82,7 +82,8 @@ func convertRemains(o *observation) {
 	o.leftoverGroups()
 	o.leftoverInterfaces()
 	for _, s := range o.remains.snapshots {
-		tags, reason := ec2Tags(s.Tags), "it carries the cluster's tag; remove it if it is not needed"
+		tags := ec2Tags(s.Tags)
+		reason := "it carries the cluster's tag; remove it if it is not needed"
 		if tags[topology.TagRetired] != "" {
 			reason = "final snapshot of an etcd volume of the deleted cluster: " + aws.ToString(s.Description)
 		}
@@ -136,7 +137,8 @@ func (o *observation) leftoverServiceBalancers() {
 // them, for none may be left in a VPC that goes, and elsewhere those with its tag.
 func (o *observation) leftoverGroups() {
 	for _, g := range o.remains.groups {
-		id, tags := aws.ToString(g.GroupId), ec2Tags(g.Tags)
+		id := aws.ToString(g.GroupId)
+		tags := ec2Tags(g.Tags)
 		if _, known := o.refs[id]; known || aws.ToString(g.GroupName) == "default" {
 			continue
 		}

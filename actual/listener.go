@@ -32,7 +32,8 @@ func convertListeners(o *observation) {
 			TargetGroup: o.ref(forwardsTo(l)), Ownership: topology.Owned,
 		}
 		if l.Protocol == elbtypes.ProtocolEnumTls {
-			listener.Certificate, listener.SSLPolicy = aws.ToString(first(l.Certificates).CertificateArn), aws.ToString(l.SslPolicy)
+			listener.Certificate = aws.ToString(first(l.Certificates).CertificateArn)
+			listener.SSLPolicy = aws.ToString(l.SslPolicy)
 		}
 		o.add(aws.ToString(l.ListenerArn), listener)
 	}

@@ -148,7 +148,8 @@ func convertLoadBalancers(o *observation) {
 	for _, l := range o.ownLoadBalancers() {
 		arn := aws.ToString(l.LoadBalancerArn)
 		tags := maps.Clone(o.loadBalancers.tags[arn])
-		name, revision := tags[topology.TagName], o.revision(l)
+		name := tags[topology.TagName]
+		revision := o.revision(l)
 		if latest, ok := newest[name]; ok && revision < latest {
 			o.addLeftover(candidate{topology.KindLoadBalancer, arn, tags, aws.ToTime(l.CreatedTime)}, fmt.Sprintf("revision %d took its place", latest))
 			continue

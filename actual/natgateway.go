@@ -23,7 +23,8 @@ func observeNATGateways(ctx context.Context, o *observation) (err error) {
 
 func convertNATGateways(o *observation) {
 	for _, n := range o.natGateways {
-		id, tags := aws.ToString(n.NatGatewayId), ec2Tags(n.Tags)
+		id := aws.ToString(n.NatGatewayId)
+		tags := ec2Tags(n.Tags)
 		who, ok := o.identify(candidate{topology.KindNATGateway, id, tags, aws.ToTime(n.CreateTime)})
 		if ok {
 			o.add(id, topology.NATGateway{

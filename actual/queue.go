@@ -68,7 +68,8 @@ func convertQueues(o *observation) {
 	if arn == "" {
 		return
 	}
-	name, tags := topology.TerminationQueueName(o.scope.Cluster), sqsTags(o.queues.tags)
+	name := topology.TerminationQueueName(o.scope.Cluster)
+	tags := sqsTags(o.queues.tags)
 	if !o.owns(tags) {
 		o.addLeftover(candidate{kind: topology.KindQueue, id: arn, tags: tags}, foreignName)
 		return

@@ -19,7 +19,8 @@ func observeRouteTables(ctx context.Context, o *observation) (err error) {
 
 func convertRouteTables(o *observation) {
 	for _, t := range o.routeTables {
-		id, tags := aws.ToString(t.RouteTableId), ec2Tags(t.Tags)
+		id := aws.ToString(t.RouteTableId)
+		tags := ec2Tags(t.Tags)
 		who, ok := o.identify(candidate{kind: topology.KindRouteTable, id: id, tags: tags})
 		if !ok {
 			continue

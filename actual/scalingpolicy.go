@@ -39,7 +39,8 @@ func convertScalingPolicies(o *observation) {
 			Enabled: p.Enabled == nil || *p.Enabled, Ownership: topology.Owned,
 		}
 		if tracking := p.TargetTrackingConfiguration; tracking != nil {
-			policy.Target, policy.ScaleIn = aws.ToFloat64(tracking.TargetValue), !aws.ToBool(tracking.DisableScaleIn)
+			policy.Target = aws.ToFloat64(tracking.TargetValue)
+			policy.ScaleIn = !aws.ToBool(tracking.DisableScaleIn)
 			policy.Metric = trackedMetric(tracking)
 		}
 		o.add(policy.Ref().Name, policy)

@@ -22,7 +22,8 @@ func observeSecurityGroups(ctx context.Context, o *observation) (err error) {
 
 func convertSecurityGroups(o *observation) {
 	for _, g := range o.securityGroups {
-		id, tags := aws.ToString(g.GroupId), ec2Tags(g.Tags)
+		id := aws.ToString(g.GroupId)
+		tags := ec2Tags(g.Tags)
 		found := candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}
 		who, ok := o.identify(found)
 		if !ok {

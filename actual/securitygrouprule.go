@@ -30,7 +30,8 @@ func observeSecurityGroupRules(ctx context.Context, o *observation) (err error) 
 
 func convertSecurityGroupRules(o *observation) {
 	for _, r := range o.rules {
-		id, group := aws.ToString(r.SecurityGroupRuleId), o.ref(r.GroupId)
+		id := aws.ToString(r.SecurityGroupRuleId)
+		group := o.ref(r.GroupId)
 		if group.Kind == topology.KindGiven {
 			continue // the rule of a group that was left over
 		}

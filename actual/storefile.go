@@ -146,7 +146,8 @@ func (l *storeObserver) hideIPsecKeys() {
 		if !strings.HasPrefix(path, topology.CiliumFolder) {
 			continue
 		}
-		keys, channel := topology.NoIPsecKeys, l.texts[topology.Channel]
+		keys := topology.NoIPsecKeys
+		channel := l.texts[topology.Channel]
 		if l.found[topology.CiliumPassword].Changed.After(l.found[path].Changed) || topology.WithIPsecKeys(channel, addon, keys) == channel {
 			keys = "stringData:\n  keys: older-than-the-secret\n"
 		}
@@ -186,9 +187,11 @@ const groupFolder = "instancegroup/"
 
 func (l *storeObserver) storeFiles() []topology.Resource {
 	var found []topology.Resource
-	wanted, wantsGroups := map[string]bool{}, false
+	wanted := map[string]bool{}
+	wantsGroups := false
 	for _, f := range topology.Of[topology.StoreFile](l.want) {
-		wanted[f.Path], wantsGroups = true, wantsGroups || strings.HasPrefix(f.Path, groupFolder)
+		wanted[f.Path] = true
+		wantsGroups = wantsGroups || strings.HasPrefix(f.Path, groupFolder)
 		if _, there := l.found[f.Path]; there {
 			found = append(found, topology.StoreFile{Path: f.Path, Content: l.texts[f.Path], Ownership: topology.Owned})
 		}

@@ -26,7 +26,8 @@ func observeSubnets(ctx context.Context, o *observation) (err error) {
 
 func convertSubnets(o *observation) {
 	for _, s := range o.subnets {
-		id, tags := aws.ToString(s.SubnetId), ec2Tags(s.Tags)
+		id := aws.ToString(s.SubnetId)
+		tags := ec2Tags(s.Tags)
 		who, ok := o.identify(candidate{kind: topology.KindSubnet, id: id, tags: tags})
 		if !ok {
 			continue

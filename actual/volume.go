@@ -25,7 +25,8 @@ func observeVolumes(ctx context.Context, o *observation) (err error) {
 
 func convertVolumes(o *observation) {
 	for _, v := range o.volumes {
-		id, tags := aws.ToString(v.VolumeId), ec2Tags(v.Tags)
+		id := aws.ToString(v.VolumeId)
+		tags := ec2Tags(v.Tags)
 		etcd, member, members, isEtcd := etcdSeat(tags)
 		if v.State == ec2types.VolumeStateDeleting || v.State == ec2types.VolumeStateDeleted {
 			continue

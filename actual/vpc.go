@@ -39,7 +39,8 @@ func observeVPCAttributes(ctx context.Context, o *observation) error {
 	if err != nil {
 		return err
 	}
-	o.vpcs.dnsSupport, o.vpcs.dnsHostnames = map[string]bool{}, map[string]bool{}
+	o.vpcs.dnsSupport = map[string]bool{}
+	o.vpcs.dnsHostnames = map[string]bool{}
 	for i, a := range answers {
 		id := aws.ToString(questions[i].VpcId)
 		if a.EnableDnsSupport != nil {
@@ -54,7 +55,8 @@ func observeVPCAttributes(ctx context.Context, o *observation) error {
 
 func convertVPCs(o *observation) {
 	for _, v := range o.vpcs.found {
-		id, tags := aws.ToString(v.VpcId), ec2Tags(v.Tags)
+		id := aws.ToString(v.VpcId)
+		tags := ec2Tags(v.Tags)
 		who, ok := o.identify(candidate{kind: topology.KindVPC, id: id, tags: tags})
 		if !ok {
 			continue

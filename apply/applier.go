@@ -46,7 +46,8 @@ func (a *Applier) Recover(ctx context.Context, in Input) Report {
 func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change) Report {
 	report := a.Recover(ctx, in)
 	if stale := in.StaleRead(); stale.Code != "" { // the next observation may refuse nothing
-		report.Recovering, report.Settling = true, slices.Insert(report.Settling, 0, stale)
+		report.Recovering = true
+		report.Settling = slices.Insert(report.Settling, 0, stale)
 		return report
 	}
 	for _, c := range forbidden {

@@ -49,8 +49,9 @@ func (w Watcher) Checkpoint(ctx context.Context, in Input, report Report, nodesU
 		return nil, errors.New("a rollout is in progress")
 	}
 	c.input = w.newScope(in).ValidationInput()
-	c.input.Proceeds = in.Paused.Code == ""               // the checks count
-	c.input.WantedAddons, c.input.StoredAddons = nil, nil // the plan is empty, so they are the same
+	c.input.Proceeds = in.Paused.Code == "" // the checks count
+	c.input.WantedAddons = nil
+	c.input.StoredAddons = nil // the plan is empty, so they are the same
 	c.record, err = json.Marshal(record)
 	return c, err
 }
@@ -108,7 +109,8 @@ func (w Watcher) recheckWorkloads(ctx context.Context, c *Checkpoint, nodes map[
 	ctx, cancel := context.WithTimeout(ctx, monitor.Timeout)
 	defer cancel()
 	in := c.input
-	in.At, in.Nodes = w.cfg.Now(), nodes
+	in.At = w.cfg.Now()
+	in.Nodes = nodes
 	(&monitor.Monitor{Kubernetes: w.cfg.Nodes, Checks: checks}).ReadWorkloads(ctx, &in, record)
 	if now := validation.Observe(record, in).Summarize(); now.Problem.Code != "" || !slices.Equal(now.Warnings, c.summary.Warnings) {
 		return errors.New("the health of nodes, pods or checks has changed")

@@ -131,7 +131,8 @@ func (c Condition) Begun(since time.Time) Condition { c.Since = since; return c 
 
 // Lasting is the condition with the time when it began, and the time when more is done about it.
 func (c Condition) Lasting(since, until time.Time) Condition {
-	c.Since, c.Until = since, until
+	c.Since = since
+	c.Until = until
 	return c
 }
 

@@ -60,8 +60,13 @@ func (m manifest) markWatched(g kopsspec.InstanceGroup, tags topology.Tags) topo
 func (m manifest) lostInstances(g topology.AutoScalingGroup) topology.Alarm {
 	name := g.Tags[topology.TagGroup]
 	a := m.alarm("instances-lost/"+name, fmt.Sprintf("Control-plane instances of %s are gone and were not replaced: its etcd members are missing.", name), lostAfter)
-	a.Watches, a.Namespace, a.Metric = g.Ref(), topology.NamespaceAutoScaling, "GroupInServiceInstances"
-	a.Statistic, a.Comparison, a.Threshold, a.MissingData = "Minimum", topology.LessThan, float64(max(1, g.Min)), topology.Breaching
+	a.Watches = g.Ref()
+	a.Namespace = topology.NamespaceAutoScaling
+	a.Metric = "GroupInServiceInstances"
+	a.Statistic = "Minimum"
+	a.Comparison = topology.LessThan
+	a.Threshold = float64(max(1, g.Min))
+	a.MissingData = topology.Breaching
 	return a
 }
 
@@ -69,19 +74,29 @@ func (m manifest) lostInstances(g topology.AutoScalingGroup) topology.Alarm {
 // balancing each zone counts its own targets, and one without any has none that could be healthy.
 func (m manifest) unhealthyAPI(l topology.Listener) topology.Alarm {
 	a := m.apiAlarm("api-unhealthy/", l, "API servers do not answer the load balancer, which sends clients to the others.", unhealthyAfter)
-	a.Metric, a.Statistic, a.Comparison, a.Threshold, a.MissingData = "UnHealthyHostCount", "Maximum", topology.AtLeast, 1, topology.NotBreaching
+	a.Metric = "UnHealthyHostCount"
+	a.Statistic = "Maximum"
+	a.Comparison = topology.AtLeast
+	a.Threshold = 1
+	a.MissingData = topology.NotBreaching
 	return a
 }
 
 func (m manifest) downAPI(l topology.Listener) topology.Alarm {
 	a := m.apiAlarm("api-down/", l, "No API server answers the load balancer: the API is down.", downAfter)
-	a.Metric, a.Statistic, a.Comparison, a.Threshold, a.MissingData = "HealthyHostCount", "Maximum", topology.LessThan, 1, topology.Breaching
+	a.Metric = "HealthyHostCount"
+	a.Statistic = "Maximum"
+	a.Comparison = topology.LessThan
+	a.Threshold = 1
+	a.MissingData = topology.Breaching
 	return a
 }
 
 func (m manifest) apiAlarm(prefix string, l topology.Listener, description string, minutes int) topology.Alarm {
 	a := m.alarm(prefix+l.TargetGroup.Name, description, minutes)
-	a.Watches, a.LoadBalancer, a.Namespace = l.TargetGroup, l.LoadBalancer, topology.NamespaceNetworkELB
+	a.Watches = l.TargetGroup
+	a.LoadBalancer = l.LoadBalancer
+	a.Namespace = topology.NamespaceNetworkELB
 	return a
 }
 

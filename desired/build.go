@@ -134,7 +134,8 @@ func BuildChecked(store string, files []File, schemaOf SchemaFunc, judge Judge) 
 		for _, rule := range rules {
 			rule.check(m, &r)
 		}
-		c, refused := m.cluster(), slices.ContainsFunc(r.problems[before:], isError) || m.broken
+		c := m.cluster()
+		refused := slices.ContainsFunc(r.problems[before:], isError) || m.broken
 		if judge != nil && m.Spec.CloudProvider == aws && m.safeForKops() {
 			var more []Problem
 			c, more = judge(c, refused)
@@ -235,7 +236,8 @@ func Brief(problems []Problem) condition.Long {
 	if len(problems) == 0 {
 		return condition.Long{}
 	}
-	first, count := problems[max(0, slices.IndexFunc(problems, func(p Problem) bool { return p.Syntax }))], ""
+	first := problems[max(0, slices.IndexFunc(problems, func(p Problem) bool { return p.Syntax }))]
+	count := ""
 	if len(problems) > 1 {
 		count = fmt.Sprintf("%d problems, the first: ", len(problems))
 	}

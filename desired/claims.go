@@ -113,7 +113,8 @@ func StoredClaims(folder string, files []File) (claims Claims, found bool) {
 	for _, f := range files {
 		docs, _ := kopsspec.Decode(f.Name, f.Data) // what can be read is enough
 		if len(docs.Clusters) > 0 {
-			m.Cluster, found = docs.Clusters[0], true
+			m.Cluster = docs.Clusters[0]
+			found = true
 		}
 		m.groups = append(m.groups, docs.InstanceGroups...)
 	}

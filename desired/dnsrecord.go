@@ -16,7 +16,8 @@ var placeholders = map[string]string{"A": topology.PlaceholderIPv4, "AAAA": topo
 func (m manifest) hostedZone() topology.HostedZone {
 	zone := topology.HostedZone{Name: m.Spec.DNSZone, Private: m.Spec.Topology.DNS.Type == "Private"}
 	if zone.Name == "" {
-		zone.Name, zone.Enclosing = m.Name(), true
+		zone.Name = m.Name()
+		zone.Enclosing = true
 	} else if !zone.IsID() {
 		zone.Name = recordName(zone.Name)
 	}
@@ -45,16 +46,20 @@ func (m manifest) dnsRecords(made topology.Topology) []topology.Resource {
 		for _, typ := range types {
 			r := topology.DNSRecord{Name: recordName(name), Type: typ, Zone: m.hostedZone(), Alias: to, Ownership: topology.Owned}
 			if to.IsZero() {
-				r.Values, r.TTL = []string{placeholders[typ]}, placeholderTTL
+				r.Values = []string{placeholders[typ]}
+				r.TTL = placeholderTTL
 			}
 			records = append(records, r)
 		}
 	}
-	public, addresses := []string{"A"}, "A"
+	public := []string{"A"}
+	addresses := "A"
 	if m.ipv6Only() {
-		public, addresses = append(public, "AAAA"), "AAAA"
+		public = append(public, "AAAA")
+		addresses = "AAAA"
 	}
-	api, internal := m.loadBalancer(made, "api"), topology.Ref{}
+	api := m.loadBalancer(made, "api")
+	internal := topology.Ref{}
 	if lb := m.Spec.API.LoadBalancer; lb != nil && lb.UseForInternalAPI {
 		internal = api
 	}

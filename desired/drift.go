@@ -64,7 +64,8 @@ func parseDrift(value string) (modes map[string]DriftMode, complaint string) {
 		if !named {
 			class, mode = "", class
 		}
-		class, mode = strings.TrimSpace(class), strings.TrimSpace(mode)
+		class = strings.TrimSpace(class)
+		mode = strings.TrimSpace(mode)
 		switch _, twice := modes[class]; {
 		case named && !slices.Contains(DriftClasses, class):
 			return nil, unknownWord("class of changes", class, DriftClasses)

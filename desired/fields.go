@@ -20,7 +20,8 @@ type specDocument struct {
 // checkFields finds unknown fields and wrong types, by the kops that the annotation of each cluster names. The manifests of a
 // cluster without errors are not changed, so that its digest does not depend on kops.
 func checkFields(docs kopsspec.Documents, schemaOf SchemaFunc) (problems []Problem) {
-	versions, byVersion := map[string]string{}, map[string][]specDocument{}
+	versions := map[string]string{}
+	byVersion := map[string][]specDocument{}
 	add := func(cluster string, d specDocument) {
 		byVersion[versions[cluster]] = append(byVersion[versions[cluster]], d)
 	}

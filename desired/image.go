@@ -46,7 +46,8 @@ type ImagePin struct {
 func (c Cluster) ImageRequests() (requests []ImageRequest) {
 	cluster := c.manifest.Metadata.Annotations
 	for _, g := range c.manifest.groups {
-		group, own := c.manifest.groupRef(g), g.Metadata.Annotations
+		group := c.manifest.groupRef(g)
+		own := g.Metadata.Annotations
 		if template, wanted := topology.Find[topology.LaunchTemplate](c.Topology, topology.LaunchTemplate{Name: group.Name}.Ref()); wanted {
 			requests = append(requests, ImageRequest{
 				Group: group, Template: template.Ref(), InstanceGroup: g.Name(), Name: cmp.Or(g.Spec.Image, template.Image), Default: g.Spec.Image == "",
@@ -68,7 +69,8 @@ type PinnedImage struct {
 
 // WithImages returns the cluster whose launch templates get these images when kops renders it next.
 func (c Cluster) WithImages(images []PinnedImage) Cluster {
-	c.manifest.images, c.FollowedImages = map[string]PinnedImage{}, ""
+	c.manifest.images = map[string]PinnedImage{}
+	c.FollowedImages = ""
 	for _, image := range images {
 		if c.manifest.images[image.Template.Name] = image; image.Follow {
 			c.FollowedImages += " " + image.AMI

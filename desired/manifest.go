@@ -65,7 +65,8 @@ func keptIn(store string, c kopsspec.Cluster) kopsspec.Cluster {
 		c.Spec.ConfigBase = strings.TrimSuffix(store, "/") + "/" + c.Name()
 		spec := map[string]any{} // the document may have none
 		maps.Copy(spec, c.Raw)
-		c.Raw, spec["configBase"] = spec, c.Spec.ConfigBase
+		c.Raw = spec
+		spec["configBase"] = c.Spec.ConfigBase
 	}
 	return c
 }

@@ -21,7 +21,9 @@ func (m manifest) rollingUpdates() map[topology.Ref]topology.RollingUpdate {
 	for _, g := range m.groups {
 		pace := m.rollingUpdate(g)
 		if g.Role() == kopsspec.ControlPlane {
-			pace.MaxSurge, pace.MaxUnavailable, pace.SurgeOnly = topology.Count{}, topology.Count{}, false
+			pace.MaxSurge = topology.Count{}
+			pace.MaxUnavailable = topology.Count{}
+			pace.SurgeOnly = false
 		}
 		paces[m.groupRef(g)] = pace
 	}
@@ -31,7 +33,8 @@ func (m manifest) rollingUpdates() map[topology.Ref]topology.RollingUpdate {
 // rollingUpdate resolves a field as kops does: the group's, then the cluster's, then a surge of one, or
 // one instance missing where no surge is wanted.
 func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate {
-	own, all := g.Spec.RollingUpdate, m.Spec.RollingUpdate
+	own := g.Spec.RollingUpdate
+	all := m.Spec.RollingUpdate
 	surge, written := count(cmp.Or(own.MaxSurge, all.MaxSurge))
 	if !written {
 		surge = topology.Count{N: 1}

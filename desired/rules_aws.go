@@ -200,7 +200,8 @@ const iopsPerThroughput = 4
 
 // checkDisk complains about what EBS does not make. usual is the size that kops chooses.
 func checkDisk(r *report, s kopsspec.Source, path, typ string, size, usual, iops, throughput int) {
-	typ, size = cmp.Or(typ, "gp3"), cmp.Or(size, usual)
+	typ = cmp.Or(typ, "gp3")
+	size = cmp.Or(size, usual)
 	limit, known := ebs[typ]
 	switch {
 	case !known:
@@ -278,7 +279,8 @@ func mixedRule(m manifest, r *report) {
 				r.errorf(g.Source, item("spec.mixedInstancesPolicy.instances", i), "type %s is listed twice; keep one", name)
 			}
 		}
-		pool, common := g.Source.Has("spec.warmPool"), m.Source.Has("spec.warmPool") && (g.Role() == kopsspec.Node || g.Role() == kopsspec.APIServer)
+		pool := g.Source.Has("spec.warmPool")
+		common := m.Source.Has("spec.warmPool") && (g.Role() == kopsspec.Node || g.Role() == kopsspec.APIServer)
 		if size := cmp.Or(g.Spec.WarmPool.MaxSize, m.Spec.WarmPool.MaxSize); (pool || common) && number(size, 1) != 0 {
 			r.errorf(g.Source, "spec.warmPool", "AWS does not support a warm pool for group %s, which has a mixedInstancesPolicy; give the group warmPool.maxSize: 0", g.Name())
 		}

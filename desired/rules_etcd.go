@@ -94,7 +94,8 @@ func etcdZoneRule(m manifest, r *report) {
 			}
 		}
 		for _, zone := range slices.Sorted(maps.Keys(inZone)) {
-			n, all := inZone[zone], len(e.Members)
+			n := inZone[zone]
+			all := len(e.Members)
 			if quorum := all/2 + 1; all > 1 && all-n < quorum {
 				r.warnf(m.Source, etcdPath(i, "etcdMembers"), "when zone %s fails, %d of the %d members of etcd cluster %s fail with it, the other %d are not a majority, and the API stops accepting writes; spread the control-plane nodes over three zones",
 					zone, n, all, e.Name, all-n)

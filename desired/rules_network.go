@@ -51,7 +51,8 @@ var amazonPart = regexp.MustCompile(`^/64#[0-9a-f]{1,2}$`)
 
 // rangeRule leaves alone what is there already, and what is no range at all to kops.
 func rangeRule(m manifest, r *report) {
-	network, subnets := []placed{{"spec.networkCIDR", m.Spec.NetworkCIDR}}, []placed{}
+	network := []placed{{"spec.networkCIDR", m.Spec.NetworkCIDR}}
+	subnets := []placed{}
 	for i, text := range m.Spec.AdditionalNetworkCIDRs {
 		network = append(network, placed{item("spec.additionalNetworkCIDRs", i), text})
 	}

@@ -74,7 +74,8 @@ func (c Cluster) Settings() Settings {
 	}
 	s.VerifyBackups = c.Policy.VerifyBackups
 	if lb := c.manifest.apiBalancer(); lb != nil {
-		s.LoadBalancerClass, s.SSLCertificate = lb.Class, lb.SSLCertificate
+		s.LoadBalancerClass = lb.Class
+		s.SSLCertificate = lb.SSLCertificate
 	}
 	for _, e := range spec.EtcdClusters {
 		s.BackupStores[e.Name] = c.BackupStore(e.Name)
@@ -90,7 +91,8 @@ func (s Settings) Cluster() Cluster {
 	}
 	c.Policy.VerifyBackups = s.VerifyBackups
 	spec := &c.manifest.Spec
-	spec.KeyStore, spec.SecretStore = s.KeyStore, s.SecretStore
+	spec.KeyStore = s.KeyStore
+	spec.SecretStore = s.SecretStore
 	if s.LoadBalancerClass != "" {
 		spec.API.LoadBalancer = &kopsspec.APILoadBalancer{Class: s.LoadBalancerClass, SSLCertificate: s.SSLCertificate}
 	}

@@ -67,7 +67,8 @@ func (c Cluster) StateStore() string {
 // givenNetwork makes up the ranges that the manifest leaves to AWS.
 func (m manifest) givenNetwork() rendering.Network {
 	whole := cmp.Or(m.Spec.NetworkCIDR, m.placeholderNetwork())
-	network, free := rendering.Network{ID: m.Spec.NetworkID, CIDR: whole}, parts(whole)
+	network := rendering.Network{ID: m.Spec.NetworkID, CIDR: whole}
+	free := parts(whole)
 	for _, s := range m.Spec.Subnets {
 		if s.ID == "" {
 			continue
@@ -120,7 +121,8 @@ func (c Cluster) HidePlaceholders(text string) string {
 	if m.Spec.NetworkID == "" {
 		return text
 	}
-	network, written := m.givenNetwork(), ipv4Range.FindAllString(strings.Join(c.Documents(), "\n"), -1)
+	network := m.givenNetwork()
+	written := ipv4Range.FindAllString(strings.Join(c.Documents(), "\n"), -1)
 	whole := parseRange(network.CIDR)
 	return ipv4Range.ReplaceAllStringFunc(text, func(found string) string {
 		derived := m.Spec.NetworkCIDR == "" && whole.Overlaps(parseRange(found)) && whole.Bits() <= parseRange(found).Bits()

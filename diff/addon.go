@@ -114,7 +114,8 @@ func (p Plan) WithAddonRolls() Plan {
 		}
 	}
 	slices.SortFunc(changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
-	p.Changes, p.addonRolls = changes, nil
+	p.Changes = changes
+	p.addonRolls = nil
 	return p
 }
 

@@ -34,7 +34,8 @@ func (c Change) OldTemplateCannotJoin() bool {
 	if want.Role != topology.Worker || !c.MovesPin() {
 		return false
 	}
-	before, after := topology.BootKeypairID(have.BootFiles, "kubernetes-ca"), topology.BootKeypairID(want.BootFiles, "kubernetes-ca")
+	before := topology.BootKeypairID(have.BootFiles, "kubernetes-ca")
+	after := topology.BootKeypairID(want.BootFiles, "kubernetes-ca")
 	return before != "" && after != "" && before != after
 }
 
@@ -72,7 +73,8 @@ func subnetChange(want, have topology.AutoScalingGroup) []FieldChange {
 
 // warmPoolChange makes, changes and removes pools in place: what waits there runs nothing.
 func warmPoolChange(want, have topology.AutoScalingGroup) []FieldChange {
-	w, h := want.WarmPool, have.WarmPool
+	w := want.WarmPool
+	h := have.WarmPool
 	if w == h {
 		return nil
 	}

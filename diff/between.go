@@ -11,7 +11,8 @@ import (
 // Between plans the way from what AWS has to what is wanted.
 // The instances are checked for one question: which of them are to be replaced, and why.
 func (p Policy) Between(want, have topology.Topology, instances []topology.Instance) Plan {
-	p.want, p.have = want, have
+	p.want = want
+	p.have = have
 	plan := p.compare(have, instances)
 	plan.addonRolls = p.predictAddonRolls(plan, have, instances)
 	return plan
@@ -78,7 +79,8 @@ func (p Policy) changeOf(want, have topology.Resource, found bool, instances []t
 	case topology.Owner(want) == topology.Shared:
 		return sharedChange(c, found)
 	case !found:
-		c.Effect, c.Have = Create, nil
+		c.Effect = Create
+		c.Have = nil
 		return c, true
 	}
 	c.Fields = append(p.requestedReplacement(c.Ref), rows[c.Ref.Kind].compare(p.resolveKey(want), have)...)
@@ -115,7 +117,8 @@ func (c *Change) excuse(want, have topology.Topology) bool {
 	c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool {
 		return scheduled && (f.Path == "min" || f.Path == "max") || f.Want == "" && (needed[f.Path] || strayTag(f.Path, template))
 	})
-	c.Effect, c.Reason = None, condition.Condition{}
+	c.Effect = None
+	c.Reason = condition.Condition{}
 	c.settle()
 	return c.Effect != None
 }
@@ -155,13 +158,15 @@ func (p Policy) planDeletions(plan *Plan, have topology.Topology) {
 // a reason to refuse that or to keep it.
 func (p Policy) remove(plan *Plan, have topology.Resource) {
 	c := Change{Ref: have.Ref(), Effect: Delete, Have: have, Reason: condition.Of(condition.NoLongerWanted)}
-	refusal, why := oneWay(have, p.want), p.keeps(p.want, have)
+	refusal := oneWay(have, p.want)
+	why := p.keeps(p.want, have)
 	foreign, keep := p.classifyItem(Item{Ref: c.Ref})
 	switch {
 	case topology.Owner(have) == topology.Shared:
 		return
 	case refusal.Code != "":
-		c.Effect, c.Reason = Forbid, refusal
+		c.Effect = Forbid
+		c.Reason = refusal
 	case keep:
 		return
 	case foreign:

@@ -24,7 +24,8 @@ var classicELBFields = []field{
 func samePorts(want, have []topology.ClassicListener) (Effect, condition.Condition) {
 	for _, w := range want {
 		for _, h := range have {
-			w.Certificate, h.Certificate = "", ""
+			w.Certificate = ""
+			h.Certificate = ""
 			if w.Port == h.Port && w != h {
 				return Forbid, condition.Of(condition.ClassicImmutable)
 			}

@@ -14,8 +14,11 @@ func (p Policy) hold(want, have topology.Resource) topology.Resource {
 	if !ok || !there || p.Deferred[group.Ref()] == "" && !p.isFrozen(group) {
 		return want
 	}
-	group.LaunchTemplate, group.Template = now.LaunchTemplate, now.Template
-	group.BootFiles, group.BootFilesPending, group.KubernetesVersion = now.BootFiles, "", now.KubernetesVersion
+	group.LaunchTemplate = now.LaunchTemplate
+	group.Template = now.Template
+	group.BootFiles = now.BootFiles
+	group.BootFilesPending = ""
+	group.KubernetesVersion = now.KubernetesVersion
 	return group
 }
 

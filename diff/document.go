@@ -167,7 +167,8 @@ func (c *comparison) add(at []string, want, have any) {
 		change.Want += ", changed"
 	}
 	if have, want := pin.ReplaceAllString(change.Have, ""), pin.ReplaceAllString(change.Want, ""); have != want {
-		change.Have, change.Want = have, want
+		change.Have = have
+		change.Want = want
 	}
 	if len(at) > 0 && at[len(at)-1] == "image" {
 		c.image(&change)
@@ -200,7 +201,8 @@ func (c *comparison) image(change *FieldChange) {
 		which += " " + repository
 	}
 	change.Topic, change.Path = cmp.Or(topic, repository), printable.Line(topic+" "+which)
-	change.Have, change.Want = strings.TrimPrefix(from, "v"), strings.TrimPrefix(to, "v")
+	change.Have = strings.TrimPrefix(from, "v")
+	change.Want = strings.TrimPrefix(to, "v")
 }
 
 // hidden names what may be a secret, as a field or inside of a text.

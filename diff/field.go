@@ -49,7 +49,8 @@ func alike(effect Effect, reason condition.Condition, names []string) field {
 // judged compares a field whose effect depends on the two sides.
 func judged[V any](name string, decide judge[V]) field {
 	return func(want, have topology.Resource) []FieldChange {
-		w, h := valueOf(want, name), valueOf(have, name)
+		w := valueOf(want, name)
+		h := valueOf(have, name)
 		if reflect.DeepEqual(w, h) || cmp.Equal(w, h, equalOptions) { // the first is far cheaper, and most fields agree
 			return nil
 		}

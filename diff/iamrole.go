@@ -38,14 +38,16 @@ func permissionsRemoved(names []string) condition.Condition {
 // inlinePolicyChanges tells the policies one by one, so that the update writes only
 // those that differ.
 func inlinePolicyChanges(want, have topology.IAMRole) []FieldChange {
-	w, h := documents(want), documents(have)
+	w := documents(want)
+	h := documents(have)
 	names := maps.Clone(w)
 	maps.Copy(names, h)
 	var changes []FieldChange
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		if w[name] != h[name] {
 			// A statement may move from one policy to another.
-			after, before := grantsOf(slices.Collect(maps.Values(w))...), grantsOf(h[name])
+			after := grantsOf(slices.Collect(maps.Values(w))...)
+			before := grantsOf(h[name])
 			after = slices.DeleteFunc(after, func(g grant) bool { return g.deny && !slices.Contains(grantsOf(w[name]), g) })
 			changes = append(changes, FieldChange{
 				Path: "inlinePolicies[" + name + "]", Have: h[name], Want: w[name], Effect: InPlace, Reason: permissionsRemoved(lostActions(after, before)),

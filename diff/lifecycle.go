@@ -68,7 +68,8 @@ func (p *Plan) reportOverridden(c Change, o topology.LifecycleOverride) (refused
 		problem = "differs from the manifests in " + printable.Some(paths, 5, ", ")
 	}
 	if o.Lifecycle == topology.ExistsAndValidates {
-		c.Effect, c.Reason = Forbid, condition.Of(condition.LifecycleValidationFailed, "problem", problem, "override", o)
+		c.Effect = Forbid
+		c.Reason = condition.Of(condition.LifecycleValidationFailed, "problem", problem, "override", o)
 		p.Changes = append(p.Changes, c)
 		return true
 	}

@@ -44,7 +44,8 @@ func (c *Change) refuseRename(want, have topology.Topology) {
 		}
 	}
 	if was != "" {
-		c.Effect, c.Reason = Forbid, condition.Of(condition.EtcdMemberRenamed, "member", was)
+		c.Effect = Forbid
+		c.Reason = condition.Of(condition.EtcdMemberRenamed, "member", was)
 	}
 }
 

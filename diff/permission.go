@@ -32,7 +32,9 @@ func grantsOf(documents ...string) (grants []grant) {
 			if !is {
 				continue
 			}
-			deny, actions, resources := statement["Effect"] == "Deny", asList(statement["Action"]), asList(statement["Resource"])
+			deny := statement["Effect"] == "Deny"
+			actions := asList(statement["Action"])
+			resources := asList(statement["Resource"])
 			for _, key := range []string{"Sid", "Effect", "Action", "Resource"} {
 				delete(statement, key)
 			}

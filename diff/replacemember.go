@@ -138,7 +138,8 @@ func (c *Change) allow(effect Effect) {
 			c.Fields[i].Effect, c.Fields[i].Reason = effect, condition.Condition{}
 		}
 	}
-	c.Effect, c.Reason = None, condition.Condition{}
+	c.Effect = None
+	c.Reason = condition.Condition{}
 	c.settle()
 }
 
@@ -153,7 +154,8 @@ func (p Policy) findSuccessor(plan Plan, from topology.AutoScalingGroup, volumes
 	var zones, members []string
 	for _, v := range volumes {
 		if want, wanted := topology.Find[topology.Volume](p.want, v.Ref()); wanted {
-			zones, members = append(zones, want.Zone), append(members, fmt.Sprintf("%s of etcd %s", v.Member, v.EtcdCluster))
+			zones = append(zones, want.Zone)
+			members = append(members, fmt.Sprintf("%s of etcd %s", v.Member, v.EtcdCluster))
 		}
 	}
 	split := condition.Of(condition.MembersMoveTogether, "group", from.Tags[topology.TagGroup], "members", text(members))
@@ -178,10 +180,12 @@ func (p Policy) findSuccessor(plan Plan, from topology.AutoScalingGroup, volumes
 // checkReplacement says why etcd-manager would not take the empty volume in; zero if it would.
 func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to topology.AutoScalingGroup) condition.Condition {
 	groups := topology.ControlPlaneGroups(have)
-	newest, running := 0, 0
+	newest := 0
+	running := 0
 	for _, g := range groups {
 		minor, _ := topology.Minor(g.KubernetesVersion)
-		newest, running = max(newest, minor), running+min(g.Max, 1)
+		newest = max(newest, minor)
+		running = running + min(g.Max, 1)
 	}
 	minor, _ := topology.Minor(to.KubernetesVersion)
 	switch {
@@ -239,7 +243,8 @@ func (p Policy) allowVacatedGroup(plan *Plan, c *Change, have topology.Topology,
 		if renames || len(volumes) > 0 && len(topology.ControlPlaneGroups(p.want)) < len(volumes[0].Members) {
 			return
 		}
-		c.Effect, c.Reason = Delete, condition.Of(condition.NoLongerWanted)
+		c.Effect = Delete
+		c.Reason = condition.Of(condition.NoLongerWanted)
 	}
 }
 

@@ -44,7 +44,8 @@ const maxSummary = 100
 // ClassifySecurity sets [Plan.Security] to the findings of the change from the applied manifests to the wanted ones. The table in
 // securityrules.go decides. A cluster without an applied Cluster document is new; see [setByKopsCreate].
 func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
-	have, want := parseManifests(applied), parseManifests(wanted)
+	have := parseManifests(applied)
+	want := parseManifests(wanted)
 	newCluster := have.cluster == nil
 	findings := classifier{kind: kindCluster, title: kindCluster, isNew: newCluster, newCluster: newCluster}.compare(have.cluster, want.cluster)
 	for _, name := range slices.Sorted(maps.Keys(want.groups)) {
@@ -79,7 +80,8 @@ func parseManifests(m Manifests) parsedManifests {
 	parsed := parsedManifests{groups: map[string]map[string]any{}, objects: map[string]map[string]any{}}
 	for _, file := range m.Documents {
 		for _, doc := range decodeDocuments(file) {
-			isKops, name := strings.HasPrefix(textAt(doc, "apiVersion"), "kops"), textAt(doc, "metadata", "name")
+			isKops := strings.HasPrefix(textAt(doc, "apiVersion"), "kops")
+			name := textAt(doc, "metadata", "name")
 			switch {
 			case isKops && doc["kind"] == kindCluster:
 				parsed.cluster = withAnnotations(doc, m.Annotations[""])

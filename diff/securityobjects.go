@@ -15,7 +15,8 @@ var grantingKinds = strings.Fields(workloadKinds + ` batch/Job batch/CronJob /Po
 // classifyObjects reports each addon object with a sensitive change as one finding that shows the whole object.
 func classifyObjects(have, want map[string]map[string]any) (findings []SecurityFinding) {
 	for _, key := range unionKeys(have, want) {
-		before, after := have[key], want[key]
+		before := have[key]
+		after := want[key]
 		object := after
 		if after == nil {
 			object = before

@@ -205,7 +205,8 @@ func findSecurityRule(kind string, path []string) (rule securityRule, found, dee
 		case len(p.keys) > 2 && p.keys[1] == "*":
 			wildcard = append(wildcard, p)
 		default:
-			named, hasOwnRule = append(named, p), hasOwnRule || len(p.keys) <= len(path) && len(p.keys) <= 3
+			named = append(named, p)
+			hasOwnRule = hasOwnRule || len(p.keys) <= len(path) && len(p.keys) <= 3
 		}
 	}
 	if !hasOwnRule {
@@ -213,7 +214,8 @@ func findSecurityRule(kind string, path []string) (rule securityRule, found, dee
 	}
 	for _, p := range named {
 		if len(p.keys) == len(path) && !found {
-			rule, found = p.rule, true
+			rule = p.rule
+			found = true
 		}
 		deeper = deeper || len(p.keys) > len(path)
 	}
@@ -322,7 +324,8 @@ func leavesRBAC(e fieldEdit) string {
 // addsPlainVolume accepts additional volumes that are encrypted with a key that was in use, or that were not encrypted before either.
 func addsPlainVolume(e fieldEdit) string {
 	for _, volume := range e.addedItems() {
-		key, encrypted := valueAt(volume, "key"), valueAt(volume, "encrypted")
+		key := valueAt(volume, "key")
+		encrypted := valueAt(volume, "encrypted")
 		asBefore := slices.ContainsFunc(asList(e.before), func(old any) bool {
 			return textAt(old, "device") == textAt(volume, "device") && reflect.DeepEqual([]any{valueAt(old, "key"), valueAt(old, "encrypted")}, []any{key, encrypted})
 		})

@@ -45,7 +45,8 @@ func (p *Plan) planStop(want, have topology.Topology, instances []topology.Insta
 		if c.Effect == None {
 			c = Change{Ref: ref, Effect: InPlace, Want: wanted, Have: group}
 		}
-		c.Old, c.Reason = nil, condition.Of(condition.ClusterStops)
+		c.Old = nil
+		c.Reason = condition.Of(condition.ClusterStops)
 		c.Fields = append(c.Fields, FieldChange{Path: stopField, Effect: InPlace, Have: strings.Join(ids, ", "), Want: "no instances"})
 		p.Changes = append(slices.DeleteFunc(p.Changes, func(other Change) bool { return other.Ref == ref }), c)
 	}

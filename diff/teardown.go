@@ -21,7 +21,8 @@ func Teardown(have topology.Topology, instances []topology.Instance) Plan {
 		c := Change{Ref: ref, Effect: Delete, Have: h, Reason: condition.Of(condition.ClusterEnds)}
 		switch ref.Kind {
 		case topology.KindVolume:
-			c.Effect, c.Reason = Retire, condition.Of(condition.ClusterEndsVolume)
+			c.Effect = Retire
+			c.Reason = condition.Of(condition.ClusterEndsVolume)
 		case topology.KindAutoScalingGroup:
 			c.Reason = condition.Of(condition.ClusterEndsGroup)
 		}

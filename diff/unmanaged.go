@@ -244,7 +244,8 @@ func mergeEntries(want, have reflect.Value, keep func(key string) bool) reflect.
 	case have.Kind() != reflect.Slice:
 		return have
 	}
-	merged, wantKeys := reflect.Zero(want.Type()), keysOf(want)
+	merged := reflect.Zero(want.Type())
+	wantKeys := keysOf(want)
 	for i, key := range haveKeys {
 		if at := slices.Index(wantKeys, key); at >= 0 {
 			merged = reflect.Append(merged, want.Index(at))

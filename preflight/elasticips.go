@@ -46,7 +46,8 @@ func checkElasticIPs(ctx context.Context, c awsapi.Clients, in Input, f *Finding
 // awaited are the elastic IPs of others that something new is to have, by their ids. What the plan itself frees is not
 // among them.
 func awaited(in Input) map[string]topology.Ref {
-	users, freed := map[string]topology.Ref{}, map[string]bool{}
+	users := map[string]topology.Ref{}
+	freed := map[string]bool{}
 	note := func(c Change, address topology.Ref) {
 		id, there := in.Have.Bindings.ID(address)
 		shared, _ := topology.Find[topology.ElasticIP](in.Want, address)

@@ -19,7 +19,8 @@ import (
 // checkKeys checks the keys that new disks are to be encrypted with. EC2 takes any key, and tells of a bad one by a
 // volume that breaks, or an instance that ends at once.
 func checkKeys(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
-	users, templates := map[string]topology.Ref{}, map[string]topology.Ref{}
+	users := map[string]topology.Ref{}
+	templates := map[string]topology.Ref{}
 	for _, v := range changesOf[topology.Volume](in) {
 		if v.creates() && v.want.KMSKey != "" {
 			users[v.want.KMSKey] = v.Ref

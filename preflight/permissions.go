@@ -149,7 +149,8 @@ var permits = map[topology.Kind]permit{
 // actions are those that a change needs.
 func (p permit) actions(c Change) []string {
 	if rule, is := c.either().(topology.SecurityGroupRule); is && rule.Direction == topology.Egress {
-		p.create, p.remove = "ec2:AuthorizeSecurityGroupEgress", "ec2:RevokeSecurityGroupEgress"
+		p.create = "ec2:AuthorizeSecurityGroupEgress"
+		p.remove = "ec2:RevokeSecurityGroupEgress"
 	}
 	var list []string
 	if c.has("tags[") && strings.HasPrefix(p.create, "ec2:") && p.through == "" {
@@ -195,7 +196,8 @@ func (t tasks) add(kind topology.Kind, c Change, about topology.Resource, on str
 }
 
 func (t tasks) need(in Input, c Change, actions ...string) {
-	p, r := permits[c.Ref.Kind], c.either()
+	p := permits[c.Ref.Kind]
+	r := c.either()
 	if rule, is := r.(topology.SecurityGroupRule); is {
 		r = topology.SecurityGroupRule{Group: rule.Group} // its peer may be of others
 	}
@@ -310,7 +312,8 @@ func checkPermissions(ctx context.Context, c awsapi.Clients, in Input, f *Findin
 func (t tasks) warnOfUncertain(f *Findings) {
 	var byOrganizations, byContext []string
 	for _, task := range t {
-		byOrganizations, byContext = append(byOrganizations, task.byOrganizations...), append(byContext, task.byContext...)
+		byOrganizations = append(byOrganizations, task.byOrganizations...)
+		byContext = append(byContext, task.byContext...)
 	}
 	some := func(actions []string) string {
 		slices.Sort(actions)
@@ -351,12 +354,16 @@ func principal(ctx context.Context, c awsapi.Clients) (string, error) {
 func (t *task) ask(ctx context.Context, api *iam.Client, in Input, who string) ([]string, error) {
 	part := strings.SplitN(who, ":", 6) // arn:PARTITION:iam::ACCOUNT:NAME
 	service, name, _ := strings.Cut(t.on, ":")
-	id, region, account := in.Have.Bindings[t.about.Ref()], in.Region, part[4]
+	id := in.Have.Bindings[t.about.Ref()]
+	region := in.Region
+	account := part[4]
 	switch service {
 	case "iam":
 		region = ""
 	case "route53":
-		id, region, account = in.Have.Bindings[topology.HostedZoneRef(in.Cluster)], "", ""
+		id = in.Have.Bindings[topology.HostedZoneRef(in.Cluster)]
+		region = ""
+		account = ""
 	}
 	if strings.HasSuffix(name, "/") {
 		name += cmp.Or(id, anyID)

@@ -21,7 +21,8 @@ type place struct{ typ, zone string }
 // checkPlaces asks which zones there are and what they offer. That a zone does not exist is said once,
 // and not again for each type that is not offered there.
 func checkPlaces(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
-	users, moves := zoneUsers(in), movedGroups(in)
+	users := zoneUsers(in)
+	moves := movedGroups(in)
 	if len(users) == 0 && len(moves) == 0 {
 		return nil
 	}
@@ -121,7 +122,8 @@ func offers(ctx context.Context, api *ec2.Client, in Input, groups []topology.Au
 	var types, zones []string
 	for _, g := range groups {
 		template, _ := topology.Find[topology.LaunchTemplate](in.Want, g.LaunchTemplate)
-		types, zones = append(types, typesOf(g, template)...), append(zones, g.Zones...)
+		types = append(types, typesOf(g, template)...)
+		zones = append(zones, g.Zones...)
 	}
 	if len(types) == 0 {
 		return nil, nil

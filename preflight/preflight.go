@@ -113,7 +113,8 @@ func ask[T any](ctx context.Context, about []T, f *Findings, question func(conte
 		return &own, question(ctx, item, &own)
 	})
 	for _, own := range found {
-		f.Problems, f.Warnings = append(f.Problems, own.Problems...), append(f.Warnings, own.Warnings...)
+		f.Problems = append(f.Problems, own.Problems...)
+		f.Warnings = append(f.Warnings, own.Warnings...)
 	}
 	return err
 }

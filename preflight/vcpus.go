@@ -99,7 +99,9 @@ func shares(a arrival) (onDemand, spot int) {
 func smallest(types []string, spot bool) (b bucket, vcpus int, ok bool) {
 	for _, name := range types {
 		if candidate, n, known := bucketOf(name, spot); known && (!ok || n < vcpus) {
-			b, vcpus, ok = candidate, n, true
+			b = candidate
+			vcpus = n
+			ok = true
 		}
 	}
 	return b, vcpus, ok

@@ -65,7 +65,8 @@ func unpricedChange(c prices.Comparison) bool {
 
 // step is the way from one total to the other.
 func step(c prices.Comparison) string {
-	now, after := money(c.Currency, c.Now.Total()), money(c.Currency, c.After.Total())
+	now := money(c.Currency, c.Now.Total())
+	after := money(c.Currency, c.After.Total())
 	if now == after && !unpricedChange(c) {
 		return now + ", unchanged"
 	}
@@ -94,7 +95,8 @@ var signsOf = map[string]string{"USD": "$", "CNY": "CN¥"}
 func money(currency string, value float64) string {
 	sign := ""
 	if value < 0 {
-		sign, value = "-", -value
+		sign = "-"
+		value = -value
 	}
 	return fmt.Sprintf("%s%s%.2f", sign, signsOf[currency], value)
 }

@@ -85,9 +85,11 @@ func (p Plan) describeNewCluster() string {
 	var controlPlane, least, most int
 	for _, l := range p.Lines {
 		if want, _ := groupsOf(l.Change); want.Role == topology.ControlPlane {
-			version, controlPlane = cmp.Or(want.KubernetesVersion, version), controlPlane+want.Min
+			version = cmp.Or(want.KubernetesVersion, version)
+			controlPlane = controlPlane + want.Min
 		} else if want.Role == topology.Worker {
-			least, most = least+want.Min, most+want.Max
+			least = least + want.Min
+			most = most + want.Max
 		}
 	}
 	workers := printable.Count(most, "worker")
@@ -126,13 +128,15 @@ func (p Plan) versionPhrases() (phrases []string) {
 		}
 		for _, version := range versions {
 			if version != "" && want.KubernetesVersion != "" && version != want.KubernetesVersion {
-				from, to = version, want.KubernetesVersion
+				from = version
+				to = want.KubernetesVersion
 			}
 		}
 	}
 	for _, s := range p.changedSettings() {
 		if s.Path == kubernetesSetting && s.Have != "" {
-			from, to = s.Have, s.Want
+			from = s.Have
+			to = s.Want
 		}
 	}
 	if step := p.Rollout.UpgradeStep; !step.Last() {
@@ -142,7 +146,8 @@ func (p Plan) versionPhrases() (phrases []string) {
 }
 
 func versionPhrase(what, from, to string) []string {
-	from, to = strings.TrimPrefix(strings.TrimSpace(from), "v"), strings.TrimPrefix(strings.TrimSpace(to), "v")
+	from = strings.TrimPrefix(strings.TrimSpace(from), "v")
+	to = strings.TrimPrefix(strings.TrimSpace(to), "v")
 	if from == "" || to == "" || from == to {
 		return nil
 	}
@@ -230,7 +235,8 @@ func (p Plan) settingPhrases() []string {
 			continue
 		}
 		for _, s := range l.Change.Settings() {
-			field, of := strings.TrimPrefix(s.Path, "spec."), ""
+			field := strings.TrimPrefix(s.Path, "spec.")
+			of := ""
 			if s.Group != "" {
 				of = " of "
 			}

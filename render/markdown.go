@@ -14,13 +14,15 @@ import (
 // Markdown writes plans for a pull request: a [Summary] for each change, which clusters may share, and then the [Details] of each plan.
 func Markdown(w io.Writer, plans ...Plan) error {
 	var headlines, parts []string
-	clusters, summaries := map[string][]string{}, map[string][]Summary{}
+	clusters := map[string][]string{}
+	summaries := map[string][]Summary{}
 	for _, p := range plans {
 		s := Summarize(p)
 		if clusters[s.Headline] == nil {
 			headlines = append(headlines, s.Headline)
 		}
-		clusters[s.Headline], summaries[s.Headline] = append(clusters[s.Headline], p.Cluster), append(summaries[s.Headline], s)
+		clusters[s.Headline] = append(clusters[s.Headline], p.Cluster)
+		summaries[s.Headline] = append(summaries[s.Headline], s)
 	}
 	for _, headline := range headlines {
 		parts = append(parts, Merge(clusters[headline], summaries[headline]).Markdown(strings.Join(clusters[headline], ", ")))
@@ -97,7 +99,8 @@ func securityDiff(findings []diff.SecurityFinding) string {
 
 func writeDiff(b *strings.Builder, path, have, want string) {
 	for _, side := range [][2]string{{"-", have}, {"+", want}} {
-		sign, value := side[0], strings.TrimRight(side[1], "\n")
+		sign := side[0]
+		value := strings.TrimRight(side[1], "\n")
 		if value == "" {
 			continue
 		}

@@ -136,7 +136,8 @@ func (p Plan) riskLine() string {
 
 // countNodes counts the instances of the rollout by role: those that get a successor, and those that do not.
 func (p Plan) countNodes() (replaced, removed map[topology.Role]int) {
-	replaced, removed = map[topology.Role]int{}, map[topology.Role]int{}
+	replaced = map[topology.Role]int{}
+	removed = map[topology.Role]int{}
 	for _, l := range p.Lines {
 		group, drains := l.Change.Drains()
 		if !drains {
@@ -411,7 +412,8 @@ const maxLineLength = 600
 func Merge(clusters []string, summaries []Summary) Summary {
 	merged := Summary{Headline: summaries[0].Headline}
 	for _, label := range mergeLabels(summaries) {
-		row, owners := Row{Label: label}, map[string][]string{}
+		row := Row{Label: label}
+		owners := map[string][]string{}
 		for i, s := range summaries {
 			for _, line := range s.lines(label) {
 				if owners[line] == nil {

@@ -108,7 +108,8 @@ const longest = 96
 
 // shown are a field's two values. Long ones are cut so that it is seen where they begin to differ.
 func shown(have, want string) (string, string) {
-	a, b := []rune(printable.Line(have)), []rune(printable.Line(want))
+	a := []rune(printable.Line(have))
+	b := []rune(printable.Line(want))
 	same := 0
 	for same < min(len(a), len(b)) && a[same] == b[same] {
 		same++
@@ -124,12 +125,15 @@ func cut(value []rune, from int) string {
 	if len(value) == 0 {
 		return "(none)"
 	}
-	before, after := "", ""
+	before := ""
+	after := ""
 	if from > 0 {
-		before, value = "…", value[from:]
+		before = "…"
+		value = value[from:]
 	}
 	if len(value) > longest {
-		value, after = value[:longest-1], "…"
+		value = value[:longest-1]
+		after = "…"
 	}
 	return before + string(value) + after
 }

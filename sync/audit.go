@@ -38,7 +38,8 @@ func (s *controller) audit(ctx context.Context, commit gitrepo.Commit, reason sc
 			return s.cfg.Auditor.Forget(want.Name)
 		}
 		fillRecord(r, &record, want, commit.Hash, reason)
-		record.Began, record.Ended = began, time.Now()
+		record.Began = began
+		record.Ended = time.Now()
 		if !record.Maintenance { // which no author asked for
 			record.Author = commit.Author
 		}
@@ -66,11 +67,15 @@ func fillRecord(r reconcile.Result, record *audit.Record, c desired.Cluster, com
 		reason = schedule.Drift // whatever the reconcile was made for
 		record.CorrectsDrift = true
 	}
-	record.Cluster, record.Commit, record.Trigger = c.Name, commit, string(reason)
+	record.Cluster = c.Name
+	record.Commit = commit
+	record.Trigger = string(reason)
 	record.Manifest, record.Plan, record.Identity = c.Digest, r.Planned.Plan.Digest(), auditedIdentity(r)
 	record.PreflightOverridden = printable.Some(r.Planned.Overridden, 3, "; ")
 	if d := r.Decision; d != nil {
-		record.PullRequest, record.Approver, record.Override = d.PullRequest, d.Approvers, d.Override
+		record.PullRequest = d.PullRequest
+		record.Approver = d.Approvers
+		record.Override = d.Override
 	}
 }
 
@@ -97,7 +102,8 @@ func (s *controller) flushAuditLog(ctx context.Context) {
 // recordOf is what a reconcile did, and whether that is worth a record: it changed or refused something.
 func recordOf(r reconcile.Result) (audit.Record, bool) {
 	var record audit.Record
-	changed, refused := false, r.Status.Reconcile.Refused
+	changed := false
+	refused := r.Status.Reconcile.Refused
 	for _, o := range r.Report.Outcomes {
 		if !o.Behind.IsZero() {
 			record.Behind++
@@ -111,11 +117,13 @@ func recordOf(r reconcile.Result) (audit.Record, bool) {
 		if m.Acted && m.Err == nil && m.Reason.Code != "" {
 			step := stepOf(apply.Outcome{Ref: m.Group, State: apply.Done, Reason: m.Reason, Acted: true}, false)
 			step.Effect = "repair"
-			changed, record.Steps = true, append(record.Steps, step)
+			changed = true
+			record.Steps = append(record.Steps, step)
 		}
 	}
 	if steps := maintenanceSteps(r); len(steps) > 0 {
-		changed, record.Steps = true, append(record.Steps, steps...)
+		changed = true
+		record.Steps = append(record.Steps, steps...)
 	}
 	why := r.Status.SyncReason()
 	switch {

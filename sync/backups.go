@@ -40,7 +40,8 @@ type backupReport struct {
 // watchBackups verifies the backups of the clusters that have opted in. It takes no slot and no lease, so it delays no reconcile.
 func (r *repository) watchBackups(ctx context.Context, c *controller) {
 	etcdbackup.RemoveLeftovers()
-	s, reports := r.service, map[string]backupReport{}
+	s := r.service
+	reports := map[string]backupReport{}
 	interval := min(max(10*cmp.Or(s.cfg.Schedule.Poll, maxBackupPoll), minBackupPoll), maxBackupPoll)
 	for {
 		inventory, _ := c.acceptedClusters()
@@ -51,7 +52,8 @@ func (r *repository) watchBackups(ctx context.Context, c *controller) {
 			}
 		}
 		for _, name := range slices.Sorted(maps.Keys(inventory)) {
-			report, rows := backupReport{result: verificationOff}, []web.Backup(nil)
+			report := backupReport{result: verificationOff}
+			rows := []web.Backup(nil)
 			if _, err := s.elector.Lease(); err == nil && inventory[name].VerifyBackups { // a plan-only service has no lease
 				report, rows = r.verifyBackups(ctx, inventory[name].cluster())
 			}
@@ -110,9 +112,11 @@ func (r *repository) verifyBackups(ctx context.Context, cluster desired.Cluster)
 
 // summarizeBackups reports the worst of the etcd clusters.
 func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report backupReport, rows []web.Backup) {
-	order, worst := []string{string(backups.Verified), verificationPending, string(backups.Failed), string(backups.Corrupt)}, 0
+	order := []string{string(backups.Verified), verificationPending, string(backups.Failed), string(backups.Corrupt)}
+	worst := 0
 	for _, s := range all {
-		latest, problem := s.Latest(), s.Problem(now, stopped)
+		latest := s.Latest()
+		problem := s.Problem(now, stopped)
 		worst = max(worst, slices.Index(order, cmp.Or(string(latest.Outcome), verificationPending)))
 		// A new cluster has no backup until its first node has booted.
 		isNew := problem.Code == condition.BackupMissing && latest.Outcome == ""
@@ -124,7 +128,8 @@ func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report
 			row.Newest = s.Backups[n-1].Time
 		}
 		if latest.Data != nil {
-			row.Revision, row.Keys = latest.Data.Revision, latest.Data.Keys
+			row.Revision = latest.Data.Revision
+			row.Keys = latest.Data.Keys
 		}
 		rows = append(rows, row)
 	}

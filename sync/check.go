@@ -107,18 +107,21 @@ func (s *controller) checkAll(ctx context.Context) {
 
 // checkFleet reconciles at once the clusters that have changed in AWS, and spreads the checks of the others over the interval.
 func (s *controller) checkFleet(ctx context.Context, account *inventory.Account, fleet []check) {
-	began, interval := time.Now(), s.cfg.Schedule.DriftInterval()
+	began := time.Now()
+	interval := s.cfg.Schedule.DriftInterval()
 	markDue(fleet, began, interval, s.cfg.Fleet.FullCheck, func(c *check) (time.Time, *bool) { return c.reconciled, &c.full })
 	markDue(fleet, began, interval, s.cfg.Fleet.Rotation, func(c *check) (time.Time, *bool) { return c.reread, &c.rotates })
 	slices.SortFunc(fleet, func(a, b check) int { return cmp.Compare(a.name, b.name) })
-	total, listable := len(fleet), slices.ContainsFunc(fleet, func(c check) bool { return c.baseline != nil })
+	total := len(fleet)
+	listable := slices.ContainsFunc(fleet, func(c check) bool { return c.baseline != nil })
 	fleet = s.startChanged(ctx, fleet, account.Compare, func(check) bool { return true })
 	fleet = s.startChanged(ctx, fleet, account.CompareRotating, func(c check) bool { return c.rotates })
 	if listable {
 		s.cfg.Log.Info("listed the account", "clusters", total, "changed", total-len(fleet), "took", time.Since(began).Round(time.Millisecond))
 	}
 
-	rotation, listed := account.NewRotation(), time.Now()
+	rotation := account.NewRotation()
+	listed := time.Now()
 	spread := min(interval*4/5, maxSpread) - listed.Sub(began)
 	for i, c := range fleet {
 		select {
@@ -228,7 +231,8 @@ func (s *controller) quickCheck(ctx, job context.Context, c check, want desired.
 	}
 	m := c.member
 	s.mu.Lock()
-	head, text := s.head, m.status.text
+	head := s.head
+	text := m.status.text
 	current := ctx.Err() == nil && m.checks.baseline == c.baseline && s.clusters[c.name] == m && !m.running
 	if current && (m.status.due || m.status.apply != commitstatus.Success) { // a commit changed its rules, and needs a status
 		s.enqueue(ctx, m, schedule.Drift, queue.Check)

@@ -187,7 +187,8 @@ type member struct {
 
 func newController(cfg controllerConfig) *controller {
 	s := &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema, Parallel: runtime.GOMAXPROCS(0)}, clusters: map[string]*member{}, inventory: map[string]inventoryEntry{}, removing: map[string]bool{}}
-	s.manifests.Owner, s.checking = s.ownerUnit, map[*inventory.Account]bool{}
+	s.manifests.Owner = s.ownerUnit
+	s.checking = map[*inventory.Account]bool{}
 	s.everything = &manifests.Reader{Repository: cfg.Repository, Expand: cfg.Expand, Owner: s.ownerUnit, Parallel: s.manifests.Parallel}
 	s.loadInventory()
 	return s
@@ -298,16 +299,21 @@ func (s *controller) enqueue(ctx context.Context, m *member, reason schedule.Rea
 	}
 	m.checks.baseline = nil
 	if s.cfg.Queue.Add(ctx, m, p, func(ctx context.Context) { s.work(ctx, m) }) {
-		m.started, m.startedAt, m.next = m.next, m.priority, "" // or what comes next would be merged or not, by chance
+		m.started = m.next
+		m.startedAt = m.priority
+		m.next = "" // or what comes next would be merged or not, by chance
 	}
 }
 
 // work runs the reconcile that is queued for a cluster.
 func (s *controller) work(ctx context.Context, m *member) {
 	s.mu.Lock()
-	reason, priority := m.started, m.startedAt
+	reason := m.started
+	priority := m.startedAt
 	if m.started = ""; reason == "" {
-		reason, priority, m.next = m.next, m.priority, ""
+		reason = m.next
+		priority = m.priority
+		m.next = ""
 	}
 	s.mu.Unlock()
 	if reason == "" {
@@ -327,7 +333,9 @@ func (s *controller) work(ctx context.Context, m *member) {
 
 func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.Reason, priority queue.Priority) {
 	s.mu.Lock()
-	entry, head, began := s.inventory[m.want.Name], s.head, time.Now()
+	entry := s.inventory[m.want.Name]
+	head := s.head
+	began := time.Now()
 	t := task{cluster: m.want, commit: head.Hash, skip: m.skip, accepted: entry.Location, memo: m.memo, waited: reason == schedule.Retry, files: m.files, touches: m.status.touches}
 	if priority >= queue.Check && !m.checks.differs {
 		t.fleet = m.fleet
@@ -351,7 +359,8 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	if ctx.Err() == nil || state == commitstatus.Success {
 		s.updateRollUp(ctx)
 	}
-	m.observed, m.final = true, state != commitstatus.Pending
+	m.observed = true
+	m.final = state != commitstatus.Pending
 	head.Hash = cmp.Or(head.Hash, entry.Commit) // a repair is audited also without Git
 	s.audit(ctx, head, reason, want, result, began)
 	s.scheduleNext(m, want.Name, result, began)
@@ -380,7 +389,8 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 
 // reportResult posts the statuses of a reconcile, and returns that of the commit.
 func (s *controller) reportResult(ctx context.Context, m *member, t task, result reconcile.Result) (commitstatus.State, string) {
-	want, commit := t.cluster, t.commit
+	want := t.cluster
+	commit := t.commit
 	m.wait = m.wait.after(result.Status, time.Now())
 	state, text := statustext.CommitStatus(result.Status, time.Since(m.wait.since))
 	if wasCancelledByShutdown(ctx, result) {
@@ -465,18 +475,23 @@ func (s *controller) runRecovering(ctx context.Context, t task) (result reconcil
 func (s *controller) scheduleNext(m *member, cluster string, r reconcile.Result, began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m.checks.reconciled, m.checks.reread, m.checks.recording = began, began, false
+	m.checks.reconciled = began
+	m.checks.reread = began
+	m.checks.recording = false
 	if m.checks.differs = !r.Planned.Plan.Empty() || r.Planned.Drift != nil && len(r.Planned.Drift.Blocked) > 0; m.next == "" {
 		m.checks.baseline = r.Baseline
 	}
 	unreachable := m.unreachable
-	m.retry, m.unreachable = queue.Push, 0
+	m.retry = queue.Push
+	m.unreachable = 0
 	switch next := r.Status.Reconcile; {
 	case r.Memo.Rolls():
 		m.retry = queue.Rollout
 		s.cfg.Schedule.Rolls(cluster, r.Memo.Unchanged())
 	case next.Requeue == status.RequeueUnreachable:
-		m.retry, m.unreachable, m.memo = queue.Unreachable, unreachable+1, nil
+		m.retry = queue.Unreachable
+		m.unreachable = unreachable + 1
+		m.memo = nil
 		s.cfg.Schedule.Unreachable(cluster, unreachable)
 	case next.Requeue == status.RequeueSoon:
 		m.retry = queue.Rollout

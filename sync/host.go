@@ -21,7 +21,8 @@ import (
 // openHost chooses the host. Told nothing, it stays with Git notes where there is no credential.
 func openHost(r repositories.Repository, notes commitstatus.Poster, log *slog.Logger) (host.Host, error) {
 	cfg := r.Host
-	cfg.Repository, cfg.Notes = r.Git.URL, notes
+	cfg.Repository = r.Git.URL
+	cfg.Notes = notes
 	credential := cfg.TokenFile != "" || cfg.App != host.App{}
 	if kind := host.KindOf(r.Git.URL); cfg.Kind == "" && kind != host.Git && !credential {
 		log.Info("posting Git notes, since there is no credential for the Git host", "host", kind)

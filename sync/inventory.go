@@ -97,7 +97,8 @@ func (s *controller) withoutRepository(why error) (added []string) {
 	for name, entry := range s.inventory {
 		m := s.clusters[name]
 		if m == nil {
-			m, added = &member{want: entry.cluster(), unit: entry.Unit}, append(added, name)
+			m = &member{want: entry.cluster(), unit: entry.Unit}
+			added = append(added, name)
 			s.clusters[name] = m
 			s.scheduleDrift(name, entry.DriftSchedule)
 		}
@@ -166,7 +167,9 @@ func (s *controller) releaseRemoved(ctx context.Context, m *member, r reconcile.
 	delete(s.inventory, name)
 	s.forget(name)
 	s.saveInventory()
-	head, units, names := s.head, s.units, slices.Sorted(maps.Keys(s.clusters))
+	head := s.head
+	units := s.units
+	names := slices.Sorted(maps.Keys(s.clusters))
 	s.mu.Unlock()
 	s.cfg.OnHead(head, units, names)
 	s.postRollUp(ctx)

@@ -50,7 +50,8 @@ func (s *Service) selfCheck(repos []*repository, poll func(context.Context, *rep
 		var all []desired.Cluster
 		for _, r := range repos {
 			clusters, err := poll(ctx, r)
-			results["repository "+r.git.String()+" "+r.Git.Follows()], all = err, append(all, clusters...)
+			results["repository "+r.git.String()+" "+r.Git.Follows()] = err
+			all = append(all, clusters...)
 		}
 		for cluster, err := range s.access.Probe(ctx, all) {
 			results["AWS for "+cluster] = err

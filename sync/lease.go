@@ -44,7 +44,8 @@ func (r *repository) takeLease(ctx context.Context, c desired.Cluster, commit st
 	} else if kept != nil { // it was taken without a check of the order of commits
 		_ = kept.Release(ctx) // one that cannot be released expires
 	}
-	by, source := access.Identity("quorate run"), ""
+	by := access.Identity("quorate run")
+	source := ""
 	if commit != "" {
 		source = r.source()
 	}

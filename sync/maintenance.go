@@ -54,7 +54,8 @@ func earlier(a, b time.Time) time.Time {
 
 // followMaintenance logs the maintenance of etcd, and asks for a reconcile by the time the next is due.
 func (s *controller) followMaintenance(m *member, c desired.Cluster, r reconcile.Result) {
-	done, now := r.Report.Maintenance, time.Now()
+	done := r.Report.Maintenance
+	now := time.Now()
 	for _, a := range done.Actions {
 		log := s.cfg.Log.Info
 		if a.Failed {
@@ -66,7 +67,8 @@ func (s *controller) followMaintenance(m *member, c desired.Cluster, r reconcile
 		s.cfg.Log.Info("etcd maintenance postponed", "cluster", c.Name, "reason", why.String(), "code", why.Code)
 	}
 	if m.postponed = done.Postponed; m.forecast == nil {
-		m.forecast, m.etcdCompacted = etcdForecast{}, map[string]int64{}
+		m.forecast = etcdForecast{}
+		m.etcdCompacted = map[string]int64{}
 	}
 	for _, u := range r.Report.EtcdUsage() {
 		if done.Compacted(u.Name) || u.InUse < m.etcdCompacted[u.Name] { // the latter after a compaction by kube-apiserver

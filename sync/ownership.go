@@ -83,7 +83,8 @@ func (r *claimRegistry) accept(ref string, c desired.Cluster) error {
 	claims := c.Claims()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	old, next := r.clusters[c.Name], registeredClaims{claims, ref}
+	old := r.clusters[c.Name]
+	next := registeredClaims{claims, ref}
 	r.clusters[c.Name] = next
 	if old.Ref == ref && slices.Equal(old.Shares, next.Shares) && len(old.Without(next.Items))+len(next.Without(old.Items)) == 0 {
 		return nil

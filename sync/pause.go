@@ -37,7 +37,8 @@ func (r *repository) watchPauses(ctx context.Context, c *controller) {
 		clusters, commit := c.snapshot()
 		var readers errgroup.Group
 		readers.SetLimit(pauseReaders)
-		next, listed := map[string]*pauseVersion{}, r.listPauses(ctx, clusters)
+		next := map[string]*pauseVersion{}
+		listed := r.listPauses(ctx, clusters)
 		for name, cluster := range clusters {
 			version := seen[name]
 			if version == nil {
@@ -54,7 +55,8 @@ func (r *repository) watchPauses(ctx context.Context, c *controller) {
 				return nil
 			})
 		}
-		_, seen = readers.Wait(), next
+		_ = readers.Wait()
+		seen = next
 		select {
 		case <-ctx.Done():
 			return
@@ -78,7 +80,8 @@ func (r *repository) listPauses(ctx context.Context, clusters map[string]desired
 		account access.Account
 		url     string
 	}
-	byStore, versions := map[store][]desired.Cluster{}, map[string]string{}
+	byStore := map[store][]desired.Cluster{}
+	versions := map[string]string{}
 	for _, c := range clusters {
 		key := store{r.service.access.AccountOf(c), topology.Beside(c.ConfigBase)}
 		byStore[key] = append(byStore[key], desired.Cluster{Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase})

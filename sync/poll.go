@@ -114,7 +114,8 @@ func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, bo
 	s.cfg.OnHead(commit, units, slices.Sorted(maps.Keys(members)))
 
 	s.mu.Lock()
-	changed, before := s.replaceMembers(units, members), s.cfg.Promotion.Current()
+	changed := s.replaceMembers(units, members)
+	before := s.cfg.Promotion.Current()
 	s.units = units
 	changed = append(changed, s.acceptRules(commit, book)...)
 	s.markTouched(changed, before, book)
@@ -176,7 +177,8 @@ func (s *controller) reportManifests(ctx context.Context, commit string, old, un
 		}
 		s.postStatus(ctx, status)
 	}
-	now, before := manifests.Clusters(units), manifests.Clusters(old)
+	now := manifests.Clusters(units)
+	before := manifests.Clusters(old)
 	s.mu.Lock()
 	for name, m := range s.clusters {
 		if _, described := before[name]; !described {
@@ -215,7 +217,10 @@ func (s *controller) replaceMembers(units map[string]manifests.Unit, members map
 		if !known || m.unit != next.unit || s.units[next.unit].Hash != units[next.unit].Hash || (m.skip == nil) != (next.skip == nil) {
 			changed = append(changed, name)
 		}
-		m.want, m.unit, m.skip, m.files = next.want, next.unit, next.skip, units[next.unit].Hash
+		m.want = next.want
+		m.unit = next.unit
+		m.skip = next.skip
+		m.files = units[next.unit].Hash
 		clusters[name] = m
 		s.scheduleDrift(name, m.want.Policy.DriftSchedule)
 	}

@@ -31,7 +31,9 @@ func (r *repository) plan(ctx context.Context, c desired.Cluster) (reconcile.Pla
 
 // reconcile runs one reconcile, and publishes its status.
 func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
-	s, c, began := r.service, t.cluster, time.Now()
+	s := r.service
+	c := t.cluster
+	began := time.Now()
 	result := r.reconcileClaimed(ctx, t)
 	hadLease := result.Mode != reconcile.PlanOnly || result.Hold.Code == condition.PlanUnconfirmed
 	isElsewhere := t.skip == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c)

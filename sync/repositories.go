@@ -22,7 +22,8 @@ func (s *Service) openRepositories(session *state.Session) ([]*repository, error
 		}
 	}
 	var repos []*repository
-	work, probes := queue.New(s.cfg.Parallel), queue.New(probesPerWorker*s.cfg.Parallel)
+	work := queue.New(s.cfg.Parallel)
+	probes := queue.New(probesPerWorker * s.cfg.Parallel)
 	for _, r := range all {
 		repo, err := s.openRepository(r, work, probes, session)
 		if err != nil {

@@ -101,7 +101,9 @@ func (s *Service) openRepository(of repositories.Repository, work, probes *queue
 	}
 	for i, p := range r.Pins {
 		ref := *r
-		ref.Git, ref.owns, ref.pinned = p.At(r.Git), p.Holds, nil
+		ref.Git = p.At(r.Git)
+		ref.owns = p.Holds
+		ref.pinned = nil
 		if err := ref.openRef(); err != nil {
 			return nil, err
 		}
@@ -147,7 +149,8 @@ func configureGitAuth(r *repositories.Repository) error {
 
 // openRef opens the mirror of the followed ref, and what depends on its position.
 func (r *repository) openRef() (err error) {
-	r.controller, r.pauseChanged = &atomic.Pointer[controller]{}, make(chan struct{}, 1)
+	r.controller = &atomic.Pointer[controller]{}
+	r.pauseChanged = make(chan struct{}, 1)
 	r.publisher = newPublisher(r)
 	if r.git, err = gitrepo.Open(r.Git); err != nil {
 		return err
@@ -206,7 +209,8 @@ func (r *repository) openAuditLog() (*audit.Log, error) {
 
 // openSignatures opens what decides which commits may be applied.
 func (r *repository) openSignatures() (*signature.Verifier, error) {
-	follows, trusted := cmp.Or(r.Git.Branch, "main"), r.TrustedCommit
+	follows := cmp.Or(r.Git.Branch, "main")
+	trusted := r.TrustedCommit
 	if r.Git.Tag != "" || r.Git.Commit != "" {
 		follows = r.Git.Follows()
 	}

@@ -42,7 +42,8 @@ type PullRequestConfig struct {
 // openReviews opens the pull request planner. Pull requests are fetched into a mirror of their own, from which nothing is
 // applied.
 func (r *repository) openReviews() (*review.Service, error) {
-	s, at := r.service, r.Git
+	s := r.service
+	at := r.Git
 	at.Dir = filepath.Join(r.dir, "proposals")
 	mirror, err := gitrepo.Open(at)
 	if err != nil {
@@ -59,7 +60,8 @@ func (r *repository) openReviews() (*review.Service, error) {
 	if doc, err = r.openDocument("pull-requests.json"); err != nil {
 		return nil, err
 	}
-	provider, cfg := s.pullRequestAccess(), s.cfg.PullRequests
+	provider := s.pullRequestAccess()
+	cfg := s.cfg.PullRequests
 	return review.New(review.Config{
 		Host: withShard(leaderHost{r.host, s.elector}, s.cfg.Shard), Shard: s.cfg.Shard, Repository: mirror, Path: r.Path, Branch: cmp.Or(r.Git.Branch, "main"), Poster: r.spool,
 		Kops: func(ctx context.Context) manifests.Kops {
@@ -149,7 +151,8 @@ func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider
 	if err != nil {
 		return reconcile.Planned{}, err
 	}
-	planner.Prices, planner.Identity.ManagedClaims = s.cfg.Prices, managed
+	planner.Prices = s.cfg.Prices
+	planner.Identity.ManagedClaims = managed
 	if trustedStore {
 		planner.UseLiveFacts(ctx, live)
 		return planner.Plan(ctx, c)
@@ -183,7 +186,8 @@ func (r *repository) auditCommand(ctx context.Context, o review.Command) error {
 		Result: audit.Command, Reason: strings.TrimSpace(o.Verb + " " + o.Argument), Began: now, Ended: now,
 	}
 	if o.Verb == "approve" {
-		record.Approver, record.Reason = o.By, "approve commit "+o.Head
+		record.Approver = o.By
+		record.Reason = "approve commit " + o.Head
 	}
 	if err := r.auditLog.Append(record); err != nil {
 		return err

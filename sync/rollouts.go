@@ -167,7 +167,8 @@ func (r *repository) findPullRequest(ctx context.Context, record rollouts.Record
 	if err == nil || errors.Is(err, host.ErrNotFound) && time.Since(record.Created) > mergeIndexTime {
 		r.rollouts.Modify(record, func(record *rollouts.Record) {
 			if !record.Published.Origin {
-				record.PullRequest, record.Published.Origin = rollouts.PullRequest{Number: pr.Number, URL: pr.URL}, true
+				record.PullRequest = rollouts.PullRequest{Number: pr.Number, URL: pr.URL}
+				record.Published.Origin = true
 			}
 		})
 	}

@@ -37,7 +37,9 @@ func (s *controller) markTouched(changed []string, before, now promotion.Ruleboo
 		case s.head.Hash == "": // after a start, every cluster is reconciled
 			m.status.due = entry.Files != m.files || entry.InFlight
 		case slices.Contains(changed, name):
-			m.status.apply, m.status.drift, m.status.due = commitstatus.Pending, "", true
+			m.status.apply = commitstatus.Pending
+			m.status.drift = ""
+			m.status.due = true
 			m.status.touches++
 		case before.Text != now.Text && (len(before.Problems)+len(now.Problems) > 0 || !before.Rules.Alike(m.want.File, now.Rules, m.want.File)):
 			// Invalid rules block every cluster.
@@ -75,7 +77,9 @@ func (s *controller) reportApply(ctx context.Context, m *member, t task, paused 
 		s.rollUpStale.Store(true)
 	}
 	if m.status.touches == t.touches {
-		m.status.apply, m.status.text, m.status.due = state, text, state != commitstatus.Success
+		m.status.apply = state
+		m.status.text = text
+		m.status.due = state != commitstatus.Success
 	}
 }
 
@@ -115,7 +119,8 @@ func (s *controller) postRollUp(ctx context.Context) {
 	defer s.rollUpMu.Unlock()
 	s.mu.Lock()
 	status := commitstatus.Status{Commit: s.head.Hash, Context: s.rollUpContext()}
-	states, invalid := map[string]commitstatus.State{}, map[string]bool{}
+	states := map[string]commitstatus.State{}
+	invalid := map[string]bool{}
 	for name, m := range s.clusters {
 		if errors.Is(m.skip, errManifestGone) {
 			continue // the removal has its own status
@@ -178,10 +183,12 @@ func (s *controller) endRollUps(ctx context.Context, head string) {
 		if old.Context != s.rollUpContext() || old.Commit == head {
 			continue
 		}
-		state, pending := commitstatus.Success, false
+		state := commitstatus.Success
+		pending := false
 		for _, posted := range s.cfg.Statuses(old.Commit) {
 			if strings.HasPrefix(posted.Context, applyContext("")) {
-				state, pending = worseState(state, posted.State), pending || posted.State == commitstatus.Pending
+				state = worseState(state, posted.State)
+				pending = pending || posted.State == commitstatus.Pending
 			}
 		}
 		if !pending {

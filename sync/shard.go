@@ -82,7 +82,8 @@ func (s *controller) readForeignClusters(commit string, book promotion.Rulebook,
 	if err != nil {
 		return nil, fmt.Errorf("read the clusters outside of %s: %w", shard.Folder, err)
 	}
-	foreign, here := map[string]promotion.Cluster{}, manifests.Clusters(own)
+	foreign := map[string]promotion.Cluster{}
+	here := manifests.Clusters(own)
 	for at, u := range units {
 		switch {
 		case shard.Contains(at):

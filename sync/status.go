@@ -52,7 +52,8 @@ func (w wait) after(s status.Status, now time.Time) wait {
 // endPending ends the pending statuses of earlier commits. Those with the same manifests share the result of this commit. The
 // others are superseded at once, as a success: their authors did nothing wrong, and no Git host has a state for it.
 func (s *controller) endPending(ctx context.Context, commit string, want desired.Cluster, state commitstatus.State, text string) {
-	commits, name := []string{commit}, applyContext(want.Name)
+	commits := []string{commit}
+	name := applyContext(want.Name)
 	for _, old := range slices.Backward(s.cfg.Pending()) {
 		switch {
 		case old.Context != name || old.Commit == commit:
@@ -95,7 +96,8 @@ const maxDigestCommits = 8
 
 // digestAt stands for what a commit says of a cluster; empty if that cannot be read any more.
 func (s *controller) digestAt(commit, cluster string) string {
-	store, known := s.cfg.Promotion.Current().Rules.StateStore, &s.digests
+	store := s.cfg.Promotion.Current().Rules.StateStore
+	known := &s.digests
 	key := [2]string{commit, store}
 	known.mu.Lock()
 	digest := known.of[key][cluster]

@@ -26,7 +26,8 @@ func (s *controller) startRemovalReport(ctx context.Context, commit string, c de
 // reportRemovedManifest says what it means that a cluster's manifest is gone from the branch:
 // nothing is wrong if the cluster was deleted before.
 func (s *controller) reportRemovedManifest(ctx context.Context, commit string, c desired.Cluster) {
-	state, text := commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
+	state := commitstatus.Failure
+	text := commitstatus.Describe(condition.Of(condition.ManifestGone))
 	if !c.Policy.Deletion {
 		s.cfg.Log.Warn("a manifest is gone; nothing is destroyed", "cluster", c.Name, "commit", commit)
 	} else {

@@ -120,7 +120,9 @@ func PodFailure(pod kube.Pod, m topology.Instance) Failure {
 		Summary: condition.Long{Whole: "pod " + pod.Name + where + " " + pod.Problem, Short: name + ": " + pod.State + where},
 	}
 	if pod.State == missing {
-		f.Subject, f.Message, f.Remedy = pod.Node, "the control-plane node has no pod of "+pod.Component, "read the kubelet's log on instance "+m.ID
+		f.Subject = pod.Node
+		f.Message = "the control-plane node has no pod of " + pod.Component
+		f.Remedy = "read the kubelet's log on instance " + m.ID
 	}
 	return f
 }

@@ -49,11 +49,13 @@ func (a *Account) compare(ctx context.Context, baselines []*Baseline, rotating b
 		list  *list
 		scope scope
 	}
-	byList, owners := map[listKey][]*query{}, map[*query]*Baseline{}
+	byList := map[listKey][]*query{}
+	owners := map[*query]*Baseline{}
 	for _, b := range baselines {
 		for _, q := range b.queries {
 			if key := (listKey{q.list, q.scope}); q.list.rotates == rotating {
-				byList[key], owners[q] = append(byList[key], q), b
+				byList[key] = append(byList[key], q)
+				owners[q] = b
 			}
 		}
 	}

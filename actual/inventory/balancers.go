@@ -59,9 +59,12 @@ func targetGroupItems(out *elb.DescribeTargetGroupsOutput) []item {
 
 // refresh lists the account, and reads the tags of what is new.
 func (d *directory) refresh(ctx context.Context, c awsapi.Clients, found func(item)) error {
-	now, owners, unknown := time.Now(), map[string]string{}, []string{}
+	now := time.Now()
+	owners := map[string]string{}
+	unknown := []string{}
 	if now.Sub(d.tagsRead) >= ownersMaxAge {
-		d.owners, d.tagsRead = nil, now
+		d.owners = nil
+		d.tagsRead = now
 	}
 	note := func(it item) {
 		found(it)
@@ -78,7 +81,8 @@ func (d *directory) refresh(ctx context.Context, c awsapi.Clients, found func(it
 	}
 	if err == nil {
 		err = readTags(ctx, c, unknown, func(it item) {
-			described, tags := it.value.(*elbtypes.TagDescription), map[string]string{}
+			described := it.value.(*elbtypes.TagDescription)
+			tags := map[string]string{}
 			for _, t := range described.Tags {
 				tags[aws.ToString(t.Key)] = aws.ToString(t.Value)
 			}
@@ -90,7 +94,8 @@ func (d *directory) refresh(ctx context.Context, c awsapi.Clients, found func(it
 		})
 	}
 	if err == nil {
-		d.owners, d.listed = owners, now
+		d.owners = owners
+		d.listed = now
 	}
 	return err
 }

@@ -106,7 +106,8 @@ var securityGroups = &list{name: "security groups", attributes: []string{"group-
 // securityGroupItems leaves out the rules: they have a list of their own, and AWS groups them here in more than one way.
 func securityGroupItems(out *ec2.DescribeSecurityGroupsOutput) []item {
 	return itemsOf(slices.Clone(out.SecurityGroups), func(g *types.SecurityGroup) []attribute {
-		g.IpPermissions, g.IpPermissionsEgress = nil, nil
+		g.IpPermissions = nil
+		g.IpPermissionsEgress = nil
 		return withTags(g.Tags, newAttribute("group-id", g.GroupId))
 	})
 }

@@ -98,7 +98,8 @@ var hostedZones = &list{name: "hosted zones", rotates: true, read: func(ctx cont
 		if err := readWhole(out, err, zoneItems, found); err != nil || !out.IsTruncated {
 			return err
 		}
-		in.DNSName, in.HostedZoneId = out.NextDNSName, out.NextHostedZoneId
+		in.DNSName = out.NextDNSName
+		in.HostedZoneId = out.NextHostedZoneId
 	}
 }}
 

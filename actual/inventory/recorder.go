@@ -68,7 +68,8 @@ func (r *Recorder) record(made awsapi.Read) {
 	if _, denied := awsapi.Denied(made.Err); denied || isImplied(made) { // if the reconcile could do without a response, so can a check
 		return
 	}
-	found, send := convertRead(made, r.cluster), newCall(cloneInput(made.Input))
+	found := convertRead(made, r.cluster)
+	send := newCall(cloneInput(made.Input))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {

@@ -61,7 +61,8 @@ func readObjects(ctx context.Context, s source, found func(item)) error {
 	}
 	slices.SortFunc(spans, func(a, b [2]string) int { return cmp.Compare(a[0], b[0]) })
 	last := slices.MaxFunc(spans, func(a, b [2]string) int { return cmp.Compare(a[1], b[1]) })
-	prefix, listed := commonFolder(spans[0][0], last[1]), ""
+	prefix := commonFolder(spans[0][0], last[1])
+	listed := ""
 	for _, span := range spans {
 		for listed < span[1] {
 			in := &s3.ListObjectsV2Input{Bucket: &s.scope.id, Prefix: &prefix, StartAfter: aws.String(max(listed, before(span[0])))}

@@ -51,7 +51,9 @@ func (r *Run) diagnose(ctx context.Context, s Status, n Node) (repair.Node, erro
 func (f Facts) volume(ref topology.Ref, group Group) repair.Volume {
 	volume := repair.Volume{Ref: ref, ID: f.Volumes[ref].ID}
 	for _, a := range f.Volumes[ref].Attachments {
-		volume.Holder, volume.Attachment, volume.Attached = a.Instance, a.State, a.Since
+		volume.Holder = a.Instance
+		volume.Attachment = a.State
+		volume.Attached = a.Since
 	}
 	volume.Ending = slices.ContainsFunc(group.Instances, func(i GroupInstance) bool { return i.ID == volume.Holder && !repair.Counts(i.Lifecycle) })
 	return volume

@@ -110,7 +110,11 @@ func (s Status) examine(n *Node) {
 		n.unmet = append(n.unmet, condition.Of(condition.InstanceNotRunning, "instance", id))
 		return
 	}
-	n.Instance, n.Address, n.Launched, n.Leaving, n.timed = id, instance.Address, instance.Launched, instance.Leaving, instance.Timed
+	n.Instance = id
+	n.Address = instance.Address
+	n.Launched = instance.Launched
+	n.Leaving = instance.Leaving
+	n.timed = instance.Timed
 	n.transfers = instance.Transfers
 	if live[0].Lifecycle != "InService" || live[0].Health != "Healthy" {
 		n.unmet = append(n.unmet, condition.Of(condition.InstanceNotInService, "instance", id, "state", live[0].Lifecycle, "health", live[0].Health))

@@ -37,7 +37,8 @@ func (s Status) MayGo(group topology.Ref) quorum.Verdict {
 		return s.downtime(verdict, mine)
 	}
 	if reason := s.upgrading(); verdict.Answer == quorum.Proceed && reason.Code != "" {
-		verdict.Answer, verdict.Reason = quorum.Wait, reason
+		verdict.Answer = quorum.Wait
+		verdict.Reason = reason
 	}
 	return s.explained(verdict, group)
 }
@@ -174,7 +175,8 @@ func (s Status) lasts(reason condition.Condition, n Node, now time.Time) conditi
 	if !n.Leaving.IsZero() { // it may be drained for as long as its group allows
 		return reason.Begun(n.Leaving).Suffix(", for " + printable.Duration(now.Sub(n.Leaving)))
 	}
-	lasted, limit := now.Sub(n.Launched).Round(time.Second), s.rolling[n.Group].RecoveryLimit()
+	lasted := now.Sub(n.Launched).Round(time.Second)
+	limit := s.rolling[n.Group].RecoveryLimit()
 	reason = reason.Lasting(n.Launched, n.Launched.Add(limit)).Suffix(", for " + printable.Duration(lasted))
 	if lasted <= limit {
 		return reason.Suffix(" of at most " + printable.Duration(limit))

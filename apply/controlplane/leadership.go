@@ -78,7 +78,8 @@ func (r *Run) transferAttempts(n Node) TransferAttempts {
 
 // transferState says whether leadership may be moved off a node now. It is zero for a node that leads nothing.
 func (r *Run) transferState(n Node) rollout.Transfer {
-	attempts, led := r.transferAttempts(n), strings.Join(n.Leads(), " and ")
+	attempts := r.transferAttempts(n)
+	led := strings.Join(n.Leads(), " and ")
 	if attempts.Count == 0 || led == "" {
 		return rollout.Transfer{}
 	}

@@ -165,7 +165,8 @@ func (m *maintenanceRun) mayDefragment(etcd, member string) condition.Condition 
 // defragmentAll defragments each member that is due once, one at a time and the leader last. It asks the gate before each,
 // and returns what stopped it.
 func (m *maintenanceRun) defragmentAll(ctx context.Context, etcd string, phase disruption.Phase, due func(etcdclient.Size) bool, gate func(etcd, member string) condition.Condition) condition.Condition {
-	done, transferred := map[string]bool{}, false
+	done := map[string]bool{}
+	transferred := false
 	for {
 		report := m.status.report(etcd)
 		member := nextToDefragment(report, func(name string) bool { return !done[name] && due(report.Sizes[name]) })
@@ -244,7 +245,8 @@ func (m *maintenanceRun) record(ctx context.Context, action MaintenanceAction, e
 			what = fmt.Sprintf("member %s of %s", action.Member, what)
 		}
 		failure = condition.Of(condition.EtcdMaintenanceFailed, "operation", action.Operation, "what", what, "why", err)
-		action.Failed, action.Reason = true, failure
+		action.Failed = true
+		action.Reason = failure
 	}
 	m.Actions = append(m.Actions, action)
 	return firstReason(failure, m.refresh(ctx))

@@ -88,7 +88,8 @@ func (r *Run) checkReplacement(s Status, group topology.Ref) error {
 // dead zone. The gate counts on none of them anyway, and each of the others must still be confirmed by a majority.
 func (s Status) assumeDown(group topology.Ref) Status {
 	mine := s.node(group)
-	s.Etcd, s.Nodes = slices.Clone(s.Etcd), slices.Clone(s.Nodes)
+	s.Etcd = slices.Clone(s.Etcd)
+	s.Nodes = slices.Clone(s.Nodes)
 	for i := range s.Etcd {
 		r := &s.Etcd[i]
 		r.Members = slices.Clone(r.Members)
@@ -109,7 +110,8 @@ func (s Status) assumeDown(group topology.Ref) Status {
 // judgeRemoval adapts the facts of a rollout to a node whose members are replaced.
 func (p *replacement) judgeRemoval() {
 	works := slices.ContainsFunc(p.mine.Members, func(m Member) bool { return m.Health == quorum.Healthy || m.Leads })
-	p.facts.Down, p.facts.Repair = !works, p.facts.Unhealthy
+	p.facts.Down = !works
+	p.facts.Repair = p.facts.Unhealthy
 	if p.facts.Down {
 		p.facts.Transfer.Failure = condition.Condition{}
 	}

@@ -47,7 +47,8 @@ func (p *replacement) make(ctx context.Context, verb rollout.Verb) error {
 		if err := p.CheckPause.Allow(ctx, p.phase()); err != nil {
 			return err
 		}
-		p.result.Acted, p.facts.Leaving = true, true
+		p.result.Acted = true
+		p.facts.Leaving = true
 		p.mine.Leaving = p.Now()
 		return p.Writer.TagInstance(ctx, p.facts.ID, topology.TagLeaving, p.Now().UTC().Format(time.RFC3339))
 	case rollout.Deregister:
@@ -88,7 +89,8 @@ func (p *replacement) settle(ctx context.Context) error {
 	if err := p.Begin(ctx, p.group); err != nil {
 		return err
 	}
-	p.result.Acted, p.facts.Settled = true, true
+	p.result.Acted = true
+	p.facts.Settled = true
 	return p.Writer.Settle(disruption.WithPermits(ctx, p.permitSettle), p.group)
 }
 

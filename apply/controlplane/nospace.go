@@ -27,7 +27,8 @@ func (s Status) ReadOnly() bool { return slices.ContainsFunc(s.Etcd, blocksAPI) 
 // ignoreKubernetes drops what a read-only API says of nodes: no kubelet can report, no new node can register, and none can be
 // drained. The nodes are then checked as they are without access to Kubernetes.
 func (s *Status) ignoreKubernetes() {
-	s.joined, s.silent = nil, ""
+	s.joined = nil
+	s.silent = ""
 	for i := range s.Nodes {
 		s.Nodes[i].joined, s.Nodes[i].unjoined = kube.Node{}, condition.Condition{}
 	}
@@ -53,7 +54,8 @@ func (p MaintenancePolicy) withQuotas(r etcdclient.Report) etcdclient.Report {
 // History that is not compacted yet counts as data.
 func (p MaintenancePolicy) DiagnoseNoSpace(r etcdclient.Report) condition.Condition {
 	r = p.withQuotas(r)
-	size, wanted := r.Largest(), etcdclient.Size{Quota: p.wantedQuota(r.Name)}
+	size := r.Largest()
+	wanted := etcdclient.Size{Quota: p.wantedQuota(r.Name)}
 	for _, s := range r.Sizes {
 		if !gainsByDefrag(s) {
 			size.InUse = max(size.InUse, s.File)

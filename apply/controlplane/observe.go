@@ -148,7 +148,8 @@ func (s Status) members() []etcdclient.Cluster {
 		for _, m := range n.Members {
 			i := slices.IndexFunc(clusters, func(c etcdclient.Cluster) bool { return c.Name == m.Etcd })
 			if i < 0 {
-				i, clusters = len(clusters), append(clusters, etcdclient.Cluster{Name: m.Etcd})
+				i = len(clusters)
+				clusters = append(clusters, etcdclient.Cluster{Name: m.Etcd})
 			}
 			member := etcdclient.Member{Name: m.Name, Zone: n.Zone, Peer: m.peer}
 			if n.Address.IsValid() {

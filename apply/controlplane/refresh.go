@@ -16,10 +16,15 @@ import (
 // Compact returns a copy that is small enough to be kept for each cluster of a fleet. It is good for display and for
 // [Observer.Refresh], and must not be given to the gate.
 func (s Status) Compact() Status {
-	s.Nodes, s.facts, s.joined = slices.Clone(s.Nodes), Facts{}, nil
+	s.Nodes = slices.Clone(s.Nodes)
+	s.facts = Facts{}
+	s.joined = nil
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
-		n.Members, n.wanted.BootFiles, n.wanted.Tags, n.joined = slices.Clone(n.Members), nil, nil, kube.Node{}
+		n.Members = slices.Clone(n.Members)
+		n.wanted.BootFiles = nil
+		n.wanted.Tags = nil
+		n.joined = kube.Node{}
 	}
 	return s
 }

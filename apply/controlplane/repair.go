@@ -115,7 +115,8 @@ func (r *Run) judge(ctx context.Context, s Status, n Node) Judgement {
 	}
 	r.broken = append(r.broken, n.Group)
 	verdict := s.MayGo(n.Group)
-	j.ends, j.open = !r.ended, verdict.Answer == quorum.Proceed
+	j.ends = !r.ended
+	j.open = verdict.Answer == quorum.Proceed
 	switch {
 	case !j.open:
 		due := j.Advice.Reason

@@ -108,7 +108,8 @@ func (p *replacement) goOn(ctx context.Context) error {
 
 // gather finds out all that a decision about an instance needs. Without one only the group's settings are written.
 func (p *replacement) gather(ctx context.Context, s Status, instance, zone string) error {
-	p.facts.ID, p.facts.Zone = instance, zone
+	p.facts.ID = instance
+	p.facts.Zone = zone
 	p.judge(s)
 	if instance == "" {
 		return nil
@@ -134,12 +135,15 @@ func (p *replacement) judge(s Status) {
 	p.status, p.mine = s, s.node(p.group.Ref())
 	verdict := s.MayGo(p.group.Ref())
 	p.result.Verdict = &verdict
-	p.facts.Open, p.facts.Closed = verdict.Answer == quorum.Proceed, verdict.Reason
+	p.facts.Open = verdict.Answer == quorum.Proceed
+	p.facts.Closed = verdict.Reason
 	if p.broken != nil && p.mine.recovered(p.broken.Marks.Halt.Set()) && !p.broken.FailedValidation() {
-		p.facts.Open, p.facts.Closed = false, condition.Of(condition.NoLongerBroken)
+		p.facts.Open = false
+		p.facts.Closed = condition.Of(condition.NoLongerBroken)
 	}
 	p.facts.OtherBroken = s.otherBroken(p.group.Ref())
-	p.facts.Unhealthy, p.facts.Repair = len(p.mine.Faults) > 0, p.broken != nil
+	p.facts.Unhealthy = len(p.mine.Faults) > 0
+	p.facts.Repair = p.broken != nil
 	p.facts.Downtime = s.alone(p.mine)
 	p.facts.Leads, p.facts.Transfer = len(p.mine.Leads()) > 0, p.transferState(p.mine)
 	p.facts.Balancers = p.mine.Balancers

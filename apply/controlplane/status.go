@@ -190,10 +190,13 @@ func (s Status) hearOf(m *Member) {
 		if r.Name != m.Etcd {
 			continue
 		}
-		m.Reason, m.Behind, m.Leads = r.Reasons[m.Name], r.Behind[m.Name], r.Leader != "" && r.Leader == m.Name
+		m.Reason = r.Reasons[m.Name]
+		m.Behind = r.Behind[m.Name]
+		m.Leads = r.Leader != "" && r.Leader == m.Name
 		for _, reported := range r.Members {
 			if reported.Name == m.Name {
-				m.Health, m.Learner = reported.Health, reported.Learner
+				m.Health = reported.Health
+				m.Learner = reported.Learner
 			}
 		}
 	}

@@ -69,7 +69,8 @@ func (o Observer) witnesses(ctx context.Context, s Status, n Node) []repair.Witn
 // WorkerWitnesses are what AWS says of a worker: its load balancers, EC2 and Auto Scaling. The last two can only speak against it.
 func (o Observer) WorkerWitnesses(ctx context.Context, group topology.AutoScalingGroup, instance string) ([]repair.Witness, error) {
 	facts, err := o.Reader.Facts(ctx, []string{group.Name}, nil, balancersOf(group))
-	s, n := Status{facts: facts}, Node{Instance: instance, wanted: group}
+	s := Status{facts: facts}
+	n := Node{Instance: instance, wanted: group}
 	all := []repair.Witness{s.balancersSay(n), o.cloudSays(ctx, s, n)}
 	if slices.ContainsFunc(facts.Groups[group.Name].Instances, func(i GroupInstance) bool { return i.ID == instance && strings.HasPrefix(i.Lifecycle, "Pending") }) {
 		all = append(all, repair.Witness{Name: "Auto Scaling", Says: repair.Unhealthy, Why: "its group has not put it into service"})
@@ -90,20 +91,23 @@ func (s Status) doubtSilence(n Node) {
 
 // membersSay is the word of etcd: one member that is down speaks against the instance, and only all of them for it.
 func (s Status) membersSay(n Node) repair.Witness {
-	w, healthy := repair.Witness{Name: "etcd"}, 0
+	w := repair.Witness{Name: "etcd"}
+	healthy := 0
 	for _, r := range s.Etcd {
 		for _, member := range r.Members {
 			switch {
 			case !n.carries(r.Name, member.Name):
 			case member.Health == quorum.Unhealthy:
-				w.Says, w.Why = repair.Unhealthy, fmt.Sprintf("member %s of etcd %s is down", member.Name, r.Name)
+				w.Says = repair.Unhealthy
+				w.Why = fmt.Sprintf("member %s of etcd %s is down", member.Name, r.Name)
 			case member.Health == quorum.Healthy:
 				healthy++
 			}
 		}
 	}
 	if healthy > 0 && healthy == len(n.Members) {
-		w.Says, w.Why = repair.Healthy, "its members of etcd are healthy"
+		w.Says = repair.Healthy
+		w.Why = "its members of etcd are healthy"
 	}
 	return w
 }
@@ -133,7 +137,8 @@ func (s Status) kubeletSays(n Node) repair.Witness {
 	case s.silent != "":
 		w.Why = condition.Of(condition.KubernetesSilent, "why", s.silent).String()
 	case n.unjoined.Code == "":
-		w.Says, w.Why = repair.Healthy, "its node is ready"
+		w.Says = repair.Healthy
+		w.Why = "its node is ready"
 	default:
 		w.Says, w.Why = repair.Unhealthy, n.unjoined.String()
 	}
@@ -152,7 +157,8 @@ func (o Observer) serverSays(ctx context.Context, s Status, n Node) repair.Witne
 	w.Why = api.Reason
 	switch {
 	case api.Ready:
-		w.Says, w.Why = repair.Healthy, "its API server is ready, and uses its members"
+		w.Says = repair.Healthy
+		w.Why = "its API server is ready, and uses its members"
 	case api.Known:
 		w.Says = repair.Unhealthy
 	}
@@ -173,7 +179,8 @@ func (o Observer) cloudSays(ctx context.Context, s Status, n Node) repair.Witnes
 	case err != nil:
 		w.Why = "EC2's status checks are not known: " + awsapi.Explain(err)
 	case impaired:
-		w.Says, w.Why = repair.Unhealthy, "EC2's status checks fail"
+		w.Says = repair.Unhealthy
+		w.Why = "EC2's status checks fail"
 	}
 	return w
 }

@@ -63,10 +63,13 @@ func Logged(kind topology.Kind) bool {
 // Once AWS shows everything that is known to exist, the age of those entries bounds its present lag. An entry with an
 // unknown outcome then expires after that time, so that a request that never arrived does not cost five minutes.
 func (l Log) Prune(shown topology.Topology, now time.Time) Log {
-	rest, lag, measured := Log{}, time.Duration(0), false
+	rest := Log{}
+	lag := time.Duration(0)
+	measured := false
 	for ref, e := range l {
 		if _, found := shown.Get(ref); found {
-			lag, measured = max(lag, now.Sub(e.Started)), true
+			lag = max(lag, now.Sub(e.Started))
+			measured = true
 		} else if now.Before(e.Expires) {
 			rest[ref] = e
 		}

@@ -28,13 +28,19 @@ func NeedsGate(c diff.Change) bool {
 // field that is not named here keeps its difference, and so needs the gate.
 func applyHarmless(have, want topology.AutoScalingGroup) topology.AutoScalingGroup {
 	next := Attach(have, want)
-	next.Tags, next.Metrics, next.ProtectFromScaleIn = want.Tags, want.Metrics, want.ProtectFromScaleIn
+	next.Tags = want.Tags
+	next.Metrics = want.Metrics
+	next.ProtectFromScaleIn = want.ProtectFromScaleIn
 	// Only new instances read boot files. A change that running instances need comes with a new template.
-	next.BootFiles, next.BootFilesPending, next.KubernetesVersion = want.BootFiles, want.BootFilesPending, want.KubernetesVersion
+	next.BootFiles = want.BootFiles
+	next.BootFilesPending = want.BootFilesPending
+	next.KubernetesVersion = want.KubernetesVersion
 	// Suspending a process is harmless. Resuming one is not.
 	next.SuspendedProcesses = slices.Compact(slices.Sorted(slices.Values(slices.Concat(have.SuspendedProcesses, want.SuspendedProcesses))))
 	// These describe what was observed, and are never written.
-	next.Follows, next.BootHash, next.Ownership = want.Follows, want.BootHash, want.Ownership
+	next.Follows = want.Follows
+	next.BootHash = want.BootHash
+	next.Ownership = want.Ownership
 	return next
 }
 
@@ -60,12 +66,14 @@ func AddCapacity(have, want topology.AutoScalingGroup, empty bool) topology.Auto
 	if want.Role == topology.ControlPlane && !slices.Equal(want.Zones, have.Zones) {
 		return have // its volumes are in the other zone
 	}
-	have.Min, have.Max = max(have.Min, want.Min), max(have.Max, want.Max)
+	have.Min = max(have.Min, want.Min)
+	have.Max = max(have.Max, want.Max)
 	have.SuspendedProcesses = slices.DeleteFunc(slices.Clone(have.SuspendedProcesses), func(process string) bool {
 		return (empty || process == "Launch") && !slices.Contains(want.SuspendedProcesses, process)
 	})
 	if empty {
-		have.Min, have.Max = want.Min, want.Max
+		have.Min = want.Min
+		have.Max = want.Max
 	}
 	if empty && have.WarmPool.IsZero() { // AWS allows no mixed instances policy beside a warm pool
 		have.Mixed = want.Mixed

@@ -72,7 +72,8 @@ func (m *Monitor) Observe(ctx context.Context, in validation.Input) {
 		in.Err = errors.New("the cluster has no control plane yet")
 	} else {
 		m.nodes, m.nodesErr = m.Kubernetes.Nodes(ctx)
-		in.Nodes, in.Err = m.nodes, m.nodesErr
+		in.Nodes = m.nodes
+		in.Err = m.nodesErr
 	}
 	if m.Records == nil {
 		m.err = errors.New("there is no store for the record of a rollout")
@@ -188,7 +189,8 @@ func (m *Monitor) Health(group topology.Ref) repair.Health {
 	if t == nil {
 		return repair.Health{Unproven: m.err != nil}
 	}
-	overdue, halt := t.Overdue(group), t.HaltCause(group)
+	overdue := t.Overdue(group)
+	halt := t.HaltCause(group)
 	return repair.Health{
 		Unproven: !t.IsGroupValidated(group), Overdue: overdue.Text, Instance: overdue.Instance, Since: overdue.Since,
 		HaltCause: halt.Long(), RollsBack: halt.Exists() && (halt.Instance == "" || !t.IsHealthy(halt.Instance)),

@@ -76,12 +76,14 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.AutoScaling
 			w.node, w.known = nodes[m.ID]
 			w.node = r.withRemovalReason(w.node, m)
 			w.Ready = w.Ready && w.node.Ready && r.cfg.Health.IsValidated(m.ID)
-			w.Draining, w.Blocked = !w.node.Draining.IsZero(), w.node.SetAside
+			w.Draining = !w.node.Draining.IsZero()
+			w.Blocked = w.node.SetAside
 		}
 		if w.progress, w.asked = drains[m.ID]; w.asked {
 			w.Blocked = len(w.progress.Blocked) > 0
 		}
-		workers, all.Instances = append(workers, w), append(all.Instances, w.Instance)
+		workers = append(workers, w)
+		all.Instances = append(all.Instances, w.Instance)
 	}
 	if len(drains) == 0 { // once is enough
 		err = r.completeHooks(r.WithPermits(ctx, disruption.Finish, time.Now), group.Ref(), resource.GroupOf(live), nodes)

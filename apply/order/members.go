@@ -12,7 +12,8 @@ import (
 // rollout: a node in a dead zone keeps the gate closed for all others.
 func replacingMembers(volumes []diff.Change, earlier []Step, now Status) []Step {
 	slices.SortStableFunc(volumes, func(a, b diff.Change) int {
-		from, other := a.Member.From, b.Member.From
+		from := a.Member.From
+		other := b.Member.From
 		return cmp.Or(cmp.Compare(now[from.Ref()].turn(), now[other.Ref()].turn()), slices.Compare(from.Zones, other.Zones), cmp.Compare(from.Name, other.Name))
 	})
 	chain := behind(volumes, earlier, "a member of etcd is replaced only when everything around its new node is in place")

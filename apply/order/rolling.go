@@ -88,7 +88,8 @@ func rolling(rolls []diff.Change, earlier []Step, now Status, parallel int) []St
 		slices.SortStableFunc(byRole[role], func(a, b diff.Change) int { return cmp.Compare(now[a.Ref].turn(), now[b.Ref].turn()) })
 		next := inLanes(behind(byRole[role], earlier, why), parallel)
 		if len(next) > 0 {
-			earlier, before = next, followers[role]
+			earlier = next
+			before = followers[role]
 		}
 		steps = append(steps, next...)
 	}
@@ -106,7 +107,8 @@ func inLanes(steps []Step, lanes int) []Step {
 			s.Why = fmt.Sprintf("%s: in parallel with %s, after its first new node has passed", limit, steps[0].Change.Ref)
 		} else {
 			before := steps[i-lanes].Change.Ref
-			s.After, s.Why = []topology.Ref{before}, fmt.Sprintf("%s: it comes after %s", limit, before)
+			s.After = []topology.Ref{before}
+			s.Why = fmt.Sprintf("%s: it comes after %s", limit, before)
 		}
 	}
 	return steps

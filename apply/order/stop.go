@@ -31,7 +31,8 @@ func orderStop(plan diff.Plan, changes []diff.Change) []Step {
 	stopped := last(steps)
 	for _, s := range Steps(plan, nil) {
 		if s.Early = false; len(s.After) == 0 {
-			s.After, s.Why = stopped, "the cluster stops first"
+			s.After = stopped
+			s.Why = "the cluster stops first"
 		}
 		steps = append(steps, s)
 	}

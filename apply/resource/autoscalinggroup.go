@@ -150,7 +150,8 @@ func groupsOf(ctx context.Context, api *autoscaling.Client, cluster string) ([]a
 
 // setShape sends only what differs.
 func (g Groups) setShape(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-	want, in := t.want, &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &t.id}
+	want := t.want
+	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &t.id}
 	if t.change.Has("min") {
 		in.MinSize = aws.Int32(int32(want.Min))
 	}

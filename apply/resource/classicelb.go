@@ -102,7 +102,9 @@ func (l classicELBs) setAttributes(ctx context.Context, t task[topology.ClassicE
 		AccessLog:              &classictypes.AccessLog{Enabled: want.AccessLog.Bucket != ""},
 	}
 	if log := want.AccessLog; log.Bucket != "" {
-		set.AccessLog.S3BucketName, set.AccessLog.S3BucketPrefix, set.AccessLog.EmitInterval = &log.Bucket, &log.Prefix, aws.Int32(int32(log.Interval))
+		set.AccessLog.S3BucketName = &log.Bucket
+		set.AccessLog.S3BucketPrefix = &log.Prefix
+		set.AccessLog.EmitInterval = aws.Int32(int32(log.Interval))
 	}
 	_, err := l.clients.ClassicELB.ModifyLoadBalancerAttributes(ctx, &classicelb.ModifyLoadBalancerAttributesInput{LoadBalancerName: &t.id, LoadBalancerAttributes: set})
 	return err

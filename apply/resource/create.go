@@ -82,10 +82,12 @@ func (c *Client) logStart(ctx context.Context, ref topology.Ref, e creation.Entr
 	l.mu.Lock()
 	first := l.unsaved == nil
 	if first {
-		l.unsaved, l.announced = creation.Log{}, map[topology.Ref]bool{}
+		l.unsaved = creation.Log{}
+		l.announced = map[topology.Ref]bool{}
 		for _, change := range c.plan.Changes {
 			if earlier := c.created[change.Ref]; change.Effect == diff.Create && earlier.ID == "" && creation.Logged(change.Ref.Kind) && !creation.Repeatable(change.Ref.Kind) {
-				l.unsaved[change.Ref], l.announced[change.Ref] = earlier.Renew("", c.now()), true
+				l.unsaved[change.Ref] = earlier.Renew("", c.now())
+				l.announced[change.Ref] = true
 			}
 		}
 	}

@@ -19,7 +19,8 @@ func (e env) lifecycleHooks() row {
 		})
 		return err
 	}, calling(api.DeleteLifecycleHook, func(t task[topology.LifecycleHook], in *autoscaling.DeleteLifecycleHookInput) { // and lets the instances go that wait for it
-		in.AutoScalingGroupName, in.LifecycleHookName = &t.have.Group.Name, &t.have.Name
+		in.AutoScalingGroupName = &t.have.Group.Name
+		in.LifecycleHookName = &t.have.Name
 	})))
 }
 

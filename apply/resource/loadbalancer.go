@@ -36,7 +36,8 @@ func (e env) loadBalancers() row {
 				in.LoadBalancerArn, in.SecurityGroups = &t.id, t.idsOf(t.want.SecurityGroups)
 			}), later},
 			{"addressType", calling(e.clients.ELB.SetIpAddressType, func(t task[topology.LoadBalancer], in *elb.SetIpAddressTypeInput) {
-				in.LoadBalancerArn, in.IpAddressType = &t.id, elbtypes.IpAddressType(t.want.AddressType)
+				in.LoadBalancerArn = &t.id
+				in.IpAddressType = elbtypes.IpAddressType(t.want.AddressType)
 			}), later},
 			{"crossZone accessLog", l.setAttributes, always},
 		},
@@ -48,7 +49,8 @@ func (e env) loadBalancers() row {
 type loadBalancers struct{ env }
 
 func (l loadBalancers) make(ctx context.Context, t task[topology.LoadBalancer]) (string, error) {
-	want, scheme := t.want, elbtypes.LoadBalancerSchemeEnumInternetFacing
+	want := t.want
+	scheme := elbtypes.LoadBalancerSchemeEnumInternetFacing
 	if want.Internal {
 		scheme = elbtypes.LoadBalancerSchemeEnumInternal
 	}

@@ -24,7 +24,8 @@ func (e env) oidcProviders() row {
 		takeUp: p.takeUp, tag: p.tag,
 		fields: []field[topology.OIDCProvider]{
 			{"thumbprints", calling(p.clients.IAM.UpdateOpenIDConnectProviderThumbprint, func(t task[topology.OIDCProvider], in *iam.UpdateOpenIDConnectProviderThumbprintInput) {
-				in.OpenIDConnectProviderArn, in.ThumbprintList = &t.id, t.want.Thumbprints
+				in.OpenIDConnectProviderArn = &t.id
+				in.ThumbprintList = t.want.Thumbprints
 			}), later},
 			{"clientIDs", p.setClients, later},
 		},

@@ -72,7 +72,8 @@ func (g Groups) pinFollowers(ctx context.Context, template string, meant func(wo
 
 // pinnedTo is what makes a group launch from a version of the template that it launches from already.
 func pinnedTo(group asgtypes.AutoScalingGroup, version string) *autoscaling.UpdateAutoScalingGroupInput {
-	spec, policy := awsapi.TemplateOf(group), group.MixedInstancesPolicy
+	spec := awsapi.TemplateOf(group)
+	policy := group.MixedInstancesPolicy
 	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: group.AutoScalingGroupName}
 	pinned := &asgtypes.LaunchTemplateSpecification{Version: aws.String(version)}
 	if spec != nil {

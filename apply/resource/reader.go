@@ -102,7 +102,8 @@ func instanceOf(i ec2types.Instance) controlplane.Instance {
 
 // Volumes describes those that exist.
 func (r Reader) Volumes(ctx context.Context, refs []topology.Ref) (map[topology.Ref]controlplane.Volume, error) {
-	known, made := r.ids(), map[string]topology.Ref{}
+	known := r.ids()
+	made := map[string]topology.Ref{}
 	for _, ref := range refs {
 		if id, ok := known.ID(ref); ok {
 			made[id] = ref

@@ -24,6 +24,7 @@ func (e env) scalingPolicies() row {
 		})
 		return err
 	}, calling(api.DeletePolicy, func(t task[topology.ScalingPolicy], in *autoscaling.DeletePolicyInput) { // the group keeps the capacity that it has
-		in.AutoScalingGroupName, in.PolicyName = &t.have.Group.Name, &t.have.Name
+		in.AutoScalingGroupName = &t.have.Group.Name
+		in.PolicyName = &t.have.Name
 	})))
 }

@@ -34,6 +34,7 @@ func (e env) scheduledActions() row {
 		return err
 	}, calling(api.DeleteScheduledAction, func(t task[topology.ScheduledAction], in *autoscaling.DeleteScheduledActionInput) {
 		// The group keeps the bounds that it has; if those are the action's, the next reconcile sees them drift from the manifest.
-		in.AutoScalingGroupName, in.ScheduledActionName = &t.have.Group.Name, &t.have.Name
+		in.AutoScalingGroupName = &t.have.Group.Name
+		in.ScheduledActionName = &t.have.Name
 	})))
 }

@@ -25,7 +25,8 @@ func (e env) securityGroupRules() row {
 type securityGroupRules struct{ env }
 
 func (r securityGroupRules) make(ctx context.Context, t task[topology.SecurityGroupRule]) (string, error) {
-	group, permissions := t.idOf(t.want.Group), []ec2types.IpPermission{permissionOf(t)}
+	group := t.idOf(t.want.Group)
+	permissions := []ec2types.IpPermission{permissionOf(t)}
 	tags := awsapi.Tagged(ec2types.ResourceTypeSecurityGroupRule, t.want.Tags)
 	var made []ec2types.SecurityGroupRule
 	if t.want.Direction == topology.Egress {

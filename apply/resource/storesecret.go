@@ -111,7 +111,9 @@ type keyring struct {
 func (k *keyring) expect(plan diff.Plan) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.wanted, k.made, k.err = nil, nil, nil
+	k.wanted = nil
+	k.made = nil
+	k.err = nil
 	for _, c := range plan.Changes {
 		if c.Ref.Kind == topology.KindStoreSecret && c.Effect == diff.Create {
 			k.wanted = append(k.wanted, c.Ref.Name)

@@ -67,7 +67,8 @@ func (s subnets) takeUp(ctx context.Context, t task[topology.Subnet], conflict e
 // setAttributes makes a call for each attribute that differs; AWS refuses two in one.
 func (s subnets) setAttributes(ctx context.Context, t task[topology.Subnet]) error {
 	flag := func(on bool) *ec2types.AttributeBooleanValue { return &ec2types.AttributeBooleanValue{Value: &on} }
-	want, have := t.want, t.have
+	want := t.want
+	have := t.have
 	for _, a := range []struct {
 		differs bool
 		in      ec2.ModifySubnetAttributeInput

@@ -56,7 +56,8 @@ func (g targetGroups) make(ctx context.Context, t task[topology.TargetGroup]) (s
 
 // setHealthCheck sends what differs, and of protocol and path both: AWS judges them together.
 func (g targetGroups) setHealthCheck(ctx context.Context, t task[topology.TargetGroup]) error {
-	want, have := t.want, t.have
+	want := t.want
+	have := t.have
 	in := &elb.ModifyTargetGroupInput{
 		TargetGroupArn:             &t.id,
 		HealthCheckIntervalSeconds: unlessSame(want.HealthInterval, have.HealthInterval),

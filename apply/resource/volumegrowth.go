@@ -25,7 +25,8 @@ func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume])
 	if err != nil || len(out.Volumes) == 0 || len(out.Volumes[0].Attachments) == 0 {
 		return WaitIfBusy(err, NotShown("the volume"))
 	}
-	holder, key := aws.ToString(out.Volumes[0].Attachments[0].InstanceId), topology.TagMountedSize+t.want.EtcdCluster+"/"+t.want.Member
+	holder := aws.ToString(out.Volumes[0].Attachments[0].InstanceId)
+	key := topology.TagMountedSize + t.want.EtcdCluster + "/" + t.want.Member
 	found, err := awsapi.Instances(ctx, v.clients.EC2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{awsapi.Filter("instance-id", holder)}})
 	if err != nil || len(found) > 0 && awsapi.TagOf(found[0].Tags, key) != "" {
 		return err

@@ -73,7 +73,9 @@ func (s *Scope) validationGroup(want topology.AutoScalingGroup) validation.Group
 	ref := want.Ref()
 	have, _ := s.Have.Get(ref)
 	pinned, _ := have.(topology.AutoScalingGroup)
-	change, marks, settings := s.Plan.Change(ref), s.ControlPlane.ReadMarks(ref, s.Marks[ref]), s.Rolling[ref]
+	change := s.Plan.Change(ref)
+	marks := s.ControlPlane.ReadMarks(ref, s.Marks[ref])
+	settings := s.Rolling[ref]
 	replaced := func(m diff.OldInstance) bool { return !m.Surplus && !m.Warm() }
 	return validation.Group{
 		Ref: ref, Role: want.Role, Template: pinned.Template, Min: s.MinSize(want), Desired: s.Desired[ref], Limit: settings.RecoveryLimit(),

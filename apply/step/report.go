@@ -122,7 +122,8 @@ func (r Report) Acted() bool {
 // Why is the one reason to show for the whole: the first failure, or else what is wrong with a group, or else the first
 // thing that is waited for.
 func (r Report) Why() condition.Condition {
-	failure, wait := r.first(Failed), r.first(Waiting)
+	failure := r.first(Failed)
+	wait := r.first(Waiting)
 	switch {
 	case failure.Code != "":
 		return failure

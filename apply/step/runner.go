@@ -100,7 +100,9 @@ func (r Runner) runStep(ctx context.Context, s order.Step, await func([]topology
 	out.Requests, out.RequestCount = requests.All()
 	out.setState(err)
 	if err == nil && !blocker.IsZero() {
-		out.State, out.Behind, out.Reason = Waiting, blocker, condition.Of(condition.BehindStep, "step", blocker)
+		out.State = Waiting
+		out.Behind = blocker
+		out.Reason = condition.Of(condition.BehindStep, "step", blocker)
 	}
 	out.Acted = out.Acted || earlyCalls > 0
 	if out.Behind.IsZero() || out.Acted {
@@ -136,10 +138,12 @@ func (o *Outcome) setState(err error) {
 	case err == nil:
 		o.State = Done
 	case waits:
-		o.State, o.Reason = Waiting, wait.Reason
+		o.State = Waiting
+		o.Reason = wait.Reason
 		o.Acted = o.Acted && !wait.Idle && !(wait.Refused && o.Effect == diff.Delete)
 	case awsapi.Propagating(err):
-		o.State, o.Reason = Waiting, condition.Of(condition.NotKnownEverywhere, "what", "the new instance profile or role")
+		o.State = Waiting
+		o.Reason = condition.Of(condition.NotKnownEverywhere, "what", "the new instance profile or role")
 	case awsapi.Postponed(err):
 		o.State, o.Reason = Waiting, ReasonOf(err)
 	default:

@@ -29,7 +29,8 @@ type Baseline struct {
 func newBaseline(instances []topology.Instance, groups []Group) Baseline {
 	b := Baseline{Instances: map[string]bool{}, Templates: map[string]bool{}}
 	for _, m := range instances {
-		b.Instances[m.ID], b.Templates[m.Template] = true, true
+		b.Instances[m.ID] = true
+		b.Templates[m.Template] = true
 	}
 	for _, g := range groups {
 		b.Templates[g.Template] = true
@@ -40,7 +41,8 @@ func newBaseline(instances []topology.Instance, groups []Group) Baseline {
 // recordFailures fills in Failing. If Kubernetes was down when the rollout began, there can be new instances by now; their
 // failures are the rollout's.
 func (b *Baseline) recordFailures(c health.Cluster, checks []CheckResult) {
-	b.Observed, b.Failing = true, map[string]int{}
+	b.Observed = true
+	b.Failing = map[string]int{}
 	for _, f := range health.Validate(c) {
 		if f.Pod.Name == "" && b.Instances[f.Instance.ID] {
 			b.Failing[f.Instance.ID] = 1
@@ -55,7 +57,8 @@ func (b *Baseline) recordFailures(c health.Cluster, checks []CheckResult) {
 }
 
 func (b *Baseline) recordPodFailures(c health.Cluster) {
-	ready, working := c.ReadyNodes(), map[string]bool{}
+	ready := c.ReadyNodes()
+	working := map[string]bool{}
 	for _, pod := range append(c.MissingPods(), c.Pods...) {
 		// A broken pod of a Deployment counts wherever it is: if its node has just been lost, it will be as broken on the next.
 		m, onReadyNode := ready[pod.Node]

@@ -17,7 +17,8 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 	if t.in.Err != nil {
 		return t.unknown()
 	}
-	m, g := t.instances[id], t.group(group)
+	m := t.instances[id]
+	g := t.group(group)
 	if waits := t.blockers(m); len(waits) > 0 {
 		return waits[0]
 	}
@@ -63,7 +64,8 @@ func (t *Tracker) unknown() condition.Condition {
 
 // blockers are the watches that keep the instance from being replaced, those that need a person first.
 func (t *Tracker) blockers(m topology.Instance) []condition.Condition {
-	leftover, isolated := t.isLeftover(m), t.workerFailuresAreIsolated()
+	leftover := t.isLeftover(m)
+	isolated := t.workerFailuresAreIsolated()
 	return t.describeWatches(func(id string, w *Watch) bool {
 		switch other := t.instances[id]; {
 		case leftover && (w.Inherited || t.isLeftover(other)), id == m.ID && (w.Problem.Node || t.isStarting(id)):
@@ -83,7 +85,8 @@ func (t *Tracker) isBootingWorker(id string) bool {
 // workerFailuresAreIsolated reports that no more than one worker, or one in twenty, has stopped being ready. That happens to
 // any cluster; more suggests that the rollout is the cause.
 func (t *Tracker) workerFailuresAreIsolated() bool {
-	workers, failed := 0, 0
+	workers := 0
+	failed := 0
 	for id, m := range t.instances {
 		if m.Role == topology.Worker && !t.isBootingWorker(id) {
 			workers++
@@ -128,7 +131,8 @@ func (t *Tracker) describeWatch(id string) condition.Condition {
 func (t *Tracker) shortage(g Group, least int) condition.Condition {
 	members := topology.Members(g.Ref, t.in.Instances)
 	starting := slices.DeleteFunc(slices.Clone(members), func(m topology.Instance) bool { return !t.isStarting(m.ID) })
-	needed, have := max(least, min(g.Desired, t.Record.Groups[g.Ref])), len(members)-len(starting)
+	needed := max(least, min(g.Desired, t.Record.Groups[g.Ref]))
+	have := len(members) - len(starting)
 	if have >= needed || g.Role == topology.Bastion {
 		return condition.Condition{}
 	}
@@ -258,10 +262,12 @@ func (t *Tracker) Summarize() Summary {
 	}
 	s := Summary{Observed: true, Warnings: t.warnings, RolloutActive: t.Record.Active}
 	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
-		p, m := t.problems[id], t.instances[id]
+		p := t.problems[id]
+		m := t.instances[id]
 		booting := p.Starting && m.ID != "" && !t.Record.Baseline.Instances[id] && t.in.At.Sub(m.Launched) < t.groupOf(m).Limit
 		if transient := p.Starting || p.Unknown; !booting && (s.Problem.Code == "" || s.Transient && !transient) {
-			s.Problem, s.Transient = condition.Of(condition.Degraded, "why", p.Long(), "id", p.IgnoreAs), transient
+			s.Problem = condition.Of(condition.Degraded, "why", p.Long(), "id", p.IgnoreAs)
+			s.Transient = transient
 		}
 		if strings.HasPrefix(id, checkPrefix) && !p.Unknown && !t.Record.Active { // a rollout reports it by halting
 			s.FailingCheck = condition.Of(condition.Degraded, "why", p.Long(), "id", p.IgnoreAs)

@@ -23,7 +23,8 @@ func (t *Tracker) findPlacementProblems() {
 
 // findStrandedPod finds a pod on an old node of the instance's group that fits neither on the instance nor on a node that stays.
 func (t *Tracker) findStrandedPod(m topology.Instance) (Problem, bool) {
-	replaced, others := map[string]kube.Node{}, []kube.Node{}
+	replaced := map[string]kube.Node{}
+	others := []kube.Node{}
 	for id, other := range t.instances {
 		switch node, joined := t.in.Nodes[id]; {
 		case !joined:

@@ -64,7 +64,8 @@ func Observe(r Record, in Input) *Tracker {
 
 // begin starts a rollout if one is due, and notes what the plan adds to it.
 func (t *Tracker) begin() {
-	r, in := &t.Record, t.in
+	r := &t.Record
+	in := t.in
 	starts := in.Proceeds && in.Changes && (!r.Active || in.Creates)
 	if firstSeen := !r.Active && !r.Baseline.Observed; starts || firstSeen {
 		*r = Record{Active: starts, Digest: in.Digest, Baseline: newBaseline(in.Instances, in.Groups)}
@@ -107,7 +108,8 @@ func (t *Tracker) Suspend(why error) {
 func (t *Tracker) restartTimers(of func(id string) bool) {
 	for id, w := range t.Record.Watches {
 		if of(id) {
-			w.Since, w.Successes = t.in.At, 0
+			w.Since = t.in.At
+			w.Successes = 0
 		}
 	}
 	for _, d := range t.Record.Removal.Drains {
@@ -116,7 +118,8 @@ func (t *Tracker) restartTimers(of func(id string) bool) {
 }
 
 func (t *Tracker) noteAddons() {
-	addons, in := t.Record.Addons, t.in
+	addons := t.Record.Addons
+	in := t.in
 	maps.DeleteFunc(addons, func(name string, _ Addon) bool { return in.WantedAddons[name] == "" })
 	for name, want := range in.WantedAddons {
 		noted, changed := addons[name]
@@ -281,7 +284,8 @@ func (t *Tracker) updateWatches() {
 
 // controllersOn returns the controllers that have a pod on such a node.
 func (t *Tracker) controllersOn(matches func(kube.Node) bool) map[string]bool {
-	nodes, controllers := map[string]bool{}, map[string]bool{}
+	nodes := map[string]bool{}
+	controllers := map[string]bool{}
 	for _, node := range t.in.Nodes {
 		nodes[node.Name] = matches(node)
 	}
@@ -295,7 +299,8 @@ func (t *Tracker) controllersOn(matches func(kube.Node) bool) map[string]bool {
 
 // RecordDrain notes what runs on an instance that is about to be drained and replaced.
 func (t *Tracker) RecordDrain(id string) {
-	r, m := &t.Record, t.instances[id]
+	r := &t.Record
+	m := t.instances[id]
 	if !r.Active {
 		return
 	}

@@ -207,7 +207,8 @@ func (a *application) ask(ctx context.Context, question string) (bool, error) {
 
 // reconciles runs until converged or stuck, with a pause behind each reconcile that waits.
 func (a *application) reconciles(ctx context.Context, session *sync.Session) (reconcile.Result, error) {
-	moved, last := time.Now(), condition.Condition{}
+	moved := time.Now()
+	last := condition.Condition{}
 	var result reconcile.Result
 	for {
 		result = session.Continue(ctx, a.cluster, a.cluster.Digest, reconcile.Operator{}, result)
@@ -225,7 +226,8 @@ func (a *application) reconciles(ctx context.Context, session *sync.Session) (re
 		why := result.Status.SyncReason()
 		a.shown.waits(why)
 		if report.Acted() || !why.Same(last) {
-			moved, last = time.Now(), why
+			moved = time.Now()
+			last = why
 		}
 		if time.Since(moved) > a.stuck {
 			return result, fmt.Errorf("no progress for %s: %s", printable.Duration(a.stuck), why)

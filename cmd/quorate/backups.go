@@ -93,7 +93,8 @@ func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desi
 	if err != nil {
 		return explained(err)
 	}
-	list, verified := backupList{Cluster: cluster.Name, At: client.Now(), Backups: []backupRow{}, Snapshots: []vitals.EtcdSnapshot{}}, true
+	list := backupList{Cluster: cluster.Name, At: client.Now(), Backups: []backupRow{}, Snapshots: []vitals.EtcdSnapshot{}}
+	verified := true
 	for _, s := range stores {
 		if problem := s.Problem(list.At, cluster.Policy.Stopped); problem.Code != "" {
 			list.Problems = append(list.Problems, problem.String())
@@ -171,7 +172,8 @@ func (l backupList) writeText(w io.Writer, all bool) error {
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "%s\n\nETCD\tBACKUP\tAGE\tSIZE\tVERIFICATION\n", l.Cluster)
-	count, hidden := map[string]int{}, 0
+	count := map[string]int{}
+	hidden := 0
 	for _, b := range l.Backups {
 		if count[b.Etcd]++; count[b.Etcd] > backupsShown && !all && b.Verification == nil {
 			hidden++

@@ -153,7 +153,8 @@ func (x *checking) run(ctx context.Context, c *cobra.Command, cluster desired.Cl
 
 // patiently checks until the cluster is healthy or the time is over, and gives what was seen last.
 func (x *checking) patiently(ctx context.Context, c *cobra.Command, cluster desired.Cluster) (checkup.Report, error) {
-	end, said := time.Now().Add(x.wait), ""
+	end := time.Now().Add(x.wait)
+	said := ""
 	for {
 		report, err := x.observe(ctx, cluster)
 		if err == nil && report.Healthy || time.Now().After(end) || ctx.Err() != nil {

@@ -141,7 +141,8 @@ func (s *webFlags) register(c *cobra.Command) {
 
 // validateSignIn reports the sign-in flags that are missing, if any is given.
 func (s *webFlags) validateSignIn() error {
-	in, groups := s.signIn, len(s.signIn.Viewers)+len(s.signIn.Operators)
+	in := s.signIn
+	groups := len(s.signIn.Viewers) + len(s.signIn.Operators)
 	switch {
 	case in.Issuer+in.ClientID+s.secretFile == "" && groups == 0:
 		return nil

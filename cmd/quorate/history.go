@@ -228,7 +228,8 @@ cannot detect.`,
 }
 
 func printFindings(c *cobra.Command, output string, trail audit.Trail) error {
-	found, heads := trail.Verify(), trail.Heads()
+	found := trail.Verify()
+	heads := trail.Heads()
 	w := c.OutOrStdout()
 	if output == "json" {
 		if err := writeJSON(w, map[string]any{"findings": slices.Concat([]audit.Finding{}, found), "heads": slices.Concat([]audit.Link{}, heads)}); err != nil {

@@ -63,9 +63,11 @@ func (r policyRequest) run(c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	write, name := permissions.Plan, "plan"
+	write := permissions.Plan
+	name := "plan"
 	if r.apply {
-		write, name = permissions.Apply, "apply"
+		write = permissions.Apply
+		name = "apply"
 	}
 	policies, err := write(scope)
 	if err != nil {

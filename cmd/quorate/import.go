@@ -54,9 +54,11 @@ Exits 1 if the manifests need a correction; the files are still written.`,
 
 // lifecycleOverrides is the value for the annotation; empty if there are none.
 func (i importing) lifecycleOverrides() (string, error) {
-	value, source := strings.Join(i.overrides, ","), "--lifecycle-overrides"
+	value := strings.Join(i.overrides, ",")
+	source := "--lifecycle-overrides"
 	if value == "" {
-		value, source = os.Getenv("KOPS_LIFECYCLE_OVERRIDES"), "KOPS_LIFECYCLE_OVERRIDES"
+		value = os.Getenv("KOPS_LIFECYCLE_OVERRIDES")
+		source = "KOPS_LIFECYCLE_OVERRIDES"
 	}
 	overrides, problems := desired.ParseLifecycleOverrides(value)
 	if len(problems) > 0 {
@@ -105,7 +107,8 @@ func (i importing) run(ctx context.Context, c *cobra.Command) error {
 }
 
 func (i importing) write(c *cobra.Command, cluster kopsstore.Cluster) error {
-	w, dir := c.OutOrStdout(), filepath.Join(i.dir, i.name)
+	w := c.OutOrStdout()
+	dir := filepath.Join(i.dir, i.name)
 	var files []desired.File
 	for _, f := range cluster.Files {
 		files = append(files, desired.File{Name: filepath.Join(dir, f.Name), Data: f.Data})

@@ -145,7 +145,8 @@ var clusterName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{0,252}$`)
 
 // locate fails unless a manifest or the state store knows the cluster: a misspelt name must not seem to pause anything.
 func (t *pauseTarget) locate(ctx context.Context, name string) (locatedCluster, error) {
-	found, paths := locatedCluster{name: name}, *t.files
+	found := locatedCluster{name: name}
+	paths := *t.files
 	if len(paths) == 0 {
 		paths = []string{"."}
 	}

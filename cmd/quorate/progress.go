@@ -67,7 +67,8 @@ func (p *progress) why(s decor.Statistics) string {
 func (p *progress) change(change func() (line string)) {
 	p.mu.Lock()
 	line := change()
-	steps, done := max(p.steps, 1), p.done
+	steps := max(p.steps, 1)
+	done := p.done
 	if p.steps == 0 { // all is done
 		done = 1
 	}
@@ -85,7 +86,9 @@ func (p *progress) change(change func() (line string)) {
 // wait go on waiting.
 func (p *progress) reconcile(steps int) {
 	p.change(func() string {
-		p.reconciles, p.steps, p.done = p.reconciles+1, steps, 0
+		p.reconciles = p.reconciles + 1
+		p.steps = steps
+		p.done = 0
 		return ""
 	})
 }
@@ -95,7 +98,8 @@ func (p *progress) outcome(o apply.Outcome) {
 	p.change(func() string {
 		switch o.State {
 		case apply.Done:
-			p.done, p.reason = p.done+1, ""
+			p.done = p.done + 1
+			p.reason = ""
 			return fmt.Sprintf("%s %s", o.Effect, o.Ref)
 		case apply.Waiting:
 			p.reason = fmt.Sprintf("%s: %s", o.Ref, o.Reason)

@@ -50,12 +50,14 @@ Exits 1 if a cluster is Degraded, Down or Unknown, unless that is planned. With
 	c.Flags().DurationVar(&patience, "wait", 0, "wait at most this long for all clusters to be Healthy and Synced; progress goes to standard error")
 	service.flags(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		observe, now := x.statuses, awsapi.Now
+		observe := x.statuses
+		now := awsapi.Now
 		if service.url != "" {
 			if err := service.choose(c, args, x.name); err != nil {
 				return err
 			}
-			observe, now = service.statuses, time.Now
+			observe = service.statuses
+			now = time.Now
 		}
 		all, err := observe(c.Context(), c.ErrOrStderr())
 		if len(all) == 0 {

@@ -48,7 +48,8 @@ clusters that have changed.`,
 func printProblems(c *cobra.Command, output string, clusters []desired.Cluster, problems []desired.Problem) error {
 	w := c.OutOrStdout()
 	if output == "json" {
-		names, addons := []string{}, map[string][]string{}
+		names := []string{}
+		addons := map[string][]string{}
 		for _, cluster := range clusters {
 			names = append(names, cluster.Name)
 			if own := cluster.Addons(); len(own) > 0 {

@@ -105,7 +105,8 @@ func (c Channel) IsStockImage(image string) bool {
 
 // IsOlderImage reports whether image is known to be an older Ubuntu release than other, or an older build of the same release.
 func IsOlderImage(image, other string) bool {
-	a, b := ubuntuImage.FindStringSubmatch(image), ubuntuImage.FindStringSubmatch(other)
+	a := ubuntuImage.FindStringSubmatch(image)
+	b := ubuntuImage.FindStringSubmatch(other)
 	return a != nil && b != nil && slices.Compare(a[1:], b[1:]) < 0
 }
 

@@ -11,7 +11,10 @@ func answerDNS(query []byte) []byte {
 	}
 	question := message.Questions[0]
 	answer := dnsmessage.Message{Questions: message.Questions}
-	answer.ID, answer.Response, answer.Authoritative, answer.RCode = message.ID, true, true, dnsmessage.RCodeNameError
+	answer.ID = message.ID
+	answer.Response = true
+	answer.Authoritative = true
+	answer.RCode = dnsmessage.RCodeNameError
 	if question.Type == dnsmessage.TypeNS {
 		answer.RCode, answer.Answers = dnsmessage.RCodeSuccess, []dnsmessage.Resource{{
 			Header: dnsmessage.ResourceHeader{Name: question.Name, Class: question.Class},

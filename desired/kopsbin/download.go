@@ -74,7 +74,8 @@ func (f *Finder) download(ctx context.Context, version string) (Binary, error) {
 	}
 	_ = os.Remove(path)
 	if err = fmt.Errorf("the download failed: %w", err); ctx.Err() == nil {
-		last.err, last.failedAt = err, time.Now()
+		last.err = err
+		last.failedAt = time.Now()
 	}
 	return Binary{}, err
 }

@@ -114,7 +114,8 @@ func (w *Workspace) run(ctx context.Context, limits sandbox.Limits, args ...stri
 			return sandbox.Output{}, err
 		}
 		command.Env = append(command.Env, "SSL_CERT_FILE="+filepath.Join(w.Name(), caFile), "SSL_CERT_DIR="+filepath.Join(w.Name(), "none"))
-		command.Proxy, command.Resolver = ca.proxy(w.Network), answerDNS
+		command.Proxy = ca.proxy(w.Network)
+		command.Resolver = answerDNS
 	}
 	if len(args) > 0 && runs[args[0]] != nil {
 		runs[args[0]].Add(1)

@@ -46,7 +46,8 @@ func tenantOf(ctx context.Context) tenant {
 
 // acquireSlot waits until the context's tenant may start kops.
 func acquireSlot(ctx context.Context) (release func(), err error) {
-	t, taken := tenantOf(ctx), 0
+	t := tenantOf(ctx)
+	taken := 0
 	if err := CheckSandbox(); err != nil && t.fork {
 		return nil, fmt.Errorf("kops does not run for a fork, because the sandbox is not enforced: %w", err)
 	}

@@ -91,7 +91,8 @@ func (l *lesson) nextQuestions(documents []kopsspec.Source) (questions, searched
 			questions = append(questions, field)
 		case l.searches < maxSuggestions:
 			l.searches++
-			questions, searched = append(questions, l.similarFields(field)...), append(searched, field)
+			questions = append(questions, l.similarFields(field)...)
+			searched = append(searched, field)
 		}
 	}
 	return questions, searched
@@ -103,7 +104,8 @@ func (l *lesson) similarFields(unknown kopsspec.Field) (similar []kopsspec.Field
 			l.prober.Cache.Store("names-"+l.binary.Digest, l.names)
 		}
 	}
-	parent, key := unknown[:len(unknown)-1], unknown.Key()
+	parent := unknown[:len(unknown)-1]
+	key := unknown.Key()
 	for _, name := range l.names {
 		if _, near := kopsspec.Nearest(key, slices.Values([]string{name})); near && l.fields[parent.Child(name).String()] == "" {
 			similar = append(similar, parent.Child(name))

@@ -153,7 +153,8 @@ func fieldNames(program string) []string {
 	}
 	defer f.Close()
 	const blockBytes, overlapBytes = 1 << 20, 128
-	names, block := map[string]bool{}, make([]byte, blockBytes+overlapBytes)
+	names := map[string]bool{}
+	block := make([]byte, blockBytes+overlapBytes)
 	for offset := int64(0); err == nil; offset += blockBytes {
 		var n int
 		n, err = f.ReadAt(block, offset)

@@ -115,13 +115,18 @@ const mostSuggestions = 1000
 func (c *checker) unknown(f field, s *schema, path string) {
 	at := &value{line: f.line, column: f.column}
 	// Manifests from older versions of kops are full of these, and kops makes the same cluster without them.
-	severity, whose, remedy := Warning, "kops v1alpha2", "kops would ignore it, so remove it"
+	severity := Warning
+	whose := "kops v1alpha2"
+	remedy := "kops would ignore it, so remove it"
 	if c.strict {
-		severity, whose, remedy = Error, "Quorate", "remove it"
+		severity = Error
+		whose = "Quorate"
+		remedy = "remove it"
 	}
 	if len(c.found) < mostSuggestions {
 		if name, ok := Nearest(f.key, maps.Keys(s.fields)); ok {
-			severity, remedy = Error, fmt.Sprintf("did you mean %q?", name)
+			severity = Error
+			remedy = fmt.Sprintf("did you mean %q?", name)
 		}
 	}
 	c.report(severity, at, path, fmt.Sprintf("%s has no field %q here; %s", whose, abridge(f.key), remedy))

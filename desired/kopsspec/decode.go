@@ -103,7 +103,9 @@ func (d *decoder) document(v *value) {
 		return
 	}
 	c := newChecker(d.file)
-	c.start, c.kind, c.root = start, kind, v
+	c.start = start
+	c.kind = kind
+	c.root = v
 	tree, _ := c.check(v, kinds()[kind], "").(map[string]any)
 	d.found = append(d.found, c.found...)
 	d.keep(kind, tree, c.Source)
@@ -115,7 +117,8 @@ func (d *decoder) kind(v *value) (string, bool) {
 		d.problem(v, "", "a document must be a mapping that starts with apiVersion and kind, found %s", v.describe())
 		return "", false
 	}
-	version, kind := v.get("apiVersion"), v.get("kind")
+	version := v.get("apiVersion")
+	kind := v.get("kind")
 	if version == nil || kind == nil {
 		d.problem(v, "", "the document has no apiVersion or no kind; a cluster starts with apiVersion: kops.k8s.io/v1alpha2 and kind: Cluster; "+
 			"if the file is not a manifest, list it in .quorateignore")

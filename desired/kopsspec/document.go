@@ -22,7 +22,8 @@ type chunk struct {
 // its document: the problems of the others are still found.
 func chunks(data []byte) iter.Seq[chunk] {
 	return func(yield func(chunk) bool) {
-		current, before := chunk{}, 0
+		current := chunk{}
+		before := 0
 		for line := range bytes.Lines(data) {
 			if isMarker(line) && before > 0 {
 				if !yield(current) {
@@ -70,7 +71,8 @@ func syntaxProblem(file string, before int, err error) Problem {
 		p.Message = fmt.Sprintf("this is not valid YAML: %v", err)
 		return p
 	}
-	p.Line, p.Column = before+max(load.Mark.Line, 1), max(load.Mark.Column, 1)
+	p.Line = before + max(load.Mark.Line, 1)
+	p.Column = max(load.Mark.Column, 1)
 	p.Message = "this is not valid YAML: " + load.Message
 	if load.ContextMsg != "" {
 		p.Message += " (" + load.ContextMsg + ")"

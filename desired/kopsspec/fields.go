@@ -69,7 +69,8 @@ func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 		}
 		for seen := map[string]bool{}; len(queue) > 0; queue = queue[1:] {
 			at := queue[0]
-			typ, key := f.typeOf(at.field), at.field.String()
+			typ := f.typeOf(at.field)
+			key := at.field.String()
 			if (typ == "" || typ == TypeNone) && !seen[key] && !yield(at.field) {
 				return
 			}
@@ -134,7 +135,8 @@ func (f Fields) Schema() Schema {
 		byKey[kind] = root.fields[kind]
 	}
 	for _, key := range slices.Sorted(maps.Keys(f)) { // a parent is a prefix, so it comes first
-		s, cut := &schema{}, strings.LastIndexByte(key, ' ')
+		s := &schema{}
+		cut := strings.LastIndexByte(key, ' ')
 		switch f[key] {
 		case TypeNone, TypeUnknown:
 			continue

@@ -84,7 +84,8 @@ func identifyText(c chunk) (Identity, bool) {
 		return ""
 	}
 	_, metadata, _ := bytes.Cut(text, []byte("metadata"))
-	kind, label := first(kindText, text), first(labelText, text)
+	kind := first(kindText, text)
+	label := first(labelText, text)
 	return newIdentity(kind, first(nameText, metadata), label, c.before+1), isKopsType(first(versionText, text), kind, label)
 }
 

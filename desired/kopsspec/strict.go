@@ -23,9 +23,11 @@ func Strict(file string, data []byte, section string, into any) (Source, []Probl
 		return c.Source, problems
 	}
 	e := expander{file: file, most: maxStrictValues}
-	v, s := e.expand(node, 0), schemaOf(reflect.TypeOf(into).Elem())
+	v := e.expand(node, 0)
+	s := schemaOf(reflect.TypeOf(into).Elem())
 	if section != "" {
-		v, s = v.get(section), s.fields[section]
+		v = v.get(section)
+		s = s.fields[section]
 	}
 	if e.found != nil || v == nil {
 		return c.Source, e.found

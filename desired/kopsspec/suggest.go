@@ -17,7 +17,9 @@ func Nearest(name string, known iter.Seq[string]) (string, bool) {
 	if len(name) > longestTypo {
 		return "", false
 	}
-	best, bestDistance, whole := "", (len(name)+2)/3+1, ""
+	best := ""
+	bestDistance := (len(name)+2)/3 + 1
+	whole := ""
 	for k := range known {
 		if strings.EqualFold(k, name) {
 			return k, true
@@ -29,7 +31,8 @@ func Nearest(name string, known iter.Seq[string]) (string, bool) {
 			continue
 		}
 		if d := distance(strings.ToLower(name), strings.ToLower(k)); d < bestDistance || d == bestDistance && best != "" && k < best {
-			best, bestDistance = k, d
+			best = k
+			bestDistance = d
 		}
 	}
 	if best == "" || whole != "" && bestDistance > fewEdits {
@@ -54,7 +57,8 @@ func distance(a, b string) int {
 			if a[i] != b[j] {
 				cost = 1 + min(diagonal, row[j], row[j+1])
 			}
-			diagonal, row[j+1] = row[j+1], cost
+			diagonal = row[j+1]
+			row[j+1] = cost
 		}
 	}
 	return row[len(b)]

@@ -95,7 +95,8 @@ func (e *expander) expand(n *yaml.Node, depth int) *value {
 			v.items = append(v.items, e.expand(item, depth+1))
 		}
 	default:
-		v.tag, v.text = n.ShortTag(), n.Value
+		v.tag = n.ShortTag()
+		v.text = n.Value
 		v.block = n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0
 		v.plain = !v.block && n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) == 0
 	}
@@ -105,7 +106,8 @@ func (e *expander) expand(n *yaml.Node, depth int) *value {
 // expandAlias copies what the alias names, but says that it stands where the alias stands.
 func (e *expander) expandAlias(n *yaml.Node, depth int) *value {
 	v := e.expand(n.Alias, depth+1)
-	v.line, v.column = e.before+n.Line, n.Column
+	v.line = e.before + n.Line
+	v.column = n.Column
 	return v
 }
 
@@ -115,7 +117,8 @@ func (e *expander) expandFields(v *value, n *yaml.Node, depth int) {
 	var merges []*value
 	first := map[string]int{}
 	for i := 0; i+1 < len(n.Content) && e.count(n); i += 2 {
-		key, val := n.Content[i], n.Content[i+1]
+		key := n.Content[i]
+		val := n.Content[i+1]
 		if key.ShortTag() == "!!merge" {
 			merges = append(merges, e.expand(val, depth+1))
 			continue

@@ -123,12 +123,15 @@ func (p *proxy) findImage(name string) (image Image, found bool) {
 	for _, known := range slices.Sorted(maps.Keys(p.Images)) {
 		_, other, _ := strings.Cut(known, "/")
 		if known == name || p.Images[known].ID == name || p.Images[name].ID == "" && hasOwner && other == withoutOwner {
-			name, image, found = known, p.Images[known], true
+			name = known
+			image = p.Images[known]
+			found = true
 			break
 		}
 	}
 	if !found && p.Sketch { // a default of the channel
-		image, found = placeholderImage(name, "x86_64"), true
+		image = placeholderImage(name, "x86_64")
+		found = true
 		if strings.Contains(name, "arm64") {
 			image.Architecture = "arm64"
 		}
@@ -216,7 +219,8 @@ func (p *proxy) describeNetworkInterfaces(url.Values) markup {
 // serveRoute53 has one hosted zone, which fits the manifest. Whether AWS has it is checked when the cluster is observed.
 func (p *proxy) serveRoute53(w http.ResponseWriter, r *http.Request) {
 	cluster := p.job.documents.cluster
-	spec, id := parseObject(cluster.String()).field("spec"), cmp.Or(p.HostedZone.ID, topology.UnknownZone)
+	spec := parseObject(cluster.String()).field("spec")
+	id := cmp.Or(p.HostedZone.ID, topology.UnknownZone)
 	// kops resolves the zone's NS records. Without a sandbox that reaches real DNS, where a top-level domain has some.
 	name := strings.TrimPrefix(path.Ext(cluster.name()), ".")
 	if given := strings.TrimSuffix(spec.text("dnsZone"), "."); strings.Contains(given, ".") {

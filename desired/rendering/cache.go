@@ -136,7 +136,8 @@ func (c *cache) prune() {
 
 // loadOrRun returns the cached output of kops for a key, or runs kops and caches the output.
 func loadOrRun[T interface{ problems() []Problem }](j *job, command string, key any, isCurrent func(T) bool, run func() (T, error)) (T, error) {
-	cluster, name := j.documents.configBase, command+"-"+hashOf(j.kops.Digest, key)
+	cluster := j.documents.configBase
+	name := command + "-" + hashOf(j.kops.Digest, key)
 	j.entries = append(j.entries, name)
 	load := func() (output T, found bool) {
 		found = j.cache.load(cluster, name, &output) && (isCurrent == nil || isCurrent(output))

@@ -46,7 +46,8 @@ func (j *job) collectResult(ctx context.Context, c created, output updateOutput)
 
 // collectFiles gives each group its own files. Karpenter's groups have no launch template, and their files move with its addon.
 func (j *job) collectFiles(result *Result, converted terraform.Output) {
-	result.Groups, result.Public = map[string]Group{}, map[string]bool{}
+	result.Groups = map[string]Group{}
+	result.Public = map[string]bool{}
 	for _, o := range converted.Objects {
 		path := strings.TrimPrefix(o.URL, j.documents.configBase+"/")
 		if result.Files[path] = o.Content; o.Public {
@@ -87,7 +88,8 @@ func (j *job) collectSecrets(result *Result, output updateOutput) error {
 	result.Secrets = slices.Clone(output.Secrets)
 	for _, path := range output.Secrets {
 		if name := (topology.StoreSecret{Path: path}).Keyset(); name != "" && known[path] == "" {
-			result.Unseen, pending = append(result.Unseen, path), append(pending, "the keyset "+name+" is not made yet")
+			result.Unseen = append(result.Unseen, path)
+			pending = append(pending, "the keyset "+name+" is not made yet")
 		}
 	}
 	if j.documents.cluster.field("spec")["encryptionConfig"] == true {

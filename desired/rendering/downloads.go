@@ -144,7 +144,8 @@ func (j *job) resolvePins(ctx context.Context, images []string) map[string]Pin {
 
 // fetchChecksum caches for ever.
 func (j *job) fetchChecksum(ctx context.Context, url string) (string, error) {
-	r, url := j.Renderer, strings.Replace(url, mirrorPlaceholder, j.loopbackMirror(), 1)
+	r := j.Renderer
+	url = strings.Replace(url, mirrorPlaceholder, j.loopbackMirror(), 1)
 	r.mu.Lock()
 	text, known := r.checksums[url]
 	r.mu.Unlock()

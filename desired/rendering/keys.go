@@ -65,7 +65,8 @@ func (r *Renderer) Rotate(ctx context.Context, version string, rotation Rotation
 	if err != nil {
 		return nil, err
 	}
-	verb, changed := strings.Replace(rotation.Step, "add", "create", 1), map[string]string{}
+	verb := strings.Replace(rotation.Step, "add", "create", 1)
+	changed := map[string]string{}
 	for name, document := range rotation.Keysets {
 		var k keyset
 		if yaml.Unmarshal([]byte(document), &k) != nil || len(k.Spec.Keys) == 0 {

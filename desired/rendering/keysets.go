@@ -54,7 +54,9 @@ func formatKeyset(name, primary string, keys []keypair) (string, error) {
 		return "", err
 	}
 	k := keyset{APIVersion: "kops.k8s.io/v1alpha2", Kind: "Keyset"}
-	k.Metadata.Name, k.Spec.Type, k.Spec.PrimaryID = name, "Keypair", primary
+	k.Metadata.Name = name
+	k.Spec.Type = "Keypair"
+	k.Spec.PrimaryID = primary
 	for _, key := range keys {
 		key.Private = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 		k.Spec.Keys = append(k.Spec.Keys, key)

@@ -162,7 +162,8 @@ func (j *job) createManifests(ctx context.Context, d documents) (created, error)
 			if files[clusterFile] == "" || failed < 0 {
 				return created{Problems: append(c.Problems, j.parseProblems("", message)...)}, nil
 			}
-			c.Problems, groups = append(c.Problems, j.parseProblems(groups[failed].name(), message)...), groups[failed+1:]
+			c.Problems = append(c.Problems, j.parseProblems(groups[failed].name(), message)...)
+			groups = groups[failed+1:]
 		}
 		return c, nil
 	})
@@ -189,7 +190,8 @@ func (j *job) runCreate(ctx context.Context, facts facts, objects []object) (fil
 	}
 	err = p.run(ctx, w, "create", "-f", "manifests.yaml")
 	if exit, is := errors.AsType[kopsbin.ExitError](err); is {
-		message, err = cmp.Or(exit.Message, "kops failed without a message"), nil
+		message = cmp.Or(exit.Message, "kops failed without a message")
+		err = nil
 	}
 	files = p.writtenFiles()
 	for path, text := range files {
@@ -213,7 +215,8 @@ func (j *job) manifestFiles(ctx context.Context, c created) (map[string]string, 
 		case strings.HasPrefix(path, sshFolder) && strings.TrimSpace(stored) == strings.TrimSpace(text):
 			files[path] = stored
 		case path == clusterFile || strings.HasPrefix(path, groupsFolder):
-			wanted, old := parseObject(text), parseObject(stored)
+			wanted := parseObject(text)
+			old := parseObject(stored)
 			unchanged, err := j.isSameSpec(ctx, wanted, old)
 			if err != nil {
 				return nil, err
@@ -232,7 +235,9 @@ func (j *job) isSameSpec(ctx context.Context, wanted, stored object) (bool, erro
 		return same, nil
 	}
 	d := j.documents
-	d.cluster, d.groups, d.others = maps.Clone(wanted), nil, nil
+	d.cluster = maps.Clone(wanted)
+	d.groups = nil
+	d.others = nil
 	d.cluster["spec"] = stored["spec"]
 	assigned, err := j.createManifests(ctx, d)
 	return reflect.DeepEqual(parseObject(assigned.Files[clusterFile])["spec"], wanted["spec"]), err
@@ -266,7 +271,8 @@ const annotationPrefix = "quorate.dev/"
 // nextRevision gives a document what only the store knows: its creation time and generation, and whether it names its cluster,
 // which depends on the command that created it.
 func nextRevision(wanted, stored object, sameSpec bool) object {
-	metadata, old := wanted.field("metadata"), stored.field("metadata")
+	metadata := wanted.field("metadata")
+	old := stored.field("metadata")
 	copyHistory(metadata, old)
 	if created, has := old["creationTimestamp"]; has { // it may be null
 		metadata["creationTimestamp"] = created

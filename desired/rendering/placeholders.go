@@ -96,7 +96,8 @@ func substitute(files map[string]string, pairs []string) (map[string]string, err
 
 func checksumPairs(before, after string) (pairs []string) {
 	for _, prepare := range []func(string) string{strings.Clone, strings.TrimSpace} {
-		a, b := sha256.Sum256([]byte(prepare(before))), sha256.Sum256([]byte(prepare(after)))
+		a := sha256.Sum256([]byte(prepare(before)))
+		b := sha256.Sum256([]byte(prepare(after)))
 		for _, encode := range []func([]byte) string{hex.EncodeToString, base64.StdEncoding.EncodeToString} {
 			pairs = append(pairs, encode(a[:]), encode(b[:]))
 		}

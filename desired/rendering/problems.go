@@ -41,7 +41,8 @@ func (j *job) explainFailure(ctx context.Context, in updateInput, message string
 			return nil, err
 		}
 		if own != baseline || companions[path] != "" {
-			problems, explained = append(problems, j.parseProblems(g.name(), own)...), explained || own == message
+			problems = append(problems, j.parseProblems(g.name(), own)...)
+			explained = explained || own == message
 		}
 	}
 	if !explained {
@@ -55,7 +56,8 @@ const plainImage = placeholder
 // plainGroups are a control-plane group and a worker group with nothing wrong, by their paths: kops validates no group without
 // one of each. The first has the name of a real one, because it must have etcd members.
 func (j *job) plainGroups() map[string]string {
-	first, groups := j.documents.firstControlPlane(), map[string]string{}
+	first := j.documents.firstControlPlane()
+	groups := map[string]string{}
 	for name, role := range map[string]string{first.name(): "Master", placeholder: "Node"} {
 		groups[groupsFolder+name] = newPlainGroup(name, role, j.documents.firstSubnet()).String()
 	}

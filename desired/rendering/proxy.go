@@ -97,7 +97,8 @@ func (p *proxy) recorded() updateOutput {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	o := p.output
-	o.Secrets, o.Images = slices.Clone(o.Secrets), maps.Clone(o.Images)
+	o.Secrets = slices.Clone(o.Secrets)
+	o.Images = maps.Clone(o.Images)
 	o.Downloads = downloads{maps.Clone(o.Downloads.Checksums), maps.Clone(o.Downloads.Digests)}
 	return o
 }

@@ -40,7 +40,8 @@ const pinLifetime = 10 * time.Minute
 func NewRegistries(transport http.RoundTripper, others ...string) Registries {
 	hosts := slices.Concat(publicRegistries, others)
 	var mu sync.Mutex
-	known, since := map[string]Pin{}, time.Now()
+	known := map[string]Pin{}
+	since := time.Now()
 	return func(ctx context.Context, images []string) map[string]Pin {
 		pins := map[string]Pin{}
 		var all errgroup.Group
@@ -49,7 +50,8 @@ func NewRegistries(transport http.RoundTripper, others ...string) Registries {
 			all.Go(func() error {
 				mu.Lock()
 				if time.Since(since) > pinLifetime {
-					known, since = map[string]Pin{}, time.Now()
+					known = map[string]Pin{}
+					since = time.Now()
 				}
 				pin, found := known[image]
 				mu.Unlock()

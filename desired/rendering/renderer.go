@@ -159,7 +159,8 @@ func factsEntry(manifests []string) string { return "facts-" + hashOf(manifests)
 
 func (j *job) saveFacts() {
 	facts := j.request
-	facts.Manifests, facts.Environment = nil, nil // which may have credentials
+	facts.Manifests = nil
+	facts.Environment = nil // which may have credentials
 	for _, name := range []string{lastFacts, factsEntry(j.request.Manifests)} {
 		j.cache.save(j.documents.configBase, name, facts)
 	}
@@ -181,8 +182,11 @@ func (j *job) predictRequest() (full Request, known bool) {
 	if full, known = j.loadFacts(); !known {
 		return full, false
 	}
-	full.Manifests, full.Environment, full.Registries = sketch.Manifests, sketch.Environment, sketch.Registries
-	full.Account.Region, full.Account.Zones = sketch.Account.Region, sketch.Account.Zones
+	full.Manifests = sketch.Manifests
+	full.Environment = sketch.Environment
+	full.Registries = sketch.Registries
+	full.Account.Region = sketch.Account.Region
+	full.Account.Zones = sketch.Account.Zones
 	full.Images, full.Profiles = merge(sketch.Images, full.Images), merge(sketch.Profiles, full.Profiles)
 	full.InstanceTypes = merge(sketch.InstanceTypes, full.InstanceTypes)
 	isNew := func(s Subnet) bool {

@@ -135,7 +135,8 @@ func (j *job) renderTerraform(ctx context.Context, in updateInput) (updateOutput
 		output.Secrets = append(output.Secrets, path)
 	}
 	slices.Sort(output.Secrets)
-	output.Files, output.Secrets = files, slices.Compact(output.Secrets)
+	output.Files = files
+	output.Secrets = slices.Compact(output.Secrets)
 	return output, nil
 }
 
@@ -162,7 +163,8 @@ const maxOutputBytes = 64 << 20
 
 // readOutput reads only regular files: kops could have left a pipe, or a sparse file of any size.
 func readOutput(workspace fs.FS) (map[string]string, error) {
-	files, room := map[string]string{}, int64(maxOutputBytes)
+	files := map[string]string{}
+	room := int64(maxOutputBytes)
 	if info, err := fs.Lstat(workspace, outDir); err != nil || !info.IsDir() {
 		return nil, errors.New("there is none")
 	}

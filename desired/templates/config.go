@@ -84,7 +84,8 @@ func ParseConfig(config File) (*Input, []Reference, []kopsspec.Problem) {
 	if problems != nil {
 		return in, nil, problems
 	}
-	in.KopsVersion, in.AllowMissing = doc.KopsVersion, doc.FailOnMissing != nil && !*doc.FailOnMissing
+	in.KopsVersion = doc.KopsVersion
+	in.AllowMissing = doc.FailOnMissing != nil && !*doc.FailOnMissing
 	r := kopsspec.Report{Source: source}
 	r.Expect("Template", doc.APIVersion, doc.Kind)
 	if in.Cluster == "" {

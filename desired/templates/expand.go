@@ -148,10 +148,13 @@ func (in Input) locate(message string) kopsspec.Problem {
 		n, _ := strconv.Atoi(digits) // 0 if it is absent
 		return n
 	}
-	file, isValues := in.Config, false
+	file := in.Config
+	isValues := false
 	if match := workspaceFile.FindStringSubmatch(message); match != nil {
 		if files := in.byFlag()[match[1]]; number(match[2]) < len(files) {
-			file, isValues, message = files[number(match[2])].Path, match[1] == "values", match[3]
+			file = files[number(match[2])].Path
+			isValues = match[1] == "values"
+			message = match[3]
 		}
 	}
 	if isValues {

@@ -33,11 +33,13 @@ var unstableFunctions = []struct {
 func checkFunctions(in Input) (problems []kopsspec.Problem) {
 	definedIn := map[string]string{}
 	for i, f := range slices.Concat(in.Templates, in.Snippets) {
-		isSnippet, name := i >= len(in.Templates), mainTemplate
+		isSnippet := i >= len(in.Templates)
+		name := mainTemplate
 		if isSnippet {
 			name = path.Base(f.Path)
 		}
-		trees, top := map[string]*parse.Tree{}, &parse.Tree{Name: name, Mode: parse.SkipFuncCheck}
+		trees := map[string]*parse.Tree{}
+		top := &parse.Tree{Name: name, Mode: parse.SkipFuncCheck}
 		if _, err := top.Parse(string(f.Data), "", "", trees); err != nil {
 			problems = append(problems, syntaxProblem(f.Path, err.Error()))
 			continue

@@ -46,7 +46,8 @@ func convertAutoScalingGroup(b *block) topology.Resource {
 
 // convertMixedInstances fills in AWS's defaults where kops says nothing.
 func convertMixedInstances(policy *block, group groupSpec) (topology.Ref, topology.MixedInstances) {
-	distribution, template := policy.child("instances_distribution"), policy.child("launch_template")
+	distribution := policy.child("instances_distribution")
+	template := policy.child("launch_template")
 	m := topology.MixedInstances{
 		OnDemandBase:    distribution.number("on_demand_base_capacity"),
 		OnDemandPercent: distribution.numberOr("on_demand_percentage_above_base_capacity", topology.DefaultOnDemandPercent),

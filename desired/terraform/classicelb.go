@@ -8,7 +8,8 @@ import (
 )
 
 func convertClassicELB(b *block) topology.Resource {
-	check, log := b.child("health_check"), b.child("access_logs")
+	check := b.child("health_check")
+	log := b.child("access_logs")
 	lb := topology.ClassicELB{
 		Name: b.name(), AWSName: b.text("name"), Internal: b.flag("internal"),
 		Subnets: b.refs("subnets", byID(topology.KindSubnet)), SecurityGroups: b.refs("security_groups", b.sharedSecurityGroup),

@@ -9,8 +9,12 @@ import (
 )
 
 func convertLaunchTemplate(b *block) topology.Resource {
-	network, metadata, market := b.child("network_interfaces"), b.child("metadata_options"), b.child("instance_market_options")
-	spot, tags, ami := market.child("spot_options"), b.tags(), b.text("image_id")
+	network := b.child("network_interfaces")
+	metadata := b.child("metadata_options")
+	market := b.child("instance_market_options")
+	spot := market.child("spot_options")
+	tags := b.tags()
+	ami := b.text("image_id")
 	group := b.Manifests.groups[tags[topology.TagGroup]]
 	lt := topology.LaunchTemplate{
 		Name: b.name(), Image: cmp.Or(group.Image, b.Images[ami], ami), InstanceType: b.text("instance_type"),

@@ -20,7 +20,8 @@ func convertRouteTable(b *block) topology.Resource {
 	for _, association := range b.referrers("aws_route_table_association", "route_table_id", b) {
 		table.Subnets = append(table.Subnets, association.ref("subnet_id", byID(topology.KindSubnet)))
 	}
-	table.Routes, table.Subnets = topology.SortRoutes(table.Routes), topology.SortRefs(table.Subnets)
+	table.Routes = topology.SortRoutes(table.Routes)
+	table.Subnets = topology.SortRefs(table.Subnets)
 	return table
 }
 

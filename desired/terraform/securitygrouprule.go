@@ -23,7 +23,8 @@ func convertSecurityGroupRule(b *block) topology.Resource {
 	}
 	const lastPort = 65535
 	if r.Protocol == "-1" || r.Protocol != "tcp" && r.Protocol != "udp" && r.FromPort == 0 && r.ToPort == lastPort {
-		r.FromPort, r.ToPort = -1, -1
+		r.FromPort = -1
+		r.ToPort = -1
 	}
 	if strings.HasPrefix(b.label, "from-") {
 		r.Tags = ruleTags(b, r, cidr)
@@ -50,7 +51,8 @@ func ruleTags(b *block, r topology.SecurityGroupRule, cidr string) topology.Tags
 	protocol := strings.Replace(r.Protocol, "-1", "all", 1)
 	for group, groupTags := range b.groupTasks("security_group_id") {
 		for peer := range peers {
-			from, to := peer, group
+			from := peer
+			to := group
 			if r.Direction == topology.Egress {
 				from, to = to, from
 			}

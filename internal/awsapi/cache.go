@@ -179,7 +179,8 @@ func (a *Attempt) write(service string, input any) error {
 // useCache comes before the lease and the permit are checked, and before calls are counted.
 func useCache(stack *middleware.Stack) error {
 	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("quorate/cache", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
-		a, operation := attemptOf(ctx), awsmiddleware.GetOperationName(ctx)
+		a := attemptOf(ctx)
+		operation := awsmiddleware.GetOperationName(ctx)
 		switch {
 		case a == nil, isDryRun(in.Parameters), slices.Contains(credentialRefresh, operation):
 		case Mutating(operation):
@@ -207,7 +208,8 @@ func (a *Attempt) writeThrough(ctx context.Context, put *s3.PutObjectInput, in m
 	out, metadata, err = next.HandleInitialize(ctx, in)
 	if written, succeeded := out.Result.(*s3.PutObjectOutput); err == nil && succeeded && rereadable {
 		fresh, storable := encode(&s3.GetObjectOutput{ETag: written.ETag, Body: io.NopCloser(io.NewSectionReader(body, 0, body.Size()))}, nil)
-		fresh.configuration, fresh.seenBy = true, a
+		fresh.configuration = true
+		fresh.seenBy = a
 		for _, key := range reads {
 			a.store(key, fresh, storable)
 		}
@@ -226,7 +228,8 @@ func (c *Cache) readsOf(put *s3.PutObjectInput) []requestKey {
 }
 
 func (a *Attempt) read(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (out middleware.InitializeOutput, metadata middleware.Metadata, err error) {
-	service, operation := awsmiddleware.GetServiceID(ctx), awsmiddleware.GetOperationName(ctx)
+	service := awsmiddleware.GetServiceID(ctx)
+	operation := awsmiddleware.GetOperationName(ctx)
 	planning := ctx.Value(configurationKey{}) != nil
 	configuration := planning && isConfiguration(service, operation)
 	input, err := json.Marshal(in.Parameters)
@@ -239,7 +242,8 @@ func (a *Attempt) read(ctx context.Context, in middleware.InitializeInput, next 
 	}
 	out, metadata, err = next.HandleInitialize(ctx, in)
 	fresh, storable := encode(out.Result, err)
-	fresh.configuration, fresh.seenBy = configuration, a
+	fresh.configuration = configuration
+	fresh.seenBy = a
 	// The plan's list of all groups shows every launch, loss and mark, so the reads of single groups need not be awaited.
 	fresh.awaited = !configuration && (ctx.Value(awaitedKey{}) != nil || planning && operation == "DescribeAutoScalingGroups" || inTransition(out.Result))
 	if !a.store(key, fresh, storable) {

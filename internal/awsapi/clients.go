@@ -143,7 +143,8 @@ func pathStyle(o *s3.Options) { o.UsePathStyle = o.BaseEndpoint != nil }
 
 func (o Options) retryer() aws.Retryer {
 	return retry.NewStandard(func(s *retry.StandardOptions) {
-		s.MaxAttempts, s.MaxBackoff = cmp.Or(o.MaxAttempts, 6), cmp.Or(o.MaxBackoff, 20*time.Second)
+		s.MaxAttempts = cmp.Or(o.MaxAttempts, 6)
+		s.MaxBackoff = cmp.Or(o.MaxBackoff, 20*time.Second)
 		if o.MaxBackoff == NoBackoff {
 			s.Backoff = retry.BackoffDelayerFunc(func(int, error) (time.Duration, error) { return 0, nil })
 		}

@@ -103,7 +103,8 @@ func contentOf(answer any) (c content) {
 		if !v.Field(i).IsZero() {
 			filled = 1
 		}
-		c.fields, c.filled = c.fields+1, c.filled+filled
+		c.fields = c.fields + 1
+		c.filled = c.filled + filled
 		if v.Field(i).Kind() == reflect.Slice {
 			c.lists, c.filledLists, c.entries = c.lists+1, c.filledLists+filled, c.entries+v.Field(i).Len()
 		}

@@ -107,7 +107,8 @@ func isHarmlessNow(ctx context.Context, api *autoscaling.Client, operation strin
 // adds, makes the call disruptive.
 func isHarmlessUpdate(input any, group asgtypes.AutoScalingGroup) bool {
 	rest := *input.(*autoscaling.UpdateAutoScalingGroupInput)
-	rest.AutoScalingGroupName, rest.NewInstancesProtectedFromScaleIn = nil, nil
+	rest.AutoScalingGroupName = nil
+	rest.NewInstancesProtectedFromScaleIn = nil
 	if aws.ToInt32(rest.MinSize) >= aws.ToInt32(group.MinSize) {
 		rest.MinSize = nil
 	}
@@ -118,7 +119,8 @@ func isHarmlessUpdate(input any, group asgtypes.AutoScalingGroup) bool {
 		rest.HealthCheckType = nil
 	}
 	if pinsFloatingVersion(rest, group) {
-		rest.LaunchTemplate, rest.MixedInstancesPolicy = nil, nil
+		rest.LaunchTemplate = nil
+		rest.MixedInstancesPolicy = nil
 	}
 	return reflect.ValueOf(rest).IsZero()
 }
@@ -126,7 +128,8 @@ func isHarmlessUpdate(input any, group asgtypes.AutoScalingGroup) bool {
 // pinsFloatingVersion reports whether the update only replaces $Latest or $Default by a version of the same template.
 func pinsFloatingVersion(in autoscaling.UpdateAutoScalingGroupInput, group asgtypes.AutoScalingGroup) bool {
 	updated := asgtypes.AutoScalingGroup{LaunchTemplate: in.LaunchTemplate, MixedInstancesPolicy: in.MixedInstancesPolicy}
-	from, to := TemplateOf(group), TemplateOf(updated)
+	from := TemplateOf(group)
+	to := TemplateOf(updated)
 	if from == nil || to == nil || aws.ToString(from.LaunchTemplateId) != aws.ToString(to.LaunchTemplateId) {
 		return false
 	}

@@ -43,7 +43,8 @@ func Texts[Item any](list []Item, text func(Item) *string) []string {
 // Each asks one call per item, side by side, and keeps the answers in the order of the
 // items. It waits for all of them and joins their errors.
 func Each[Item, Answer any](ctx context.Context, items []Item, ask func(context.Context, Item) (Answer, error)) ([]Answer, error) {
-	answers, questions := make([]Answer, len(items)), make([]func() error, len(items))
+	answers := make([]Answer, len(items))
+	questions := make([]func() error, len(items))
 	for i, item := range items {
 		questions[i] = func() (err error) { answers[i], err = ask(ctx, item); return }
 	}

@@ -44,7 +44,8 @@ func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 		return cfg, nil
 	}
 	var client aws.HTTPClient = awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
-		t.MaxIdleConnsPerHost, t.MaxIdleConns = maxIdlePerHost, maxIdle
+		t.MaxIdleConnsPerHost = maxIdlePerHost
+		t.MaxIdleConns = maxIdle
 	})
 	if o.HTTP != nil {
 		client = o.HTTP

@@ -143,12 +143,14 @@ func (l *limiter) wait(ctx context.Context, urgent bool) (time.Duration, error) 
 func (l *limiter) adapt(throttled bool) float64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now, limit := time.Now(), l.tokens.Limit()
+	now := time.Now()
+	limit := l.tokens.Limit()
 	switch {
 	case !throttled:
 		limit = min(l.ceiling, limit+l.ceiling*rate.Limit(now.Sub(l.adjusted).Seconds()/recoveryTime.Seconds()))
 	case now.Sub(l.slowedAt) >= slowdownInterval:
-		limit, l.slowedAt = max(limit/2, l.ceiling/maxSlowdown), now
+		limit = max(limit/2, l.ceiling/maxSlowdown)
+		l.slowedAt = now
 		l.tokens.AllowN(now, max(0, int(l.tokens.TokensAt(now)))) // AWS's bucket is empty, so ours must allow no burst
 	}
 	l.adjusted = now

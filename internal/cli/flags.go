@@ -19,7 +19,8 @@ import (
 // Setup adds --color and --log-level to a root command, and the checks that all flags share to every command below it.
 // Call it after the last command was added.
 func Setup(root *cobra.Command) {
-	root.SilenceUsage, root.SilenceErrors = true, true
+	root.SilenceUsage = true
+	root.SilenceErrors = true
 	root.PersistentFlags().String("color", "auto", "colour the text output: auto (on a terminal), always, never")
 	root.PersistentFlags().String("log-level", "info", "minimum level of the log on standard error: debug, info, warn, error")
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "FlagUsages ", "FlagUsagesWrapped 80 "))

@@ -66,7 +66,8 @@ func (c *Cache) Store(key string, value any) {
 
 func (c *Cache) remember(key string, data []byte) {
 	if c.bytes += len(data) - len(c.memory[key]); c.memory == nil || c.bytes > maxMemoryBytes {
-		c.memory, c.bytes = map[string][]byte{}, len(data)
+		c.memory = map[string][]byte{}
+		c.bytes = len(data)
 	}
 	c.memory[key] = data
 }

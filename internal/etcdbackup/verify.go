@@ -110,7 +110,8 @@ func (s Store) verify(ctx context.Context, name string) (_ sampledResult, err er
 		return sampledResult{}, err
 	}
 	result, err := restoreInSandbox(ctx, dir, size)
-	result.EtcdVersion, result.DatabaseSize = version, size
+	result.EtcdVersion = version
+	result.DatabaseSize = size
 	return result, err
 }
 
@@ -173,7 +174,8 @@ func (s Store) download(ctx context.Context, name, to string) (int64, error) {
 		return 0, err
 	}
 	defer file.Close()
-	source, unpacked := &errorReader{Reader: body}, &errorReader{}
+	source := &errorReader{Reader: body}
+	unpacked := &errorReader{}
 	var size int64
 	if unpacked.Reader, unpacked.err = gzip.NewReader(source); unpacked.err == nil {
 		size, err = io.Copy(file, io.LimitReader(unpacked, MaxSize+1))
@@ -199,7 +201,8 @@ func checkDigest(file *os.File, size int64) error {
 	if size <= 0 || size%512 != 0 {
 		return &CorruptError{Reason: "the snapshot has no SHA-256 at its end: it is truncated, or not a snapshot of etcd"}
 	}
-	hash, want := sha256.New(), make([]byte, sha256.Size)
+	hash := sha256.New()
+	want := make([]byte, sha256.Size)
 	if _, err := io.Copy(hash, io.NewSectionReader(file, 0, size)); err != nil {
 		return err
 	}

@@ -132,7 +132,8 @@ func (h *holder) certificate(now time.Time) (*tls.Certificate, error) {
 		if err != nil {
 			return nil, err
 		}
-		h.cached, h.issued = &fresh, now
+		h.cached = &fresh
+		h.issued = now
 	}
 	return h.cached, nil
 }

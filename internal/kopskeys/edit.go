@@ -57,7 +57,8 @@ func Rotate(ctx context.Context, stores *kopsstore.Buckets, url, only string, ed
 	if err != nil {
 		return nil, err
 	}
-	keysets, tags := map[string]string{}, map[string]string{}
+	keysets := map[string]string{}
+	tags := map[string]string{}
 	for _, o := range objects {
 		name := topology.StoreSecret{Path: "pki/" + o.Key}.Keyset()
 		if strings.Contains(name, "/") || name != "service-account" && !strings.Contains(name, "-ca") || only != "" && name != only {
@@ -67,7 +68,8 @@ func Rotate(ctx context.Context, stores *kopsstore.Buckets, url, only string, ed
 		if err != nil {
 			return nil, err
 		}
-		keysets[name], tags[name] = string(data), tag
+		keysets[name] = string(data)
+		tags[name] = tag
 	}
 	if len(keysets) == 0 {
 		return nil, fmt.Errorf("%sprivate has no such keyset; those of certificate authorities and service-account can be rotated", url)

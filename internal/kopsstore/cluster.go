@@ -124,11 +124,14 @@ func addMetadata(data []byte, section, key, value string) (_ []byte, ok bool) {
 	if !found {
 		return data, false
 	}
-	entry, heading := "    "+key+": "+value+"\n", "  "+section+":"
+	entry := "    " + key + ": " + value + "\n"
+	heading := "  " + section + ":"
 	metadata := indented.Find(after)
-	at, text := 0, heading+"\n"+entry
+	at := 0
+	text := heading + "\n" + entry
 	if i := bytes.Index(append([]byte("\n"), metadata...), []byte("\n"+heading+"\n")); i >= 0 {
-		at, text = i+len(heading+"\n"), entry
+		at = i + len(heading+"\n")
+		text = entry
 	} else if bytes.Contains(metadata, []byte(heading)) {
 		return data, false
 	}

@@ -52,7 +52,8 @@ type Deprecations struct {
 // ReadDeprecations reads the metrics of the API server on each instance, because each counts only its own requests. If no
 // port can be forwarded, it reads those of the one that the load balancer picks.
 func (p Ports) ReadDeprecations(ctx context.Context, instances []string) (d Deprecations) {
-	found, failures := make([][]DeprecatedAPI, len(instances)), make([]error, len(instances))
+	found := make([][]DeprecatedAPI, len(instances))
+	failures := make([]error, len(instances))
 	var tasks errgroup.Group
 	for i, instance := range instances {
 		tasks.Go(func() error {
@@ -63,7 +64,8 @@ func (p Ports) ReadDeprecations(ctx context.Context, instances []string) (d Depr
 	d.Err = tasks.Wait()
 	for i := range instances {
 		if failures[i] == nil {
-			d.APIs, d.Servers = append(d.APIs, found[i]...), d.Servers+1
+			d.APIs = append(d.APIs, found[i]...)
+			d.Servers = d.Servers + 1
 		}
 	}
 	if d.Servers == 0 {

@@ -39,7 +39,8 @@ func New(api kubernetes.Interface, now func() time.Time) Cluster {
 // Guarded asks guard before each request that changes a node or removes a pod. After an error the request is not sent. It is
 // given up at the moment that until names. The guard must not call the API server: it also runs while a request is written.
 func (c Cluster) Guarded(guard func(ctx context.Context, operation string) error, until func() time.Time) Cluster {
-	c.guard, c.until = guard, until
+	c.guard = guard
+	c.until = until
 	return c
 }
 
@@ -175,12 +176,14 @@ func nodeOf(n corev1.Node) Node {
 	for _, condition := range n.Status.Conditions {
 		if condition.Type == corev1.NodeReady {
 			node.Ready = condition.Status == corev1.ConditionTrue
-			node.Reason, node.Since = notReady(condition), condition.LastTransitionTime.Time
+			node.Reason = notReady(condition)
+			node.Since = condition.LastTransitionTime.Time
 			node.WasReady = !node.Ready && node.Since.Sub(n.CreationTimestamp.Time) > registrationTime
 		}
 	}
 	if node.Ready && slices.ContainsFunc(n.Status.Conditions, isNetworkUnavailable) {
-		node.Ready, node.Reason = false, "its network is unavailable"
+		node.Ready = false
+		node.Reason = "its network is unavailable"
 	}
 	node.Deleting = n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, isRemovalTaint)
 	node.Tainted = slices.ContainsFunc(n.Spec.Taints, isUpdateTaint)

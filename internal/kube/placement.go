@@ -27,7 +27,8 @@ func (p Placement) Rejects(node Node) string {
 		}
 	}
 	object := &corev1.Node{}
-	object.Name, object.Labels = node.Name, node.Labels
+	object.Name = node.Name
+	object.Labels = node.Labels
 	required := nodeaffinity.GetRequiredNodeAffinity(&corev1.Pod{Spec: corev1.PodSpec{NodeSelector: p.NodeSelector, Affinity: p.Affinity}})
 	if matches, err := required.Match(object); err == nil && !matches {
 		return "its node selector or affinity does not match"
@@ -54,6 +55,7 @@ func (n Node) InPlaceOf(other Node) Node {
 			labels[key] = value
 		}
 	}
-	n.Name, n.Labels = other.Name, labels
+	n.Name = other.Name
+	n.Labels = labels
 	return n
 }

@@ -87,17 +87,22 @@ func podOf(pod corev1.Pod, now time.Time) Pod {
 	}
 	p.Problem, p.State = diagnosePod(pod)
 	if crash := describeRecentCrash(pod, now); p.Ready && crash != "" {
-		p.Ready, p.Problem, p.State = false, "has restarted: "+crash, "restarted"
+		p.Ready = false
+		p.Problem = "has restarted: " + crash
+		p.State = "restarted"
 	}
 	id := func(kind, name string) string { return pod.Namespace + "/" + kind + "/" + name }
-	owner, hash := metav1.GetControllerOf(&pod), pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+	owner := metav1.GetControllerOf(&pod)
+	hash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
 	switch {
 	case pod.Annotations[corev1.MirrorPodAnnotationKey] != "":
-		p.Workload, p.PerNode = id("Pod", strings.TrimSuffix(pod.Name, "-"+p.Node)), true
+		p.Workload = id("Pod", strings.TrimSuffix(pod.Name, "-"+p.Node))
+		p.PerNode = true
 	case owner == nil:
 		p.Workload = id("Pod", pod.Name)
 	case owner.Kind == "DaemonSet", owner.Kind == "Job":
-		p.Workload, p.PerNode = id(owner.Kind, owner.Name), owner.Kind == "DaemonSet"
+		p.Workload = id(owner.Kind, owner.Name)
+		p.PerNode = owner.Kind == "DaemonSet"
 	case owner.Kind == "ReplicaSet" && hash != "":
 		p.Workload, p.Controller = id("Deployment", strings.TrimSuffix(owner.Name, "-"+hash)), id(owner.Kind, owner.Name)
 	default:
@@ -129,7 +134,8 @@ const shortRun = 2 * time.Minute
 // probe, a container that crashes after a minute is ready for that minute, which is enough to be validated.
 func describeRecentCrash(pod corev1.Pod, now time.Time) string {
 	for _, c := range pod.Status.ContainerStatuses {
-		last, running := c.LastTerminationState.Terminated, c.State.Running
+		last := c.LastTerminationState.Terminated
+		running := c.State.Running
 		if last == nil || running == nil || last.ExitCode == 0 {
 			continue
 		}
@@ -180,7 +186,8 @@ func unreadyContainers(pod corev1.Pod) (list, state string) {
 		case reason == "":
 			names = append(names, c.Name)
 		default:
-			names, state = append(names, c.Name+" ("+reason+")"), cmp.Or(state, reason)
+			names = append(names, c.Name+" ("+reason+")")
+			state = cmp.Or(state, reason)
 		}
 	}
 	return strings.Join(names, ", "), state

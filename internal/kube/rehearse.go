@@ -75,10 +75,12 @@ type eviction struct {
 
 // listEvictions returns the pods that a drain would evict, by the index of their group.
 func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets budgetIndex) ([][]eviction, error) {
-	groupOf, options := map[string]int{}, metav1.ListOptions{Limit: rehearsalPage}
+	groupOf := map[string]int{}
+	options := metav1.ListOptions{Limit: rehearsalPage}
 	for i, group := range groups {
 		for _, node := range group.Nodes {
-			groupOf[node.Name], options.FieldSelector = i, "spec.nodeName="+node.Name
+			groupOf[node.Name] = i
+			options.FieldSelector = "spec.nodeName=" + node.Name
 		}
 	}
 	if len(groupOf) != 1 {

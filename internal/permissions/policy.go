@@ -97,9 +97,13 @@ func splitStatement(s Statement) []Statement {
 	if len(s.Resource) == 1 || size(Document{"2012-10-17", []Statement{s}}) <= MaxSize {
 		return []Statement{s}
 	}
-	first, second, half := s, s, len(s.Resource)/2
-	first.Sid, first.Resource = s.Sid+"1", s.Resource[:half]
-	second.Sid, second.Resource = s.Sid+"2", s.Resource[half:]
+	first := s
+	second := s
+	half := len(s.Resource) / 2
+	first.Sid = s.Sid + "1"
+	first.Resource = s.Resource[:half]
+	second.Sid = s.Sid + "2"
+	second.Resource = s.Resource[half:]
 	return append(splitStatement(first), splitStatement(second)...)
 }
 

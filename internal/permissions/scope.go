@@ -63,12 +63,14 @@ func (s Scope) regions() []string {
 // arn names things of a service in the cluster's region, or of one that knows no regions.
 func (s Scope) arn(service string, names func(Cluster) []string) func(Cluster) []string {
 	return func(c Cluster) []string {
-		region, account := cmp.Or(c.Region, "*"), cmp.Or(s.Account, "*")
+		region := cmp.Or(c.Region, "*")
+		account := cmp.Or(s.Account, "*")
 		switch service {
 		case "iam":
 			region = ""
 		case "s3", "route53":
-			region, account = "", ""
+			region = ""
+			account = ""
 		}
 		var arns []string
 		for _, name := range names(c) {

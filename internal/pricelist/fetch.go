@@ -89,7 +89,8 @@ func (q query) read(ctx context.Context, client pricing.GetProductsAPIClient, re
 			if err != nil {
 				return err
 			}
-			instance, rate := o.Product.Attributes["instanceType"], q.rates[o.by(q.by)]
+			instance := o.Product.Attributes["instanceType"]
+			rate := q.rates[o.by(q.by)]
 			switch {
 			case o.elsewhere():
 			case rate != "":

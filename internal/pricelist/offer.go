@@ -48,7 +48,10 @@ func parse(text string) (offer, error) {
 					return offer{}, fmt.Errorf("read a product: its price is %q", value)
 				}
 				if price > 0 && (first < 0 || begin < first) {
-					first, o.unit, o.currency, o.price = begin, d.Unit, currency, price
+					first = begin
+					o.unit = d.Unit
+					o.currency = currency
+					o.price = price
 				}
 			}
 		}

@@ -46,7 +46,8 @@ func (c Comparison) IsZero() bool { return c.Region == "" }
 
 // priced tells the age of a region's prices in words.
 func (r Region) priced(name string) string {
-	instances, rest := len(r.Instances.Prices) > 0, len(r.Rates.Prices) > 0
+	instances := len(r.Instances.Prices) > 0
+	rest := len(r.Rates.Prices) > 0
 	how := "; quorate prices refresh --region " + name + " fetches them"
 	switch {
 	case instances && rest && r.Instances.Date == r.Rates.Date:
@@ -77,7 +78,8 @@ func (c Comparison) Rows() []Row {
 	for i, l := range c.After {
 		at := slices.IndexFunc(rows, func(r Row) bool { return r.Ref == l.Ref && r.What == l.What })
 		if at < 0 {
-			at, rows = len(rows), append(rows, Row{})
+			at = len(rows)
+			rows = append(rows, Row{})
 		}
 		rows[at].Line, rows[at].After = l, &c.After[i]
 	}

@@ -131,12 +131,15 @@ func (in *invoice) chosen(m topology.MixedInstances) string {
 
 func (in *invoice) instances(group topology.Ref, tenancy string, m instances) {
 	hourly := in.region.instance(m.instanceType)
-	name, note := m.instanceType, ""
+	name := m.instanceType
+	note := ""
 	if name == "" {
-		name, note = "instance", "which instance type AWS chooses is not known beforehand"
+		name = "instance"
+		note = "which instance type AWS chooses is not known beforehand"
 	}
 	if tenancy == "dedicated" || tenancy == "host" {
-		hourly, note = math.NaN(), "the table has prices of shared tenancy only, and this is "+tenancy
+		hourly = math.NaN()
+		note = "the table has prices of shared tenancy only, and this is " + tenancy
 	}
 	if m.fixed > 0 {
 		in.add(group, fmt.Sprintf("%d × %s on demand", m.fixed, name), HoursPerMonth*hourly*float64(m.fixed), note)

@@ -109,7 +109,8 @@ const trafficPerInstance = 20
 // traffic guesses at the bytes between zones: if instances talk to all alike, the share
 // that crosses is one less than the zones, of the zones. Both ends pay.
 func (in *invoice) traffic() {
-	zones, n := map[string]bool{}, 0
+	zones := map[string]bool{}
+	n := 0
 	for _, g := range topology.Of[topology.AutoScalingGroup](in.topology) {
 		size := in.sizes.of(g.Ref())
 		if size == 0 {

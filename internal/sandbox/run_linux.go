@@ -39,7 +39,8 @@ func Check() error {
 		err := setUpEmptySandbox()
 		// Any other failure, such as a lack of memory, must not turn the sandbox off.
 		if _, refused := errors.AsType[setupError](err); refused || err == nil {
-			probe.done, probe.err = true, err
+			probe.done = true
+			probe.err = err
 		}
 	}
 	return probe.err
@@ -61,13 +62,17 @@ func runConfined(ctx context.Context, r *run) error {
 	if err != nil {
 		return fmt.Errorf("create the sandbox's control socket: %w", err)
 	}
-	control, launcherEnd := pair[0], os.NewFile(uintptr(pair[1]), "control")
+	control := pair[0]
+	launcherEnd := os.NewFile(uintptr(pair[1]), "control")
 	defer unix.Close(control)
 
 	command := exec.CommandContext(ctx, "/proc/self/exe")
 	command.Args = []string{launcherName}
 	command.Env = []string{launchVariable + "=" + spec, "GOGC=off", "GOMAXPROCS=1", "GODEBUG=asyncpreemptoff=1"}
-	command.Dir, command.Stdout, command.Stderr, command.ExtraFiles = r.Dir, &r.stdout, &r.stderr, []*os.File{launcherEnd}
+	command.Dir = r.Dir
+	command.Stdout = &r.stdout
+	command.Stderr = &r.stderr
+	command.ExtraFiles = []*os.File{launcherEnd}
 	command.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 	runtime.LockOSThread() // Pdeathsig is sent when the thread that started the process ends
 	defer runtime.UnlockOSThread()
@@ -106,7 +111,8 @@ func encodeLaunch(r *run) (string, error) {
 
 // receiveFromLauncher returns the seccomp listener or the launcher's error. If the launcher is gone, it returns -1 and nil.
 func receiveFromLauncher(control int) (int, error) {
-	text, rights := make([]byte, 4096), make([]byte, unix.CmsgSpace(4))
+	text := make([]byte, 4096)
+	rights := make([]byte, unix.CmsgSpace(4))
 	n, rightsLen, _, _, err := unix.Recvmsg(control, text, rights, unix.MSG_CMSG_CLOEXEC|unix.MSG_DONTWAIT)
 	if err != nil || n == 0 {
 		return -1, nil //nolint:nilerr // there is no message

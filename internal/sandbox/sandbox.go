@@ -115,7 +115,8 @@ func capture(ctx context.Context, c Command, execute func(context.Context, *run)
 	err := execute(ctx, r)
 	out := Output{Stdout: r.stdout.data.Bytes(), Stderr: r.stderr.data.Bytes()}
 	if exit, exited := errors.AsType[*exec.ExitError](err); exited && exit.Exited() {
-		out.ExitCode, err = exit.ExitCode(), nil
+		out.ExitCode = exit.ExitCode()
+		err = nil
 	}
 	if err = cmp.Or(context.Cause(ctx), err); err != nil {
 		out.ExitCode = -1

@@ -218,10 +218,12 @@ func (s *supervisor) setRlimits() error {
 // So the program never holds a socket that could reach a network.
 func (s *supervisor) openSocket(n *notification) response {
 	kind := int(uint32(n.args[1]))
-	flags, serve := kind&(unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC), s.proxy.add
+	flags := kind & (unix.SOCK_NONBLOCK | unix.SOCK_CLOEXEC)
+	serve := s.proxy.add
 	switch kind &^= flags; {
 	case kind == unix.SOCK_DGRAM && s.Resolver != nil:
-		kind, serve = unix.SOCK_SEQPACKET, s.answerQuery // which keeps messages apart too, and reports that the program has gone
+		kind = unix.SOCK_SEQPACKET
+		serve = s.answerQuery // which keeps messages apart too, and reports that the program has gone
 	case kind != unix.SOCK_STREAM || s.Proxy == nil:
 		return refuse(unix.EACCES)
 	}
@@ -278,7 +280,8 @@ func (s *supervisor) connect(n *notification) response {
 
 // getSocketName reports a TCP address. Without one, Go dials three times before it accepts the connection.
 func (s *supervisor) getSocketName(n *notification) response {
-	address, size := proxySockaddr(), make([]byte, 4)
+	address := proxySockaddr()
+	size := make([]byte, 4)
 	address[2]++ // another port than the proxy's
 	memory := s.openMemory(n)
 	if _, err := memory.ReadAt(size, int64(n.args[2])); err != nil || int(binary.NativeEndian.Uint32(size)) < len(address) {

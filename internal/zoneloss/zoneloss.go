@@ -71,7 +71,8 @@ func assessEtcd(t topology.Topology, zone string) (all []Quorum) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		q := byName[name]
-		q.Name, q.Kept = name, q.Left > q.Members/2
+		q.Name = name
+		q.Kept = q.Left > q.Members/2
 		all = append(all, q)
 	}
 	return all
@@ -79,9 +80,11 @@ func assessEtcd(t topology.Topology, zone string) (all []Quorum) {
 
 // countInstances spreads each group evenly over its zones, as Auto Scaling does.
 func (i *Impact) countInstances(t topology.Topology, desired map[topology.Ref]int) {
-	lostWorkers, room := 0.0, 0
+	lostWorkers := 0.0
+	room := 0
 	for _, g := range topology.Of[topology.AutoScalingGroup](t) {
-		size, lost := max(g.Min, min(desired[g.Ref()], g.Max)), 0.0
+		size := max(g.Min, min(desired[g.Ref()], g.Max))
+		lost := 0.0
 		if g.Role == topology.ControlPlane {
 			size = 1 // also while the cluster is stopped
 		}
@@ -102,7 +105,8 @@ func (i *Impact) countInstances(t topology.Topology, desired map[topology.Ref]in
 		}
 	}
 	if i.Workers > 0 {
-		i.WorkerPercent, i.Shortfall = int(math.Round(100*lostWorkers/float64(i.Workers))), max(0, i.Workers-room)
+		i.WorkerPercent = int(math.Round(100 * lostWorkers / float64(i.Workers)))
+		i.Shortfall = max(0, i.Workers-room)
 	}
 }
 
@@ -160,7 +164,10 @@ func Columns() []string {
 
 // Cells describe the impact in a table, after its zone.
 func (i Impact) Cells() []string {
-	quorum, api, nat, growth := "-", fmt.Sprintf("%d of %d left", i.APIServersLeft, i.APIServers), "-", "yes"
+	quorum := "-"
+	api := fmt.Sprintf("%d of %d left", i.APIServersLeft, i.APIServers)
+	nat := "-"
+	growth := "yes"
 	if len(i.Etcd) > 0 {
 		worst := slices.MinFunc(i.Etcd, func(a, b Quorum) int { return (a.Left - a.Members/2) - (b.Left - b.Members/2) })
 		if quorum = "kept"; !worst.Kept {

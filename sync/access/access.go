@@ -228,7 +228,8 @@ func (p *Provider) writer(ctx context.Context, c *clients, cluster desired.Clust
 	o := p.options(cluster.Name, cluster.Region)
 	o.SessionName = sessionName(commit)
 	if !p.cfg.ReadOnly {
-		o.Guard, o.Until = c.guard, c.deadline
+		o.Guard = c.guard
+		o.Until = c.deadline
 	}
 	return awsapi.Load(ctx, o)
 }
@@ -252,7 +253,8 @@ func (p *Provider) Buckets(cluster desired.Cluster) *kopsstore.Buckets {
 func (p *Provider) WritableBuckets(cluster desired.Cluster) *kopsstore.Buckets {
 	return kopsstore.NewBuckets(cluster.Region, func(ctx context.Context, region string) (awsapi.Clients, error) {
 		o := p.options(cluster.Name, region)
-		o.MaxAttempts, o.MaxBackoff = 3, min(cmp.Or(o.MaxBackoff, time.Second), time.Second)
+		o.MaxAttempts = 3
+		o.MaxBackoff = min(cmp.Or(o.MaxBackoff, time.Second), time.Second)
 		if !p.cfg.ReadOnly {
 			o.Guard = allowObjectWrites
 		}

@@ -90,12 +90,14 @@ func compareSamples(result model.Value, limit float64) (validation.CheckState, s
 	if scalar, is := result.(*model.Scalar); is {
 		samples = model.Vector{{Value: scalar.Value}}
 	}
-	state, message := validation.Unknown, "the query returns no number"
+	state := validation.Unknown
+	message := "the query returns no number"
 	for _, sample := range samples {
 		if value := float64(sample.Value); value > limit {
 			return validation.Failing, fmt.Sprintf("%.4g is above the maximum of %g", value, limit)
 		} else if !math.IsNaN(value) && sample.Histogram == nil {
-			state, message = validation.Passing, ""
+			state = validation.Passing
+			message = ""
 		}
 	}
 	return state, message

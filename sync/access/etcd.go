@@ -33,7 +33,8 @@ func (p *Provider) prober(ctx context.Context, cluster desired.Cluster, nodes *k
 	}
 	if nodes != nil {
 		ports := kube.Ports{Cluster: *nodes, Config: func(ctx context.Context) (*rest.Config, error) { return p.streamConfig(ctx, cluster) }}
-		prober.Forward, prober.Timeout = ports.Dial, forwardTimeout
+		prober.Forward = ports.Dial
+		prober.Timeout = forwardTimeout
 	}
 	return prober, nil
 }

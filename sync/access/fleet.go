@@ -15,7 +15,8 @@ import (
 
 // Inventory is the same for all clusters of an [Account]. It makes no request.
 func (p *Provider) Inventory(c desired.Cluster) *inventory.Account {
-	key, name := p.AccountOf(c), c.Name
+	key := p.AccountOf(c)
+	name := c.Name
 	known, found := p.inventories.Load(key)
 	if !found {
 		known, _ = p.inventories.LoadOrStore(key, inventory.New(c.Region, func(ctx context.Context, region string) (awsapi.Clients, error) {

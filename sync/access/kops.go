@@ -40,7 +40,8 @@ func (p *Provider) KopsProgram() (*rendering.Renderer, error) {
 	if err != nil {
 		return nil, err
 	}
-	endpoint, hosts := os.Getenv("AWS_ENDPOINT_URL"), strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))
+	endpoint := os.Getenv("AWS_ENDPOINT_URL")
+	hosts := strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))
 	config.Region, config.Checksum, config.Channel = endpoint, rendering.Checksums(endpoint, hosts...), p.Channels()
 	if endpoint == "" { // simulated instances pull no images
 		p.registries = rendering.NewRegistries(http.DefaultTransport, hosts...)

@@ -205,7 +205,8 @@ const answerTimeout = 5 * time.Second
 
 // firstThatAnswers returns the last server, without a request, if no other answers.
 func firstThatAnswers(ctx context.Context, transport http.RoundTripper, servers []string) string {
-	client, last := http.Client{Transport: transport, Timeout: answerTimeout}, len(servers)-1
+	client := http.Client{Transport: transport, Timeout: answerTimeout}
+	last := len(servers) - 1
 	for _, server := range servers[:last] {
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/version", nil)
 		if err != nil {
@@ -242,7 +243,8 @@ const portDirect = 8443
 // apiServer is the URL of the API servers, as kops puts it into a kubeconfig: by name, or by the load
 // balancer's where the cluster has no DNS.
 func (p *Provider) apiServer(ctx context.Context, cluster desired.Cluster) (string, error) {
-	host, port := cluster.API, ""
+	host := cluster.API
+	port := ""
 	if cluster.Balancer().EndsTLS {
 		port = fmt.Sprintf(":%d", portDirect)
 	}

@@ -44,7 +44,8 @@ func (p *Provider) ClusterExists(ctx context.Context, cluster desired.Cluster) (
 // CallerARN identifies the user's own credentials, before any role is assumed: all sessions of that role have one name.
 func (p *Provider) CallerARN(ctx context.Context, region string) (string, error) {
 	o := p.options("", region)
-	o.RoleARN, o.MaxAttempts = "", 2
+	o.RoleARN = ""
+	o.MaxAttempts = 2
 	clients, err := awsapi.Load(ctx, o)
 	if err != nil {
 		return "", err
@@ -62,7 +63,8 @@ const probeTimeout = 15 * time.Second
 // Probe tests that EC2 and the state store can be read, with two requests for all clusters that share a role, a region
 // and a state store. The result is by cluster name; nil means that both can.
 func (p *Provider) Probe(ctx context.Context, clusters []desired.Cluster) map[string]error {
-	results, probed := map[string]error{}, map[[4]string]error{}
+	results := map[string]error{}
+	probed := map[[4]string]error{}
 	for _, c := range clusters {
 		o := p.options(c.Name, c.Region)
 		key := [4]string{o.RoleARN, o.ExternalID, c.Region, topology.Beside(c.ConfigBase)}

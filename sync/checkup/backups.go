@@ -28,9 +28,11 @@ func checkBackups(f Facts) []Finding {
 }
 
 func backup(c Copies, now time.Time) Finding {
-	newest, what := c.Backup.Value, "backup in "+c.Store
+	newest := c.Backup.Value
+	what := "backup in " + c.Store
 	if c.Snapshot.Value.After(newest) {
-		newest, what = c.Snapshot.Value, "snapshot of a volume"
+		newest = c.Snapshot.Value
+		what = "snapshot of a volume"
 	}
 	age := now.Sub(newest)
 	text := fmt.Sprintf("the newest copy is %s old: a %s", printable.Age(age), what)

@@ -91,7 +91,8 @@ func (d Drain) why() condition.Condition {
 	case len(d.Obstacles) == 0:
 		return condition.Of(condition.DrainEnding, "node", d.Node.Name)
 	}
-	o, how := d.Obstacles[0], "let its owner run more pods, or allow one to be unavailable"
+	o := d.Obstacles[0]
+	how := "let its owner run more pods, or allow one to be unavailable"
 	if o.Budget == "" {
 		how = "let its owner move or delete the pod"
 	}

@@ -40,7 +40,8 @@ func members(r etcdclient.Report) []Finding {
 	var found, well []Finding
 	hasLostMember := slices.ContainsFunc(r.Members, func(m quorum.Member) bool { return m.Health == quorum.Unhealthy })
 	for _, m := range r.Members {
-		subject, reason := r.Name+"/"+m.Name, cmp.Or(r.Reasons[m.Name], "nothing more is known")
+		subject := r.Name + "/" + m.Name
+		reason := cmp.Or(r.Reasons[m.Name], "nothing more is known")
 		switch {
 		case m.Health == quorum.Unknown:
 			finding := unknown(subject, reason, "").of(condition.Of(condition.ControlPlaneNoAnswer, "why", reason))
@@ -98,7 +99,8 @@ func room(r etcdclient.Report) []Finding {
 		if used < etcdclient.WarnPercent {
 			continue
 		}
-		subject, text := r.Name+"/"+member, "its database "+describeSize(s)
+		subject := r.Name + "/" + member
+		text := "its database " + describeSize(s)
 		action := fmt.Sprintf("at the quota etcd rejects writes; delete objects, or commit ETCD_QUOTA_BACKEND_BYTES=%d in etcdClusters[%s].manager.env", controlplane.AdvisedQuota(s), r.Name)
 		switch {
 		case len(r.NoSpace) > 0:

@@ -147,7 +147,8 @@ func (s Sources) kubernetes(ctx context.Context) Fact[Kubernetes] {
 func (s Sources) copies(ctx context.Context, planned reconcile.Planned) []Copies {
 	state := planned.State
 	stores := backupStores(planned.Cluster)
-	volumes, ids := map[string]string{}, []string{} // volume id → etcd cluster
+	volumes := map[string]string{}
+	ids := []string{} // volume id → etcd cluster
 	for _, v := range topology.Of[topology.Volume](state.Topology) {
 		if id, ok := state.Bindings.ID(v.Ref()); ok && v.EtcdCluster != "" {
 			volumes[id] = v.EtcdCluster

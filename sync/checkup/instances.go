@@ -17,7 +17,8 @@ func instances(f Facts) []Finding {
 		return []Finding{unknown("", "how many instances the groups are meant to have: "+f.Groups.Unknown, "")}
 	}
 	var found []Finding
-	groups, all := 0, 0
+	groups := 0
+	all := 0
 	for _, g := range topology.Of[topology.AutoScalingGroup](f.Cluster.Topology) {
 		if g.Role == topology.ControlPlane {
 			continue

@@ -28,7 +28,8 @@ func Text(w io.Writer, r Report, paint Painter) error {
 		_ = statustext.Details(b, *r.Status, r.At) // it writes to memory
 		b.WriteString("\n")
 	}
-	check, subject := len("CHECK"), len("SUBJECT")
+	check := len("CHECK")
+	subject := len("SUBJECT")
 	for _, f := range r.Findings {
 		check, subject = max(check, len(f.Check)), max(subject, utf8.RuneCountInString(printable.Line(f.Subject)))
 	}
@@ -67,12 +68,14 @@ func (r Report) Sum(paint Painter) string {
 			counts = append(counts, words[s])
 		}
 	}
-	verdict, severity := "healthy", OK
+	verdict := "healthy"
+	severity := OK
 	if r.Stopped {
 		verdict = "stopped"
 	}
 	if !r.Healthy {
-		verdict, severity = r.describeFailure(), Failure
+		verdict = r.describeFailure()
+		severity = Failure
 	}
 	text := fmt.Sprintf("%s is %s", r.Cluster, paint(severity, verdict))
 	if len(counts) > 0 {

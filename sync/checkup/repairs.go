@@ -15,7 +15,8 @@ func repairs(f Facts) []Finding {
 	}
 	var found []Finding
 	for _, a := range f.Control.Value.Advice {
-		text, who := a.Reason.String(), string(a.Reason.Who)
+		text := a.Reason.String()
+		who := string(a.Reason.Who)
 		if since := a.Reason.Since; !since.IsZero() {
 			text += fmt.Sprintf(" (since %s)", printable.Age(f.At.Sub(since)))
 		}

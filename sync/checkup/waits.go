@@ -76,7 +76,8 @@ func (f Facts) controlPlaneWaits() []condition.Condition {
 }
 
 func (f Facts) recovering(n controlplane.Node) condition.Condition {
-	limit, missing := f.Cluster.Rolling[n.Group].RecoveryLimit(), condition.Join(n.NotReady)
+	limit := f.Cluster.Rolling[n.Group].RecoveryLimit()
+	missing := condition.Join(n.NotReady)
 	recovers := condition.Of(condition.ControlPlaneRecovers, "zone", n.Zone, "since", "", "missing", missing)
 	switch {
 	case !n.Leaving.IsZero():
@@ -101,7 +102,8 @@ func (f Facts) workers() []condition.Condition {
 		if g.Role == topology.ControlPlane || !f.there(g.Ref()) || f.told(g.Ref()) {
 			continue
 		}
-		n, newest := 0, time.Time{}
+		n := 0
+		newest := time.Time{}
 		for _, m := range f.State.Instances {
 			switch {
 			case m.Group != g.Ref() || m.Warm():
@@ -146,7 +148,8 @@ func (f Facts) rolls() []condition.Condition {
 		if done == total {
 			continue
 		}
-		gate, no := "", condition.Condition{}
+		gate := ""
+		no := condition.Condition{}
 		if of.control {
 			gate, no = f.gate()
 		}
@@ -165,7 +168,8 @@ func (f Facts) progress(control bool) (done, total int) {
 		if (g.Role == topology.ControlPlane) != control || !f.there(g.Ref()) {
 			continue
 		}
-		change, seen := f.Plan.Change(g.Ref()), 0
+		change := f.Plan.Change(g.Ref())
+		seen := 0
 		for _, m := range topology.Members(g.Ref(), f.State.Instances) {
 			seen++
 			if !slices.ContainsFunc(change.Old, func(o diff.OldInstance) bool { return o.ID == m.ID }) {
@@ -188,7 +192,8 @@ func (f Facts) gate() (text string, no condition.Condition) {
 	if next < 0 || f.Control.Unknown != "" {
 		return "", no
 	}
-	verdict, zone := f.Control.Value.Status.MayGo(f.Steps[next].Change.Ref), f.Steps[next].Zone
+	verdict := f.Control.Value.Status.MayGo(f.Steps[next].Change.Ref)
+	zone := f.Steps[next].Zone
 	switch verdict.Answer {
 	case quorum.Proceed:
 		return "; it is safe to replace " + zone, no

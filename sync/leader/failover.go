@@ -58,7 +58,8 @@ func (e *Elector) round() time.Duration { return e.cfg.LeaseTime / roundsPerLeas
 // reportAsStandby tells the leader what this service could do, until ctx ends.
 func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, check Check) {
 	for ok := true; ok; ok = sleep(ctx, e.round()) {
-		report, handicap := standbyReport{Holder: e.cfg.Identity}, time.Duration(0)
+		report := standbyReport{Holder: e.cfg.Identity}
+		handicap := time.Duration(0)
 		for name, err := range check(ctx) {
 			if err == nil {
 				report.Passed = append(report.Passed, name)

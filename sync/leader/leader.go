@@ -90,7 +90,10 @@ var errNoStore = errors.New("no repository describes a cluster yet")
 // Await blocks until this service leads, or the leader cannot be determined. It returns nil if ctx ends first.
 func (e *Elector) Await(ctx context.Context, c Candidacy) *Term {
 	e.mu.Lock()
-	e.candidacy, e.deposed, e.unknown, e.logged = c, false, nil, ""
+	e.candidacy = c
+	e.deposed = false
+	e.unknown = nil
+	e.logged = ""
 	e.mu.Unlock()
 	var reporter sync.WaitGroup
 	reporting, stopReporting := context.WithCancel(ctx)
@@ -169,7 +172,9 @@ func (e *Elector) acquire(ctx context.Context, onWait func(lease.Record, time.Ti
 func (e *Elector) stepDown(next *lease.Lease) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.deposed, e.next, e.sawLeader = true, next, next == nil
+	e.deposed = true
+	e.next = next
+	e.sawLeader = next == nil
 	e.endTerm()
 }
 
@@ -207,7 +212,8 @@ func (e *Elector) Lease() (*lease.Lease, error) {
 // Deposed reports that another service has taken over, so that this one must not post or notify any more.
 func (e *Elector) Deposed(ctx context.Context) bool {
 	e.mu.Lock()
-	held, deposed := e.held, e.deposed
+	held := e.held
+	deposed := e.deposed
 	e.mu.Unlock()
 	if held == nil || deposed {
 		return deposed

@@ -35,7 +35,8 @@ func (f *Proxy) SetHandler(own http.Handler) {
 func (f *Proxy) forwardTo(leader, secret string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.leader, f.leaderSecret = leader, secret
+	f.leader = leader
+	f.leaderSecret = secret
 }
 
 // localPaths are the pages that are about this process, leader or not.
@@ -47,7 +48,9 @@ const forwardedHeader = "X-Quorate-Forwarded"
 
 func (f *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.RLock()
-	own, leader, mark := f.own, f.leader, "yes"
+	own := f.own
+	leader := f.leader
+	mark := "yes"
 	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && from.Addr().Unmap().IsLoopback() && f.leaderSecret != "" {
 		mark = f.leaderSecret
 	}

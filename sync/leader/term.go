@@ -35,7 +35,8 @@ func (e *Elector) startUnknownTerm(ctx context.Context, why error) *Term {
 	t.Context, t.cancel = context.WithCancel(ctx)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.unknown, e.endTerm = why, t.cancel
+	e.unknown = why
+	e.endTerm = t.cancel
 	return t
 }
 
@@ -47,7 +48,10 @@ func (e *Elector) startTerm(ctx context.Context, held *lease.Lease) *Term {
 	t.Context, t.cancel = context.WithCancel(ctx)
 	e.announced.Clear()
 	e.mu.Lock()
-	e.held, e.endTerm, e.sawLeader, e.handicap = held, t.cancel, false, 0
+	e.held = held
+	e.endTerm = t.cancel
+	e.sawLeader = false
+	e.handicap = 0
 	e.mu.Unlock()
 	e.Web.forwardTo("", "")
 	e.Webhooks.forwardTo("", "")

@@ -18,7 +18,8 @@ func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion
 	if len(planned.Steps) == 0 && !planned.Plan.Relaxes() && len(planned.Plan.Security) == 0 || holdReason(Result{Planned: planned}).Code != "" {
 		return nil
 	}
-	c, commit := req.Cluster, req.Commit
+	c := req.Cluster
+	commit := req.Commit
 	decision := req.Source.EvaluateRules(ctx, promotion.Request{
 		Cluster: c.Name, Digest: c.Digest, Commit: commit, Risk: planned.Plan.Risk(), Risks: slices.Sorted(maps.Keys(planned.Plan.Risks())),
 		Destroys: len(slices.DeleteFunc(slices.Clone(planned.Plan.Changes), func(c diff.Change) bool { return !c.Destroys() })), Resources: planned.State.Topology.Len(), Ends: planned.Plan.EndsCluster(),

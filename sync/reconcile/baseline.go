@@ -53,7 +53,8 @@ func (r *Reconciler) newBaseline(ctx context.Context, req Request, result Result
 	if err := checkSteady(result); err != nil {
 		return nil, err
 	}
-	p, b := result.Planned, &Baseline{}
+	p := result.Planned
+	b := &Baseline{}
 	planner, err := r.cfg.Backend.Planner(ctx, req.Cluster)
 	if err != nil {
 		return nil, err
@@ -76,7 +77,8 @@ func (r *Reconciler) newBaseline(ctx context.Context, req Request, result Result
 
 // etcdState keeps what the metrics of backups and certificates are collected from: the etcd volumes and the instances.
 func etcdState(all actual.State) (kept actual.State, err error) {
-	kept.Instances, kept.Bindings = all.Instances, topology.Bindings{}
+	kept.Instances = all.Instances
+	kept.Bindings = topology.Bindings{}
 	var volumes []topology.Resource
 	for _, v := range topology.EtcdVolumes(all.Topology) {
 		volumes, kept.Bindings[v.Ref()] = append(volumes, v), all.Bindings[v.Ref()]

@@ -205,10 +205,12 @@ func (m *Memo) update(r Result, freshness, needs awsapi.Freshness, changed awsap
 	why := r.Status.SyncReason()
 	m.unchanged++
 	if changed.AWS || changed.State || !why.Same(m.why) { // an eviction that a budget refuses again and again is no progress
-		m.why, m.unchanged = why, 0
+		m.why = why
+		m.unchanged = 0
 	}
 	if !waitsForInstances(r) {
-		m.responses, m.unchanged = nil, 0
+		m.responses = nil
+		m.unchanged = 0
 	}
 	return m
 }

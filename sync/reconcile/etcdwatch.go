@@ -37,7 +37,8 @@ func (r *Reconciler) noteQuorum(c desired.Cluster, result Result) string {
 
 // watchEtcd records outages and etcd's cluster ID. If the ID has changed, the result says so.
 func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result) {
-	c, known := req.Cluster, &result.Planned.restore
+	c := req.Cluster
+	known := &result.Planned.restore
 	sighting := restore.Sighting{ClusterID: r.noteQuorum(c, *result), At: result.Planned.At, QuorumSeen: r.lastQuorum(c), Given: c.Policy.Confirm}
 	isWritable := req.Lease != nil && !r.cfg.PlanOnly && result.Mode != PlanOnly
 	if !isWritable || result.Report.Status == nil || !known.loaded {

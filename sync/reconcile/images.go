@@ -23,7 +23,8 @@ func (p Planner) pinImages(ctx context.Context, c desired.Cluster, state *actual
 	if c.Policy.Deletion {
 		return c, nil, nil
 	}
-	requests, scope := c.ImageRequests(), ScopeOf(c)
+	requests := c.ImageRequests()
+	scope := ScopeOf(c)
 	named := len(scope.Images)
 	for _, r := range requests {
 		ami := accepted.Images[r.Group].AMI
@@ -201,7 +202,8 @@ func (w work) planFollowing(ctx context.Context) (Planned, error) {
 	if err != nil || !slices.ContainsFunc(planned.Images, func(g GroupImage) bool { return g.Follows }) {
 		return planned, err
 	}
-	why, decision := holdReason(Result{Planned: planned}), onlyPlanned(planned)
+	why := holdReason(Result{Planned: planned})
+	decision := onlyPlanned(planned)
 	if w.applier != nil {
 		decision = evaluateRules(ctx, w.Request, planned)
 	}

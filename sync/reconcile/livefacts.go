@@ -21,7 +21,9 @@ type LiveFacts struct {
 
 // UseLiveFacts replaces all of the planner's own connections to Kubernetes and etcd.
 func (p *Planner) UseLiveFacts(ctx context.Context, live LiveFacts) {
-	p.OpenUpgradeAPI, p.Kubernetes, p.Status = live.OpenAPI, nil, nil
+	p.OpenUpgradeAPI = live.OpenAPI
+	p.Kubernetes = nil
+	p.Status = nil
 	if _, err := live.OpenAPI(ctx); !errors.Is(err, ErrNoKubernetes) {
 		p.Kubernetes = lazyKubernetes(live.OpenAPI)
 	}

@@ -10,7 +10,8 @@ import (
 // maintenancePolicy allows routine maintenance of etcd to a service, and not to quorate apply. Manifests that wait for an approval
 // or a window do not stop it, and do not change its settings.
 func (w work) maintenancePolicy(r Result) controlplane.MaintenancePolicy {
-	settings, policy := w.Cluster.Policy.Etcd, controlplane.MaintenancePolicy{Quotas: w.Cluster.Policy.Etcd.Quotas, Compacted: w.EtcdCompacted}
+	settings := w.Cluster.Policy.Etcd
+	policy := controlplane.MaintenancePolicy{Quotas: w.Cluster.Policy.Etcd.Quotas, Compacted: w.EtcdCompacted}
 	switch {
 	case !w.Source.TracksDrift(), r.Planned.Cluster.Policy.Paused != "", r.Mode != Apply && !isGated(r.Decision):
 		return policy

@@ -28,7 +28,8 @@ func (m Mode) Proceeds() bool { return m == Apply || m == Teardown }
 // decideMode is the one answer to "may this reconcile act?". The reason is why the plan is not carried out; it is zero
 // for Apply and Teardown. writable says that this process holds the cluster's lease.
 func decideMode(r Result, writable bool) (Mode, condition.Condition) {
-	p, reason := r.Planned, holdReason(r)
+	p := r.Planned
+	reason := holdReason(r)
 	switch {
 	case !writable, r.Decision != nil && r.Decision.Reason.Code == condition.PlanUnconfirmed:
 		return PlanOnly, reason

@@ -30,7 +30,8 @@ func (p Planner) ObserveHealth(ctx context.Context, c desired.Cluster) (Planned,
 // Inspect is [Planner.Plan] for commands that report health. If the manifests cannot be planned, it still observes the
 // cluster, and says why in [Planned.PlanFailure]. A cluster made by [desired.Settings.Cluster] is only observed.
 func (p Planner) Inspect(ctx context.Context, c desired.Cluster) (Planned, error) {
-	planned, planErr := Planned{}, errors.New("no valid manifests were given")
+	planned := Planned{}
+	planErr := errors.New("no valid manifests were given")
 	if c.File != "" {
 		planned, planErr = p.plan(ctx, c)
 	}
@@ -41,7 +42,9 @@ func (p Planner) Inspect(ctx context.Context, c desired.Cluster) (Planned, error
 		}
 		// A state store that cannot be read is reported by the check of the lease.
 		s, _ := p.loadStored(ctx, c)
-		observed.Plan, observed.accepted, observed.restore.log = planned.Plan, s.accepted, s.restores
+		observed.Plan = planned.Plan
+		observed.accepted = s.accepted
+		observed.restore.log = s.restores
 		observed.Cluster.Policy.Paused = s.paused(cmp.Or(c.Policy.Paused, s.accepted.Paused))
 		planned = observed
 	}

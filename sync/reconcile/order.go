@@ -43,7 +43,8 @@ func (p Planner) order(ctx context.Context, planned *Planned, known nodes) {
 		})
 		now[c.Ref] = place
 	}
-	planned.Steps, planned.orderedBy = order.Steps(planned.Plan, now), now
+	planned.Steps = order.Steps(planned.Plan, now)
+	planned.orderedBy = now
 }
 
 // withAddonRolls adds the rollouts that the plan's addon updates will cause. The result is shown, and never applied.

@@ -72,15 +72,20 @@ func (p pinning) move(g *GroupImage) bool {
 	isNew := func(text, recorded string) bool { return text != "" && text != recorded }
 	switch {
 	case pinned && p.reverts(g.ImageRequest, old):
-		g.Pin.AMI, g.Pin.Name = old.Previous.AMI, old.Previous.Name
+		g.Pin.AMI = old.Previous.AMI
+		g.Pin.Name = old.Previous.Name
 	case isNew(g.GroupRefresh, old.GroupRefresh), pinned && isNew(g.ClusterRefresh, old.ClusterRefresh):
 		g.Pin.AMI = g.Latest
 	case !pinned, !g.Default && g.Name != old.Name:
 		return false
 	case g.Follow && p.mayFollow && g.Latest != "" && g.Latest != old.AMI:
-		g.Pin.AMI, g.Pin.Followed, g.Follows = g.Latest, true, true
+		g.Pin.AMI = g.Latest
+		g.Pin.Followed = true
+		g.Follows = true
 	default:
-		g.Pin.AMI, g.Pin.Name, g.Pin.Followed = old.AMI, old.Name, old.Followed
+		g.Pin.AMI = old.AMI
+		g.Pin.Name = old.Name
+		g.Pin.Followed = old.Followed
 	}
 	return true
 }

@@ -156,7 +156,9 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 
 // plan returns, with an error, the state of AWS if that was observed and is of the right cluster.
 func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
-	at, manifests, outer := p.Now(), c, ctx
+	at := p.Now()
+	manifests := c
+	outer := ctx
 	ctx = kopsstore.WithSnapshot(ctx, p.Cache, c.ConfigBase)
 	awaitPrefetch := p.startPrefetch(ctx, c)
 	defer awaitPrefetch()
@@ -184,7 +186,8 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	}
 	seen.PruneCreated(state.Topology, at)
 	if c.Policy.Restoring = restores.active(); c.Policy.Restoring { // the API is down or about to be
-		p.Kubernetes, p.Status = nil, nil
+		p.Kubernetes = nil
+		p.Status = nil
 	}
 	c, images, err := p.pinImages(awsapi.WithConfiguration(ctx), c, &state, stored.accepted)
 	if err != nil {
@@ -288,7 +291,8 @@ func (p Planner) observe(ctx context.Context, c desired.Cluster) (state actual.S
 func (p Planner) addBalancers(ctx context.Context, scope actual.Scope) actual.Scope {
 	if p.findBalancers != nil {
 		arns, err := p.findBalancers(ctx)
-		scope.Balancers, scope.OnlyBalancers = arns, err == nil
+		scope.Balancers = arns
+		scope.OnlyBalancers = err == nil
 	}
 	return scope
 }
@@ -316,7 +320,9 @@ func gaps(c desired.Cluster, state actual.State) (n int) {
 
 // compare plans the end of the cluster, or the next upgrade step, or all of the way.
 func (p Planner) compare(ctx context.Context, planned Planned, marked map[string]bool, recorded diff.Inventory) (Planned, error) {
-	c, state, at := planned.Cluster, planned.State, planned.At
+	c := planned.Cluster
+	state := planned.State
+	at := planned.At
 	overrides, warnings := effectiveLifecycles(c, state.Facts)
 	if c.Policy.Deletion {
 		planned.Plan = diff.Teardown(state.Topology, state.Instances)
@@ -346,23 +352,30 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 		}
 		policy.Lifecycles, policy.Unmanaged = overrides, diff.FindUnmanaged(next.cluster.Topology, next.state.Topology, planned.inventory, c.Policy.RemoveUnmanaged)
 		policy.RestoredAt, policy.Restoring, policy.Enlarged = planned.LastRestore().Started, c.Policy.Restoring, findEnlarged(state, planned.accepted)
-		policy.Blocked, policy.Stopped = blockedGroups(planned.Images), c.Policy.Stopped
+		policy.Blocked = blockedGroups(planned.Images)
+		policy.Stopped = c.Policy.Stopped
 		policy.Holders, policy.ReplaceVolumes = state.Facts.Holders, volumesToReplace(c, state)
 		warnings = slices.Concat(warnings, unknownVolumes(c, state), unresolved)
-		planned.Cluster, planned.State, planned.compared = next.cluster, next.state, true
+		planned.Cluster = next.cluster
+		planned.State = next.state
+		planned.compared = true
 		planned.replan = func(asFound map[topology.Ref][]string) diff.Plan {
 			policy := policy
 			policy.AsFound = asFound
 			return policy.Between(next.cluster.Topology, next.state.Topology, next.state.Instances)
 		}
 		planned.Plan = planned.replan(nil)
-		planned.Plan.UpgradeStep, planned.UpgradeSteps, planned.minorUpgrade = next.upgradeStep, next.steps, next.minorUpgrade
+		planned.Plan.UpgradeStep = next.upgradeStep
+		planned.UpgradeSteps = next.steps
+		planned.minorUpgrade = next.minorUpgrade
 		planned.refuseUnaskedKops()
 		planned.refuseUpgrade(policy.Blocked)
 		planned.checkStop(policy.Blocked)
 		planned.noteImages()
 	}
-	planned.Plan.Cluster, planned.Plan.Region, planned.Plan.Warnings = c.Name, c.Region, append(warnings, planned.Plan.Warnings...)
+	planned.Plan.Cluster = c.Name
+	planned.Plan.Region = c.Region
+	planned.Plan.Warnings = append(warnings, planned.Plan.Warnings...)
 	for _, l := range planned.State.Lacking {
 		planned.Plan.Refuse(l.Ref, l.Reason)
 	}
@@ -423,7 +436,8 @@ func ScopeOf(c desired.Cluster) actual.Scope {
 			scope.Named = append(scope.Named, ref)
 		}
 		if record, ok := r.(topology.DNSRecord); ok {
-			scope.Zone, scope.Records = record.Zone, append(scope.Records, ref)
+			scope.Zone = record.Zone
+			scope.Records = append(scope.Records, ref)
 		}
 		if s, ok := r.(topology.Subnet); ok && s.IPv6CIDR != "" && !strings.HasPrefix(s.IPv6CIDR, "/") {
 			scope.WrittenIPv6 = append(scope.WrittenIPv6, ref)
@@ -450,7 +464,9 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		warnings = append(warnings, w.String())
 	}
 	out := render.Plan{Cluster: p.Plan.Cluster, Region: p.Plan.Region, Kept: p.Plan.Kept, Notes: p.Plan.Notes, Warnings: slices.Concat(warnings, p.Cluster.Warnings, p.Plan.Warnings, p.Warnings), Cost: p.Cost, Rollout: p.Rollout, Instances: p.Plan.Instances, At: p.At}
-	out.FirstPlan, out.Unmanaged, out.Security = p.FirstPlan, p.Plan.Unmanaged, p.Plan.Security
+	out.FirstPlan = p.FirstPlan
+	out.Unmanaged = p.Plan.Unmanaged
+	out.Security = p.Plan.Security
 	out.Confirmations = p.Confirmations()
 	out.Drift = p.listReportedDrift()
 	if unused := p.unusedConfirmations(); unused.Code != "" {

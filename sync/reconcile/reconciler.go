@@ -196,7 +196,8 @@ func (r *Reconciler) connect(ctx context.Context, req Request) (w work, err erro
 	if w.planner, err = r.cfg.Backend.Planner(ctx, req.Cluster); err != nil {
 		return w, err
 	}
-	w.planner.Identity.Audited, w.planner.checked = req.Source.AuditedIdentity, req.Memo.checked
+	w.planner.Identity.Audited = req.Source.AuditedIdentity
+	w.planner.checked = req.Memo.checked
 	w.planner.findBalancers = req.findBalancers
 	if w.tracker, err = r.driftTracker(ctx, req); err != nil {
 		return w, err

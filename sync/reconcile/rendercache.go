@@ -37,7 +37,8 @@ func (p Planner) importRendering(ctx context.Context, c desired.Cluster) {
 
 // exportRendering tries once for each revision.
 func (r *Reconciler) exportRendering(ctx context.Context, w work) {
-	cache, c := w.planner.RenderCache, w.Cluster
+	cache := w.planner.RenderCache
+	c := w.Cluster
 	if cache == nil {
 		return
 	}

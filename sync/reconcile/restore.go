@@ -134,7 +134,8 @@ func (p Planner) observeSituation(ctx context.Context, c desired.Cluster, observ
 
 // observeQuorum calls quorum lost only on proof: most members have no volume or no instance, or one answers and has no leader.
 func (p Planner) observeQuorum(ctx context.Context, c desired.Cluster, observed actual.State) restore.Quorum {
-	members, running := 0, 0
+	members := 0
+	running := 0
 	for _, v := range topology.EtcdVolumes(observed.Topology) {
 		runs := func(m topology.Instance) bool { return m.ID == observed.Facts.Holders[v.Ref()] && m.State == "running" }
 		if v.EtcdCluster != "main" {
@@ -170,7 +171,8 @@ func requestRestore(verdict restore.Verdict, ledger *confirm.Ledger) condition.C
 	if first.Confirmed {
 		return condition.Condition{}
 	}
-	why, otherwise := condition.Long{Short: "the restore is not confirmed"}, ""
+	why := condition.Long{Short: "the restore is not confirmed"}
+	otherwise := ""
 	switch {
 	case first.Action == confirm.Overwrite:
 		why.Short = "etcd has quorum"
@@ -262,7 +264,8 @@ func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 // cluster's lease carries it out. It changes nothing else, so it needs no lease. If a backup is not usable, it refuses the plan and
 // returns nil. confirmCommit is called last, and can prevent the restore by an error.
 func (p Planner) QueueRestore(ctx context.Context, planned *Planned, confirmCommit func(context.Context) error) error {
-	c, next := planned.Cluster, planned.restore.next
+	c := planned.Cluster
+	next := planned.restore.next
 	if next.Confirmation == "" {
 		return errors.New("the plan has no confirmed restore")
 	}

@@ -28,7 +28,8 @@ func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *Pl
 		planned.warnOfLostQuorum()
 		return nil
 	}
-	plan, ref := &planned.Plan, restore.Ref(c.Name)
+	plan := &planned.Plan
+	ref := restore.Ref(c.Name)
 	refusal := planned.findRestoreConflict(c)
 	plan.Changes = slices.DeleteFunc(plan.Changes, func(change diff.Change) bool {
 		if change.Ref.Kind == topology.KindVolume {
@@ -89,7 +90,8 @@ func (p Planned) findRestoreConflict(c desired.Cluster) condition.Condition {
 
 // completeRestore sets planned.restore.next, or returns why the request is refused. It only lists the backup stores.
 func (p Planner) completeRestore(ctx context.Context, c desired.Cluster, planned *Planned) (refusal condition.Condition, err error) {
-	request, want := c.Policy.Restore, planned.Cluster.Topology
+	request := c.Policy.Restore
+	want := planned.Cluster.Topology
 	next := restore.Restore{
 		Request: request.Text, Confirmation: planned.restore.confirmation, Volumes: topology.EtcdVolumes(want), Groups: map[string]restore.Group{},
 		OldVolumes: slices.Sorted(maps.Values(planned.Identity.Identity.Volumes)),
@@ -135,7 +137,8 @@ func findLostMajority(want topology.Topology, problemOf func(group topology.Ref)
 // checkWayBack is the preflight of a requested restore: most control-plane groups can launch on new volumes, and etcd-manager can
 // restore the backups. A zone that is down is only a warning.
 func (p Planner) checkWayBack(ctx context.Context, planned Planned) (found preflight.Findings, err error) {
-	next, want := planned.restore.next, planned.Cluster.Topology
+	next := planned.restore.next
+	want := planned.Cluster.Topology
 	if next.Request == "" {
 		return found, nil
 	}

@@ -30,7 +30,8 @@ func rollout(p Planned) render.Rollout {
 		margins = seenMargins(*seen)
 		out.QuorumLost = health.HasLostQuorum(seen.Observation())
 	}
-	ends, canaries := map[topology.Ref]int{}, map[topology.Role]int{}
+	ends := map[topology.Ref]int{}
+	canaries := map[topology.Role]int{}
 	for _, step := range p.Steps {
 		began := 0
 		for _, ref := range step.After {
@@ -72,7 +73,8 @@ func (p Planned) stage(step order.Step, group topology.AutoScalingGroup) render.
 	})
 	each, learned := readyAfter(p.State.Instances, group.Role)
 	limits := p.Cluster.Rolling[group.Ref()]
-	s.Each, s.Learned = render.Seconds(each), learned
+	s.Each = render.Seconds(each)
+	s.Learned = learned
 	s.Within = render.Seconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
 	turns := len(s.Instances)
 	if group.Role != topology.ControlPlane {
@@ -110,7 +112,8 @@ func (p Planned) pace(c diff.Change, limits topology.RollingUpdate, going int) (
 	pace.Canary = !proven && going > 1
 	rest := going
 	if pace.Canary {
-		turns, rest = 1, going-1
+		turns = 1
+		rest = going - 1
 	}
 	width := pace.Surge + pace.Unavailable
 	turns += (rest + width - 1) / width

@@ -93,7 +93,9 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 		next.KopsVersion = kopsVersionIn(planned.Cluster.Topology)
 	case next.Name == "":
 		next = c.Settings()
-		next.Digest, next.Rolling, next.VerifyBackups = "", nil, 0
+		next.Digest = ""
+		next.Rolling = nil
+		next.VerifyBackups = 0
 	case c.Policy.Paused != "":
 		next.Paused = c.Policy.Paused
 	}

@@ -97,7 +97,8 @@ func (p Planned) Gone() bool {
 
 // Ended tells what is left of a cluster that is gone.
 func (p Planned) Ended() string {
-	snapshots, others := 0, []string{}
+	snapshots := 0
+	others := []string{}
 	for _, l := range p.State.Leftovers {
 		if l.Kind == actual.KindSnapshot && l.Tags[topology.TagRetired] != "" {
 			snapshots++

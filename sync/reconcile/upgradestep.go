@@ -129,11 +129,14 @@ func (c *climb) survey() {
 				stays = true
 				continue
 			}
-			c.least, c.most, c.next = min(c.least, minor), max(c.most, minor), min(c.next, minor+1)
+			c.least = min(c.least, minor)
+			c.most = max(c.most, minor)
+			c.next = min(c.next, minor+1)
 			c.running = append(c.running, m.KubernetesVersion)
 		}
 		if minor, known := topology.Minor(group.KubernetesVersion); known && stays {
-			c.least, c.next = min(c.least, minor), min(c.next, minor)
+			c.least = min(c.least, minor)
+			c.next = min(c.next, minor)
 			c.running = append(c.running, group.KubernetesVersion)
 		}
 	}

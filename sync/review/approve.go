@@ -49,9 +49,13 @@ func (s *Service) approve(ctx context.Context, h hearing, c host.Comment, cmd co
 // note keeps an approval of everything that the pull request touches.
 func (s *Service) note(h hearing, a approval.Approval, saw shown) error {
 	for _, ch := range h.p.touched.changes {
-		a.Cluster, a.Manifest, a.Plan = ch.name, ch.want.Digest, saw.plans[ch.name]
+		a.Cluster = ch.name
+		a.Manifest = ch.want.Digest
+		a.Plan = saw.plans[ch.name]
 		a.CoversUnapplied = a.Plan != "" && !ch.behind
-		a.PullRequest, a.Head, a.Author = h.pr.Number, h.pr.Head, h.pr.Author
+		a.PullRequest = h.pr.Number
+		a.Head = h.pr.Head
+		a.Author = h.pr.Author
 		if err := s.cfg.Approvals.Add(a); err != nil {
 			return err
 		}

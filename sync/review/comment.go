@@ -103,7 +103,8 @@ func (f finding) writeSummary(b *strings.Builder, rows []row) {
 		if r.state == commitstatus.Success && (r.risk != diff.RiskNothing || f.leavesEnvironment(r) != "") {
 			r.summary.Add("Needs", f.listRequirements(r)...)
 		}
-		names, summaries = append(names, r.name), append(summaries, r.summary)
+		names = append(names, r.name)
+		summaries = append(summaries, r.summary)
 		for _, note := range r.notes {
 			if !slices.Contains(notes, note) {
 				notes = append(notes, note)

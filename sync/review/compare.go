@@ -101,7 +101,8 @@ func compare(branch, merged map[string]manifests.Unit) touched {
 }
 
 func (t *touched) addProblems(u manifests.Unit) {
-	t.problems, t.retry = append(t.problems, u.Problems...), t.retry || u.Retry
+	t.problems = append(t.problems, u.Problems...)
+	t.retry = t.retry || u.Retry
 	if u.NotExpanded {
 		t.notExpanded++
 	}

@@ -41,10 +41,14 @@ func unplannedRow(c change, err error) row {
 		return failedRow(c, why.Prefix("no plan: "))
 	}
 	r := failedRow(c, why)
-	r.state, r.summary.Headline = commitstatus.Failure, "refused"
+	r.state = commitstatus.Failure
+	r.summary.Headline = "refused"
 	if c.gone {
-		r.state, r.summary.Headline, r.again = commitstatus.Success, "remove the manifests", false
-		r.why, r.notes = noCondition("removes a manifest that was refused"), nil
+		r.state = commitstatus.Success
+		r.summary.Headline = "remove the manifests"
+		r.again = false
+		r.why = noCondition("removes a manifest that was refused")
+		r.notes = nil
 	}
 	return r
 }

@@ -20,7 +20,8 @@ func (s *Service) markBehind(changes []change, head, merged string) {
 	if head == merged {
 		return
 	}
-	atHead, atMerge := s.hashUnits(head), s.hashUnits(merged)
+	atHead := s.hashUnits(head)
+	atMerge := s.hashUnits(merged)
 	for i, c := range changes {
 		changes[i].behind = !c.gone && (atHead[c.path] == "" || atHead[c.path] != atMerge[c.path])
 	}

@@ -56,7 +56,9 @@ func (s *Service) keepListening(number int) {
 		s.merged[number] = &mergedPull{handled: map[int64]bool{}}
 	}
 	m := s.merged[number]
-	m.closed, m.url, m.touched = time.Now(), p.seen.URL, p.touched
+	m.closed = time.Now()
+	m.url = p.seen.URL
+	m.touched = p.touched
 }
 
 func (m *mergedPull) justClosed() bool { return m != nil && time.Since(m.closed) < listenAfterClose }
@@ -74,7 +76,8 @@ func (s *Service) followMerged(ctx context.Context, open map[int]host.PullReques
 	s.addWithoutRollout(byNumber, announced)
 	followed := map[int]*mergedPull{}
 	for _, number := range slices.Sorted(maps.Keys(byNumber)) {
-		records, m := byNumber[number], s.merged[number]
+		records := byNumber[number]
+		m := s.merged[number]
 		listen := number == announced || m.justClosed() || slices.ContainsFunc(records, takesCommands)
 		if !listen && !slices.ContainsFunc(records, needsComment) {
 			continue
@@ -173,7 +176,9 @@ func (s *Service) answerMerged(ctx context.Context, number int, m *mergedPull, r
 	pr := host.PullRequest{Number: number}
 	p := &pull{closed: true, merged: &mergedState{}, touched: touched{branch: map[string]desired.Cluster{}}}
 	if len(records) == 0 && m.justClosed() {
-		pr.URL, p.touched, p.merged.running = m.url, m.touched, true
+		pr.URL = m.url
+		p.touched = m.touched
+		p.merged.running = true
 	}
 	for _, r := range records {
 		cluster, known := s.cfg.Rollouts.Cluster(r.Cluster)

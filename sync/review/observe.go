@@ -30,11 +30,13 @@ func (s *Service) Observe(cluster string, r reconcile.Result) {
 	next := observation{aws: last.aws, at: last.at, blockers: digestBlockers(r)}
 	switch {
 	case r.Report.Acted() || r.Mode.Proceeds() && r.Status.Operation.InFlight:
-		next.aws, next.at = changing, time.Time{}
+		next.aws = changing
+		next.at = time.Time{}
 	case r.Err != nil:
 		return // it says nothing about the cluster
 	case next.aws == "" || next.aws == changing || !r.Planned.At.Equal(last.at):
-		next.aws, next.at = observed(r.Planned), r.Planned.At
+		next.aws = observed(r.Planned)
+		next.at = r.Planned.At
 	}
 	s.mu.Lock()
 	s.observations[cluster] = next

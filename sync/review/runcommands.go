@@ -142,7 +142,8 @@ func (s *Service) replan(_ context.Context, h hearing, c host.Comment, _ command
 		}
 		h.p.permitted = h.pr.Head
 	}
-	h.p.rows, h.p.told = nil, "" // also if the comment was edited
+	h.p.rows = nil
+	h.p.told = "" // also if the comment was edited
 	return fmt.Sprintf("`%.12s` is planned; see the comment above.\n<!-- plans %s -->", h.pr.Head, h.pr.Head), nil
 }
 

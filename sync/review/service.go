@@ -210,7 +210,9 @@ func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (
 			return false, nil // the approvals are read against p when the host reports the merge
 		}
 		if p != nil {
-			fresh.rows, fresh.told, fresh.permitted = p.rows, p.told, p.permitted
+			fresh.rows = p.rows
+			fresh.told = p.told
+			fresh.permitted = p.permitted
 		}
 		p = fresh
 		s.pulls[pr.Number] = p
@@ -255,7 +257,8 @@ func (s *Service) expandAgain(ctx context.Context, pr host.PullRequest, p *pull,
 	}
 	fresh, err := s.open(ctx, pr, true)
 	if err == nil {
-		p.touched, p.refused = fresh.touched, fresh.refused
+		p.touched = fresh.touched
+		p.refused = fresh.refused
 	}
 	return err
 }

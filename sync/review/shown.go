@@ -56,7 +56,8 @@ func readShown(body string) shown {
 		case head != nil:
 			s.head = head[1]
 		case plan != nil:
-			s.plans[plan[1]], s.manifests[plan[1]] = plan[2], plan[3]
+			s.plans[plan[1]] = plan[2]
+			s.manifests[plan[1]] = plan[3]
 		case !strings.HasPrefix(line, "<!-- quorate:"):
 			return s
 		}

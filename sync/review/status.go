@@ -71,7 +71,8 @@ func (f finding) verdict() (commitstatus.State, condition.Condition) {
 	case f.blocked.Code != "":
 		return commitstatus.Pending, f.blocked
 	}
-	state, why := commitstatus.Success, noCondition(f.success())
+	state := commitstatus.Success
+	why := noCondition(f.success())
 	for _, r := range f.sorted() {
 		if severity(r.state) > severity(state) {
 			state, why = r.state, r.why.Prefix(r.name+": ")

@@ -39,7 +39,8 @@ func (d *Document) readCache() {
 	}
 	switch {
 	case err == nil:
-		d.data, d.etag = c.Data, c.ETag
+		d.data = c.Data
+		d.etag = c.ETag
 	case !errors.Is(err, fs.ErrNotExist):
 		d.session.cfg.Log.Warn("ignoring a damaged file in the state directory", "file", d.cacheFile(), "error", err)
 	}

@@ -164,7 +164,8 @@ func (s *Session) Close() {
 
 func (s *Session) run() {
 	defer close(s.done)
-	wake, retry := s.wake, (<-chan time.Time)(nil)
+	wake := s.wake
+	retry := (<-chan time.Time)(nil)
 	for s.cfg.Store != nil {
 		select {
 		case <-s.stop:
@@ -172,9 +173,11 @@ func (s *Session) run() {
 		case <-wake:
 		case <-retry:
 		}
-		wake, retry = s.wake, nil
+		wake = s.wake
+		retry = nil
 		if s.upload() != nil {
-			wake, retry = nil, time.After(retryInterval)
+			wake = nil
+			retry = time.After(retryInterval)
 		}
 	}
 }
@@ -213,7 +216,8 @@ func (d *Document) Save(value any) error {
 		return nil
 	}
 	before := d.data
-	d.data, d.dirty = data, true
+	d.data = data
+	d.dirty = true
 	if err := d.writeCache(); err != nil && d.session.cfg.Store == nil {
 		d.data = before
 		return err
@@ -230,7 +234,8 @@ func (d *Document) Flush() error { return d.session.Flush() }
 
 // claim reads the document from S3 and stamps it with the term. The previous leader's last upload may land in between.
 func (d *Document) claim() (err error) {
-	cfg, local := d.session.cfg, cached{ETag: d.etag, Data: d.data}
+	cfg := d.session.cfg
+	local := cached{ETag: d.etag, Data: d.data}
 	ctx, cancel := d.session.requestContext()
 	defer cancel()
 	for range maxAttempts {
@@ -254,7 +259,9 @@ func (d *Document) claim() (err error) {
 
 func (d *Document) upload() error {
 	d.mu.Lock()
-	data, etag, dirty := d.data, d.etag, d.dirty
+	data := d.data
+	etag := d.etag
+	dirty := d.dirty
 	d.mu.Unlock()
 	if !dirty {
 		return nil

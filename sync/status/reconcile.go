@@ -245,7 +245,8 @@ func (in Input) describeChange() Change {
 }
 
 func (in Input) onlyRemovesInstances() bool {
-	surplus, going := 0, 0
+	surplus := 0
+	going := 0
 	for _, c := range in.Plan.Changes {
 		surplus += len(c.Surplus())
 	}

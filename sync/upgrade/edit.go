@@ -53,9 +53,11 @@ func (e Editor) Edit(changes []Change) Edits {
 		}
 	}
 	for _, c := range changes {
-		s.wanted[c.Field], s.units[c.Cluster] = c.To, byFile[c.file]
+		s.wanted[c.Field] = c.To
+		s.units[c.Cluster] = byFile[c.file]
 	}
-	out, changed := Edits{Files: s.files}, map[string]bool{}
+	out := Edits{Files: s.files}
+	changed := map[string]bool{}
 	versions := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.InstanceGroup != "" })
 	images := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.InstanceGroup == "" })
 	for _, c := range slices.Concat(versions, images) {
@@ -63,7 +65,8 @@ func (e Editor) Edit(changes []Change) Edits {
 			continue
 		}
 		if err := s.apply(c); err == nil {
-			out.Made, changed[c.Cluster] = append(out.Made, c), true
+			out.Made = append(out.Made, c)
+			changed[c.Cluster] = true
 		} else if out.Failed = append(out.Failed, Note{c.Field, fmt.Sprintf("cannot change it to %s: %v", c.To, err)}); c.InstanceGroup == "" {
 			maps.DeleteFunc(s.wanted, func(f Field, _ string) bool { return f.Cluster == c.Cluster })
 		}
@@ -130,7 +133,8 @@ func (s session) checkOthers(edited gitrepo.Unit, path string, trial map[string]
 		if !slices.ContainsFunc(sourcesOf(u), func(f templates.File) bool { return f.Path == path }) {
 			continue
 		}
-		before, after := s.read(u, s.files), s.read(u, trial)
+		before := s.read(u, s.files)
+		after := s.read(u, trial)
 		if problems := slices.Concat(before.Errors(), after.Errors()); len(problems) > 0 {
 			return fmt.Errorf("it is set in %s, which %s uses, too, and there it cannot be checked: %s", name, u.Path, problems[0])
 		}
@@ -144,7 +148,8 @@ func (s session) checkOthers(edited gitrepo.Unit, path string, trial map[string]
 // findUnwanted names the first thing that differs and should not. A template may use a version in further fields of a cluster
 // that is upgraded.
 func (s session) findUnwanted(before, after manifests.Unit) string {
-	was, is := fieldsOf(before), fieldsOf(after)
+	was := fieldsOf(before)
+	is := fieldsOf(after)
 	fields := slices.SortedFunc(maps.Keys(was), func(a, b Field) int { return strings.Compare(a.String(), b.String()) })
 	for _, c := range before.Clusters {
 		upgraded := false
@@ -220,11 +225,14 @@ func withFiles(u gitrepo.Unit, files map[string][]byte) gitrepo.Unit {
 // replacements yields the text with one occurrence of the old value replaced. A template may add the v of a version, and all of an
 // image's name but its build date.
 func replacements(text []byte, c Change) iter.Seq[[]byte] {
-	from, to := strings.TrimPrefix(c.From, "v"), strings.TrimPrefix(c.To, "v")
+	from := strings.TrimPrefix(c.From, "v")
+	to := strings.TrimPrefix(c.To, "v")
 	if c.InstanceGroup != "" {
-		from, to = c.From, c.To
+		from = c.From
+		to = c.To
 		if date := strings.LastIndex(from, "-") + 1; strings.HasPrefix(to, from[:date]) {
-			from, to = from[date:], to[date:]
+			from = from[date:]
+			to = to[date:]
 		}
 	}
 	return func(yield func([]byte) bool) {

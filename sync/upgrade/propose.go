@@ -68,7 +68,8 @@ func (p *Proposer) Run(ctx context.Context) {
 		now := time.Now()
 		due := book.Upgrades.IsDue(checked, now)
 		if due || book.Upgrades.Text != schedule { // a new schedule does not make up for its past
-			checked, schedule = now, book.Upgrades.Text
+			checked = now
+			schedule = book.Upgrades.Text
 		}
 		if retry := behind != "" && behind != commit && schedule != ""; !due && !retry || !p.Leads(ctx) {
 			continue

@@ -102,7 +102,9 @@ func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Clus
 }
 
 func (r *Recommendation) add(c desired.Cluster, ch channel.Channel, version string) error {
-	field, current, target := Field{Cluster: c.Name}, c.KubernetesVersion, version
+	field := Field{Cluster: c.Name}
+	current := c.KubernetesVersion
+	target := version
 	switch {
 	case version == "":
 		target = ch.RecommendedPatch(current)
@@ -113,11 +115,13 @@ func (r *Recommendation) add(c desired.Cluster, ch channel.Channel, version stri
 	}
 	switch order := semver.Compare(withV(target), withV(current)); {
 	case target == "" && c.Channel() == channel.None:
-		r.Skipped, target = append(r.Skipped, Note{field, "spec.channel is none; remove it, or name a version"}), current
+		r.Skipped = append(r.Skipped, Note{field, "spec.channel is none; remove it, or name a version"})
+		target = current
 	case order > 0 && semver.Compare(semver.MajorMinor(withV(target)), "v"+kopsbin.NewestMinor) > 0:
 		return fmt.Errorf("no supported kops runs Kubernetes %s; the newest is %s", target, kopsbin.NewestMinor)
 	case target == "":
-		r.Skipped, target = append(r.Skipped, Note{field, "its channel recommends no patch of " + strings.TrimPrefix(semver.MajorMinor(withV(current)), "v")}), current
+		r.Skipped = append(r.Skipped, Note{field, "its channel recommends no patch of " + strings.TrimPrefix(semver.MajorMinor(withV(current)), "v")})
+		target = current
 	case order > 0:
 		if target = strings.TrimPrefix(target, "v"); strings.HasPrefix(current, "v") {
 			target = withV(target)
@@ -135,7 +139,8 @@ func (r *Recommendation) add(c desired.Cluster, ch channel.Channel, version stri
 }
 
 func (r *Recommendation) addImage(c desired.Cluster, g desired.WrittenImage, recommended string, ch channel.Channel) {
-	field, current := Field{c.Name, g.InstanceGroup}, g.Image
+	field := Field{c.Name, g.InstanceGroup}
+	current := g.Image
 	switch {
 	case current == recommended, !imageName.MatchString(recommended), channel.IsOlderImage(recommended, current):
 	case current == "":

@@ -17,7 +17,8 @@ const maxLag = 100
 
 // judge turns two rounds of answers into a report. It trusts nothing that only one member says.
 func judge(c Cluster, first, second round, raised alarms) Report {
-	before, after := agreed(first), agreed(second)
+	before := agreed(first)
+	after := agreed(second)
 	t := trial{before: before, after: after, first: first, second: second, alarms: raised}
 	t.unsettled = unsettled(before, after, raised)
 	r := Report{Cluster: quorum.Cluster{Name: c.Name}, Reasons: map[string]string{}, Silent: map[string]bool{}, Sizes: map[string]Size{}, Behind: map[string]uint64{}}
@@ -38,7 +39,8 @@ func judge(c Cluster, first, second round, raised alarms) Report {
 			r.Silent[m.Name] = true
 		}
 		if a, answered := second[m.Name]; answered && a.err == nil {
-			r.Sizes[m.Name], r.Behind[m.Name] = a.size, after.index-min(a.applied, after.index)
+			r.Sizes[m.Name] = a.size
+			r.Behind[m.Name] = after.index - min(a.applied, after.index)
 			r.Revision = max(r.Revision, a.revision)
 			r.Versions = slices.Compact(slices.Sorted(slices.Values(append(r.Versions, a.version))))
 		}
@@ -97,7 +99,8 @@ func agreed(r round) view {
 
 // carried says whether a majority of the voters that the view lists share it.
 func (v view) carried(r round) bool {
-	voters, sharing := 0, 0
+	voters := 0
+	sharing := 0
 	for _, l := range v.members {
 		if l.learner {
 			continue
@@ -237,7 +240,8 @@ func (t trial) against(m Member) string {
 	if t.unsettled != "" {
 		return ""
 	}
-	first, second := t.first[m.Name], t.second[m.Name]
+	first := t.first[m.Name]
+	second := t.second[m.Name]
 	l, known := t.after.named(m.Name)
 	switch {
 	case !known || first.id != l.id || second.id != l.id:

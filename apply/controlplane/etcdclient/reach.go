@@ -102,7 +102,8 @@ func (p Prober) through(ctx context.Context, w way, port uint16) (net.Conn, erro
 		return conn, err
 	}
 	config := p.TLS.Clone()
-	config.ServerName, config.NextProtos = w.server, []string{cmp.Or(p.protocol, "h2")}
+	config.ServerName = w.server
+	config.NextProtos = []string{cmp.Or(p.protocol, "h2")}
 	secured := tls.Client(conn, config)
 	if err := secured.HandshakeContext(ctx); err != nil {
 		conn.Close()

@@ -7,7 +7,8 @@ import "github.com/quorate/quorate/condition"
 func (g Group) withoutRollback(halt Mark) Mark {
 	neverLaunched := halt.Instance == "" && g.Launch.Failure != "" && g.Launch.Succeeded.Before(g.Marks.From.At)
 	if g.Marks.From.Irreversible && !neverLaunched {
-		halt.Good, halt.Irreversible = "", true
+		halt.Good = ""
+		halt.Irreversible = true
 	}
 	return halt
 }

@@ -226,7 +226,8 @@ func (n Node) boots() Advice {
 // reach it for long says nothing against it: the time begins anew when it is known to be broken.
 func (n Node) unhealthy() Advice {
 	instance := n.instance()
-	since, doubt := n.Marks.Unhealthy, !Condemned(n.Witnesses)
+	since := n.Marks.Unhealthy
+	doubt := !Condemned(n.Witnesses)
 	switch {
 	case n.fresh(instance):
 		return Advice{}

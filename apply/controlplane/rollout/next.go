@@ -189,7 +189,8 @@ func (r Replacement) takeOut() Move {
 // it cannot be relieved of leadership: an election costs less than a node that is never repaired.
 func (r Replacement) finish() Move {
 	if r.Transfer.Failure.Code != "" && r.Repair {
-		r.HandedOver, r.Leads = true, false
+		r.HandedOver = true
+		r.Leads = false
 	}
 	switch {
 	case r.Transfer.Backoff.Code != "" && !r.HandedOver:

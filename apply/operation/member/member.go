@@ -43,13 +43,15 @@ func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome)
 	if err := o.checkBootedManagers(ctx, m.From.Ref()); err != nil {
 		return err
 	}
-	volumes, removed := o.Plan.ReplacedVolumes(m.From.Ref()), false
+	volumes := o.Plan.ReplacedVolumes(m.From.Ref())
+	removed := false
 	result, err := o.ControlPlane.RemoveNode(ctx, m.From, func(ctx context.Context, removal controlplane.Removal) error {
 		err := o.removeMembers(ctx, m.From, volumes, removal)
 		removed = err == nil
 		return err
 	})
-	out.Verdict, out.Acted = result.Verdict, result.Acted
+	out.Verdict = result.Verdict
+	out.Acted = result.Acted
 	if !removed {
 		if m.From.Min == 0 && result.Verdict != nil && result.Verdict.Answer != quorum.Proceed {
 			// An earlier attempt stopped half way, and now the members may be needed for quorum.

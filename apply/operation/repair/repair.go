@@ -150,7 +150,8 @@ func asWorker(m topology.Instance, group, pinned topology.AutoScalingGroup, node
 		return w
 	}
 	early := node.Since.IsZero() || node.Since.Before(m.Launched.Add(limit))
-	w.Ready, w.Joined = known && node.Ready, known && (node.Ready || !early)
+	w.Ready = known && node.Ready
+	w.Joined = known && (node.Ready || !early)
 	switch {
 	case !known:
 		w.Why = "has no node in Kubernetes"

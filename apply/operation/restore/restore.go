@@ -311,7 +311,8 @@ func (s *restorer) createVolumes(ctx context.Context) (missing string, err error
 		}
 		for _, v := range s.missingVolumes(members) {
 			createErr := s.Resources.CreateVolume(ctx, v, s.Confirmation) // the client token must not depend on which commit resumes the restore
-			err, missing = errors.Join(err, createErr), cmp.Or(missing, "the new etcd volumes")
+			err = errors.Join(err, createErr)
+			missing = cmp.Or(missing, "the new etcd volumes")
 		}
 	}
 	return missing, err

@@ -41,7 +41,8 @@ func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out 
 	if o.ControlPlane.MayRoll() != nil && want.Role != topology.ControlPlane {
 		next = withHarmlessSettings(next, want, c)
 	}
-	part, whole := c.Partial(next), false
+	part := c.Partial(next)
+	whole := false
 	if empty && ready {
 		if whole, err = o.mayRepin(ctx, c); err != nil {
 			return false, err

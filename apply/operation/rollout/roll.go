@@ -33,7 +33,8 @@ func (o *Operation) roll(ctx context.Context, s order.Step, out *step.Outcome) e
 			return err
 		}
 		result, err := o.ControlPlane.Replace(ctx, status, group)
-		out.Verdict, out.Acted = result.Verdict, result.Acted
+		out.Verdict = result.Verdict
+		out.Acted = result.Acted
 		if condition.IsWait(err) && !result.Acted {
 			return cmp.Or(o.checkVersionChange(), err)
 		}

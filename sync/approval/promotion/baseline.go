@@ -53,7 +53,8 @@ func (b baseline) affected(next baseline) []string {
 	after, _ := next.parse()
 	keepsOrder := map[[2]string]bool{} // by the environments before and after
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.Paths)), func(cluster string) bool {
-		from, to := b.Paths[cluster], cmp.Or(next.Paths[cluster], b.Paths[cluster])
+		from := b.Paths[cluster]
+		to := cmp.Or(next.Paths[cluster], b.Paths[cluster])
 		environments := [2]string{before.Of(from).Name, after.Of(to).Name}
 		if _, known := keepsOrder[environments]; !known {
 			ahead := after.Ahead(to, next.Paths)
@@ -92,7 +93,8 @@ func (p *Promotion) noteHead() {
 	if len(p.book.Problems) > 0 {
 		return
 	}
-	b, known := &p.state.Baseline, p.paths()
+	b := &p.state.Baseline
+	known := p.paths()
 	maps.Copy(known, b.Paths)
 	b.Paths = known // a new cluster cannot bring the rules that exempt it
 	if _, readable := b.parse(); b.Commit == "" || !readable {
@@ -123,7 +125,10 @@ func (p *Promotion) earlierRules(ctx context.Context, c change, risks []diff.Ris
 	origin := p.origins.of(ctx, c)
 	p.origins.addTeams(ctx, &origin, earlier.Named(path, origin.owners, risks...))
 	return func(q rules.Question) rules.Verdict {
-		q.Path, q.Approvals, q.Owners, q.Others = path, origin.approvals, origin.owners, slices.Clone(q.Others)
+		q.Path = path
+		q.Approvals = origin.approvals
+		q.Owners = origin.owners
+		q.Others = slices.Clone(q.Others)
 		for i, o := range q.Others {
 			q.Others[i].Path = cmp.Or(b.Paths[o.Cluster], o.Path)
 		}
@@ -178,7 +183,9 @@ func (p *Promotion) rulebookBefore(base, head string, touches func(path string) 
 // advanceBaseline moves the baseline as far as it is approved, and reports whether it is still behind the head.
 func (p *Promotion) advanceBaseline(ctx context.Context) (b baseline, behind bool, err error) {
 	p.mu.Lock()
-	before, head, book := p.state.Baseline, p.head, p.book
+	before := p.state.Baseline
+	head := p.head
+	book := p.book
 	if before.Commit == head.Hash || head.Hash == "" || len(book.Problems) > 0 {
 		p.mu.Unlock()
 		return before, before.Commit != head.Hash, nil

@@ -13,7 +13,11 @@ import (
 // until that has succeeded. The error says that the rules are invalid, or that Git could not be read.
 func (p *Promotion) HealthChecks(cluster, path string) (rules.HealthChecks, error) {
 	p.mu.Lock()
-	c, book, head, b, last := p.cluster(cluster), p.book, p.head.Hash, p.state.Baseline, p.state.Progress[cluster]
+	c := p.cluster(cluster)
+	book := p.book
+	head := p.head.Hash
+	b := p.state.Baseline
+	last := p.state.Progress[cluster]
 	p.mu.Unlock()
 	if why := book.Broken(); why.Code != "" {
 		return rules.HealthChecks{}, errors.New(why.Cause())

@@ -40,7 +40,10 @@ type Decision struct {
 // nothing is left to do.
 func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	p.mu.Lock()
-	c, book, head, applied := p.cluster(r.Cluster), p.book, p.head, p.state.Progress[r.Cluster]
+	c := p.cluster(r.Cluster)
+	book := p.book
+	head := p.head
+	applied := p.state.Progress[r.Cluster]
 	p.mu.Unlock()
 	if c.Digest != r.Digest || head.Hash != r.Commit {
 		return Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.NewerCommit), Until: time.Now()}}
@@ -84,7 +87,8 @@ func (p *Promotion) admit(q rules.Question, digest, commit string, earlier ...ju
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	progress := p.state.Progress[q.Cluster]
-	q.Begun, q.Place = progress.Busy != "" && progress.Busy == digest, progress.Risk
+	q.Begun = progress.Busy != "" && progress.Busy == digest
+	q.Place = progress.Risk
 	if q.Risk > diff.RiskNothing { // else no rule is asked
 		q.Others = p.others(q.Cluster)
 	}
@@ -102,7 +106,9 @@ func (p *Promotion) admit(q rules.Question, digest, commit string, earlier ...ju
 	}
 	delete(p.blocked, q.Cluster)
 	if q.Risk > diff.RiskNothing {
-		progress.Busy, progress.Risk, progress.Allowed = digest, max(q.Risk, progress.Risk), commit
+		progress.Busy = digest
+		progress.Risk = max(q.Risk, progress.Risk)
+		progress.Allowed = commit
 		p.setProgress(q.Cluster, progress)
 	}
 	return verdict
@@ -125,7 +131,9 @@ func (p *Promotion) others(except string) []rules.Other {
 		progress := p.state.Progress[c.Name]
 		o := rules.Other{Cluster: c.Name, Path: c.Path, Trouble: c.Trouble}
 		if c.Digest != "" {
-			o.Busy, o.Risk, o.Trouble = progress.Busy != "", progress.Risk, progress.Trouble
+			o.Busy = progress.Busy != ""
+			o.Risk = progress.Risk
+			o.Trouble = progress.Trouble
 			o.Halted = progress.Halted && progress.Busy == c.Digest
 			o.Current = progress.Digest == c.Digest
 		}
@@ -155,6 +163,7 @@ func (p *Promotion) DecideOrder(path string) rules.Verdict {
 func (p *Promotion) IsSettled(cluster string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c, progress := p.cluster(cluster), p.state.Progress[cluster]
+	c := p.cluster(cluster)
+	progress := p.state.Progress[cluster]
 	return c.Digest == "" || progress.Digest == c.Digest && !progress.Healthy.IsZero() // one that follows another ref is not known here
 }

@@ -164,14 +164,16 @@ func (o *origins) discountEditor(out *origin, commits []branchCommit, digest str
 	}
 	for _, m := range commits {
 		if m.found && o.cfg.IsEditedUpgrade(m.pullRequest.Number, m.pullRequest.Head, digest) {
-			out.approvals, out.uncounted = nil, condition.Of(condition.UpgradeEdited, "number", m.pullRequest.Number)
+			out.approvals = nil
+			out.uncounted = condition.Of(condition.UpgradeEdited, "number", m.pullRequest.Number)
 		}
 	}
 }
 
 // join takes in one merge of a change, newest first.
 func (o *origins) join(ctx context.Context, out *origin, b branchCommit, c change, first bool) error {
-	l, p := b.Landing, b.merge
+	l := b.Landing
+	p := b.merge
 	owners, err := o.owners(l, c)
 	if err != nil {
 		return err
@@ -185,7 +187,9 @@ func (o *origins) join(ctx context.Context, out *origin, b branchCommit, c chang
 		reviewers = append(reviewers, rules.Person{Name: name})
 	}
 	if first {
-		out.author, out.approvals, out.owners = l.Author, reviewers, owners
+		out.author = l.Author
+		out.approvals = reviewers
+		out.owners = owners
 	} else {
 		out.approvals = both(out.approvals, reviewers, func(p rules.Person) string { return p.Name })
 		out.owners = both(out.owners, owners, func(name string) string { return name })
@@ -198,7 +202,8 @@ func (o *origins) join(ctx context.Context, out *origin, b branchCommit, c chang
 		out.uncounted = condition.Of(condition.DirectPush, "commit", fmt.Sprintf("%.10s", l.Hash))
 	default:
 		if first {
-			out.author, out.pullRequest = p.pullRequest.Author, p.pullRequest.URL
+			out.author = p.pullRequest.Author
+			out.pullRequest = p.pullRequest.URL
 		}
 		if p.stale > 0 {
 			out.uncounted = condition.Of(condition.ApprovalsStale, "number", p.pullRequest.Number, "count", p.stale)

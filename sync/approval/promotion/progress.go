@@ -82,7 +82,9 @@ func (p progress) after(o Outcome, now time.Time) progress {
 		if p.Digest != o.Digest {
 			p.Healthy = time.Time{} // other manifests, another soak
 		}
-		p.Digest, p.Busy, p.Risk = o.Digest, "", diff.RiskNothing
+		p.Digest = o.Digest
+		p.Busy = ""
+		p.Risk = diff.RiskNothing
 	}
 	p.Halted = p.Busy != "" && o.Halted
 	trouble := o.Trouble

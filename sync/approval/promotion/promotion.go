@@ -97,7 +97,9 @@ func (p *Promotion) Head() (string, Rulebook) {
 func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Cluster) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.head, p.book, p.clusters = commit, book, clusters
+	p.head = commit
+	p.book = book
+	p.clusters = clusters
 	slices.SortFunc(p.clusters, func(a, b Cluster) int { return strings.Compare(a.Name, b.Name) })
 	// A cluster that seems removed may be in manifests that cannot be read.
 	if !slices.ContainsFunc(p.clusters, func(c Cluster) bool { return c.Digest == "" }) {
@@ -134,7 +136,8 @@ func (p *Promotion) setProgress(cluster string, now progress) {
 	before := p.state.Progress[cluster]
 	p.state.Progress[cluster] = now
 	if before.Commit == before.Applied && now.Commit == now.Applied && before.Files != "" {
-		before.Commit, before.Applied = now.Commit, now.Applied
+		before.Commit = now.Commit
+		before.Applied = now.Applied
 	}
 	if before != now {
 		p.save()

@@ -127,7 +127,8 @@ func (p *Promotion) exchange(ctx context.Context, decide func()) error {
 			return err
 		}
 		p.mu.Lock()
-		p.shards.reports, p.shards.read = others, true
+		p.shards.reports = others
+		p.shards.read = true
 		p.adoptReports()
 		p.mu.Unlock()
 		decide()
@@ -167,7 +168,8 @@ func (p *Promotion) readReports(notes *gitrepo.Notes) (own report, others []repo
 func (p *Promotion) nextReport(last report) ([]byte, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	shard, now := p.cfg.Shard, time.Now().UTC()
+	shard := p.cfg.Shard
+	now := time.Now().UTC()
 	next := report{Name: shard.Name, Folder: shard.Folder, Follows: shard.Follows, Written: last.Written, Expires: last.Expires, Progress: map[string]progress{}, Baseline: p.state.Baseline}
 	for name, progress := range p.state.Progress {
 		c := p.cluster(name)
@@ -188,7 +190,9 @@ func (p *Promotion) nextReport(last report) ([]byte, error) {
 
 // adoptReports copies the progress of other shards' clusters, so a cluster that is moved here has its history. The caller holds p.mu.
 func (p *Promotion) adoptReports() {
-	managed, known, expires := map[string]progress{}, map[string]progress{}, map[string]time.Time{}
+	managed := map[string]progress{}
+	known := map[string]progress{}
+	expires := map[string]time.Time{}
 	for _, r := range p.shards.reports {
 		maps.Copy(known, r.Progress)
 		for _, name := range r.Managed {
@@ -232,7 +236,8 @@ func (p *Promotion) adoptBaseline() {
 // its place. The caller holds p.mu.
 func (p *Promotion) discountStale(c Cluster, o *rules.Other) {
 	if c.Foreign && c.Digest != "" && !time.Now().Before(p.shards.expires[c.Name]) {
-		o.Healthy, o.Trouble = time.Time{}, "unknown: no current report from its shard"
+		o.Healthy = time.Time{}
+		o.Trouble = "unknown: no current report from its shard"
 	}
 }
 
@@ -240,7 +245,8 @@ func (p *Promotion) discountStale(c Cluster, o *rules.Other) {
 // shard's report, which succeeds only on top of the reports that the verdict was based on.
 func (p *Promotion) admitAmongShards(ctx context.Context, q rules.Question, digest, commit string, earlier ...judge) rules.Verdict {
 	p.mu.Lock()
-	before, r := p.state.Progress[q.Cluster], p.book.Rules
+	before := p.state.Progress[q.Cluster]
+	r := p.book.Rules
 	p.mu.Unlock()
 	limited := r.AtOnce+r.QuorumAtOnce+r.Of(q.Path).AtOnce > 0 || slices.ContainsFunc(earlier, func(j judge) bool { return j != nil })
 	hasPlace := before.Busy != "" && (q.Risk < diff.RiskQuorum || before.Risk >= diff.RiskQuorum)

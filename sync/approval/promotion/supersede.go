@@ -40,7 +40,8 @@ func dropReverted(commits []branchCommit, touches func(path string) bool) []bran
 
 // countReverted is the largest number of newest commits that together change no file.
 func countReverted(commits []branchCommit, touches func(path string) bool) (n int) {
-	newest, differs := map[string]string{}, map[string]bool{}
+	newest := map[string]string{}
+	differs := map[string]bool{}
 	for i, b := range commits {
 		for path, file := range b.Files {
 			if !touches(path) {
@@ -110,7 +111,9 @@ func (o *origins) supersede(ctx context.Context, out *origin, c change, commits 
 	for _, name := range names {
 		if !slices.ContainsFunc(authors, func(author string) bool { return strings.EqualFold(author, name) }) {
 			out.approvals = append(out.approvals, rules.Person{Name: name})
-			out.author, out.pullRequest, out.err = pr.Author, pr.URL, nil
+			out.author = pr.Author
+			out.pullRequest = pr.URL
+			out.err = nil
 			if out.uncounted.Code == condition.DirectPush { // what may be missing now is more approvals
 				out.uncounted = condition.Condition{}
 			}
@@ -135,7 +138,8 @@ func (o *origins) wasAllowed(c change, commit string) (bool, error) {
 func (p *Promotion) LastApplied(cluster, digest string) (commit string, touches func(path string) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c, applied := p.cluster(cluster), p.state.Progress[cluster]
+	c := p.cluster(cluster)
+	applied := p.state.Progress[cluster]
 	if c.Digest == "" || applied.Digest == digest && applied.Busy == "" {
 		return "", nil
 	}

@@ -11,7 +11,9 @@ import (
 // Until is when to ask again. The baseline's windows and freezes count too, until it allows their change.
 func (p *Promotion) CheckWindow(cluster, path string, now time.Time) condition.Condition {
 	p.mu.Lock()
-	book, head, b := p.book, p.head.Hash, p.state.Baseline
+	book := p.book
+	head := p.head.Hash
+	b := p.state.Baseline
 	p.mu.Unlock()
 	if why := book.Broken(); why.Code != "" {
 		return why

@@ -34,7 +34,8 @@ type Check struct {
 // WithEarlier adds the checks of an earlier commit that have been removed or changed since, and takes the longer bake time.
 // Two checks of the result can have the same name; the newer one is first.
 func (h HealthChecks) WithEarlier(earlier HealthChecks, commit string) HealthChecks {
-	h.Bake, h.Checks = max(h.Bake, earlier.Bake), slices.Clone(h.Checks)
+	h.Bake = max(h.Bake, earlier.Bake)
+	h.Checks = slices.Clone(h.Checks)
 	for _, c := range earlier.Checks {
 		c.Commit = commit
 		if !slices.ContainsFunc(h.Checks, func(other Check) bool { other.Commit = commit; return other == c }) {

@@ -207,9 +207,12 @@ func (h hearing) others() Verdict {
 		return proceed
 	}
 	// A change that touches no quorum is not blocked by those that do, and one that has a place not by the others.
-	atOnce, atOnceHere, quorumAtOnce := h.rules.AtOnce, h.env.AtOnce, h.rules.QuorumAtOnce
+	atOnce := h.rules.AtOnce
+	atOnceHere := h.env.AtOnce
+	quorumAtOnce := h.rules.QuorumAtOnce
 	if h.Place > diff.RiskNothing {
-		atOnce, atOnceHere = 0, 0
+		atOnce = 0
+		atOnceHere = 0
 	}
 	if h.Risk < diff.RiskQuorum {
 		quorumAtOnce = 0

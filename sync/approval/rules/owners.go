@@ -44,7 +44,8 @@ func OwnerLines(file []byte, folder string) []string {
 	folder = strings.TrimPrefix(folder+"/", "./")
 	var found []string
 	for _, l := range lines {
-		pattern, fixed := l.RawPattern(), ""
+		pattern := l.RawPattern()
+		fixed := ""
 		if strings.Contains(strings.TrimSuffix(pattern, "/"), "/") { // any other matches at every depth
 			fixed = strings.TrimPrefix(pattern[:strings.IndexAny(pattern+"*", `*?\`)], "/")
 		}

@@ -183,7 +183,8 @@ func (r *reader) days(at, value string) []time.Weekday {
 		if !isRange {
 			last = first
 		}
-		from, to := slices.Index(weekdays, first), slices.Index(weekdays, last)
+		from := slices.Index(weekdays, first)
+		to := slices.Index(weekdays, last)
 		if from < 0 || to < 0 {
 			r.Errorf(at, "%q are no days; write them as Mon-Thu or Mon, Wed", value)
 			return nil

@@ -61,7 +61,8 @@ func (a Auth) method(ctx context.Context, ep *transport.Endpoint) (transport.Aut
 }
 
 func (a Auth) http(ctx context.Context, ep *transport.Endpoint) (transport.AuthMethod, error) {
-	username, password := "", a.Token
+	username := ""
+	password := a.Token
 	if a.Ask != nil {
 		var err error
 		if username, password, err = a.Ask(ctx); err != nil {

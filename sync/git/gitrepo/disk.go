@@ -28,7 +28,8 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 		w.isRules = func(e entry) bool {
 			is := e.name == rulesFile && (!a.inRepository || e.file == a.resolved || filepath.Dir(e.file) == a.root)
 			if is {
-				w.visited[e.path], rulesFiles = true, append(rulesFiles, e)
+				w.visited[e.path] = true
+				rulesFiles = append(rulesFiles, e)
 			}
 			return is
 		}
@@ -91,7 +92,8 @@ func resolveArguments(paths []string) (args []argument, base string, err error) 
 			a.root = filepath.Dir(a.resolved)
 		}
 		if root, ok := FindWorkingCopy(a.root); ok {
-			a.root, a.inRepository = root, true
+			a.root = root
+			a.inRepository = true
 		}
 		if base == "" {
 			base = a.root

@@ -103,9 +103,11 @@ func (r *Repo) knownBy(hash plumbing.Hash) (map[plumbing.Hash]bool, error) {
 			}
 			h.parents[next] = c.ParentHashes
 		}
-		all[next], todo = true, append(todo, h.parents[next]...)
+		all[next] = true
+		todo = append(todo, h.parents[next]...)
 	}
-	h.ancestors, h.ancestorsOf = all, hash
+	h.ancestors = all
+	h.ancestorsOf = hash
 	return all, nil
 }
 
@@ -124,9 +126,11 @@ func (r *Repo) readLanding(hash plumbing.Hash) (Landing, error) {
 		return l, err
 	}
 	if h.landings == nil || h.paths+len(l.Paths) > maxCachedPaths {
-		h.landings, h.paths = map[plumbing.Hash]Landing{}, 0
+		h.landings = map[plumbing.Hash]Landing{}
+		h.paths = 0
 	}
-	h.landings[hash], h.paths = l, h.paths+len(l.Paths)+1
+	h.landings[hash] = l
+	h.paths = h.paths + len(l.Paths) + 1
 	return l, nil
 }
 
@@ -145,7 +149,8 @@ func (r *Repo) compareWithParent(c *object.Commit) (Landing, error) {
 	if err != nil {
 		return l, fmt.Errorf("what commit %.12s changes: %w", l.Hash, err)
 	}
-	l.Paths, l.Files = slices.Sorted(maps.Keys(changes)), make(map[string]FileChange, len(changes))
+	l.Paths = slices.Sorted(maps.Keys(changes))
+	l.Files = make(map[string]FileChange, len(changes))
 	for path, file := range changes {
 		l.Files[path] = FileChange{file.was.hash.String() + file.was.mode.String(), file.is.hash.String() + file.is.mode.String()}
 	}

@@ -116,7 +116,8 @@ func listMissingObjects(store storer.EncodedObjectStorer, wants, haves []plumbin
 		missing[c.Hash] = true
 		parent, err := c.Parent(0)
 		if errors.Is(err, object.ErrParentNotFound) {
-			parent, err = &object.Commit{}, nil
+			parent = &object.Commit{}
+			err = nil
 		}
 		if err != nil {
 			return err
@@ -131,7 +132,8 @@ func addChangedObjects(store storer.EncodedObjectStorer, into map[plumbing.Hash]
 	if was == is || done[[2]plumbing.Hash{was, is}] {
 		return nil
 	}
-	into[is], done[[2]plumbing.Hash{was, is}] = true, true
+	into[is] = true
+	done[[2]plumbing.Hash{was, is}] = true
 	compare := comparison{store, maxCompared}
 	before, err := compare.entries(was)
 	if err != nil {
@@ -199,7 +201,8 @@ func (s localReceive) update(cmd *packp.Command) error {
 	if s.checkedOut(cmd.Name) {
 		return errors.New("refusing to update the checked-out branch")
 	}
-	files, name := s.store.Filesystem(), cmd.Name.String()
+	files := s.store.Filesystem()
+	name := cmd.Name.String()
 	lock := name + lockSuffix
 	if info, err := files.Stat(lock); err == nil && time.Since(info.ModTime()) > staleLock {
 		if err := files.Remove(lock); err != nil {
@@ -227,7 +230,8 @@ func (s localReceive) update(cmd *packp.Command) error {
 func (s localReceive) stands(name plumbing.ReferenceName, seen plumbing.Hash) error {
 	ref, err := s.store.Reference(name)
 	if errors.Is(err, plumbing.ErrReferenceNotFound) {
-		ref, err = plumbing.NewHashReference(name, plumbing.ZeroHash), nil
+		ref = plumbing.NewHashReference(name, plumbing.ZeroHash)
+		err = nil
 	}
 	if err == nil && ref.Hash() != seen {
 		err = errors.New("the ref has moved")

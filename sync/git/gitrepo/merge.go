@@ -158,7 +158,8 @@ func (m *merger) mergeFile(ancestor, base, head version) (merged version, ok boo
 		if err != nil || bytes.IndexByte(data, 0) >= 0 {
 			return version{}, false, err
 		}
-		texts[i], m.bytesRead = string(data), m.bytesRead+int64(len(data))
+		texts[i] = string(data)
+		m.bytesRead = m.bytesRead + int64(len(data))
 	}
 	text, ok := mergeLines(texts[0], texts[1], texts[2], m.deadline)
 	if !ok {

@@ -60,7 +60,9 @@ func (r *Repo) renewMirror() error {
 	if _, err := git.Init(store, nil); err != nil {
 		return err
 	}
-	r.store, r.corrupt, r.history = store, false, historyCache{}
+	r.store = store
+	r.corrupt = false
+	r.history = historyCache{}
 	return nil
 }
 

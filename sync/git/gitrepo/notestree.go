@@ -60,7 +60,9 @@ func (n *Notes) note(commit string) (at []string, text string, err error) {
 			data, err := readObject(n.store, plumbing.BlobObject, entries[i].Hash, maxNote)
 			return append(at, commit), string(data), err
 		}
-		at, tree, commit = append(at, commit[:2]), entries[i].Hash, commit[2:]
+		at = append(at, commit[:2])
+		tree = entries[i].Hash
+		commit = commit[2:]
 	}
 }
 

@@ -24,7 +24,8 @@ func init() {
 
 // stay follows a repository that was renamed, and leaves its host never.
 func stay(next *http.Request, via []*http.Request) error {
-	from, to := place(via[0].URL), place(next.URL)
+	from := place(via[0].URL)
+	to := place(next.URL)
 	if from == to {
 		return nil
 	}
@@ -33,7 +34,8 @@ func stay(next *http.Request, via []*http.Request) error {
 
 // place is scheme, name and port, in their usual form.
 func place(u *url.URL) string {
-	scheme, port := strings.ToLower(u.Scheme), u.Port()
+	scheme := strings.ToLower(u.Scheme)
+	port := u.Port()
 	if usual := map[string]string{"http": "80", "https": "443"}; port == usual[scheme] {
 		port = ""
 	}

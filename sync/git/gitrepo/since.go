@@ -111,7 +111,8 @@ func splitSignature(raw []byte) (signed []byte, signature string) {
 	header, message, _ := bytes.Cut(raw, []byte("\n\n"))
 	var kept []string
 	var text strings.Builder
-	inside, counted := false, false
+	inside := false
+	counted := false
 	for line := range strings.SplitSeq(string(header), "\n") {
 		rest, continued := strings.CutPrefix(line, " ")
 		name, value, _ := strings.Cut(line, " ")

@@ -56,7 +56,8 @@ func (w *walk) readTemplates() error {
 		if w.inputs = w.inputs.plus(t.used); !w.inputs.isWithin(w.limits, searchFactor) {
 			return fmt.Errorf("%w: the templates of all clusters together have too many files or bytes", ErrTooLarge)
 		}
-		w.manifests[i].templated, w.templated[m.path] = t, t
+		w.manifests[i].templated = t
+		w.templated[m.path] = t
 	}
 	w.manifests = withoutTemplateInputs(w.manifests)
 	return nil
@@ -68,7 +69,8 @@ func (w *walk) readTemplated(m manifest) (*templated, error) {
 		return old, nil
 	}
 	input, references, problems := templates.ParseConfig(templates.File{Path: m.path, Data: m.data})
-	t, sum := &templated{input: input, problems: problems, config: m.hash}, sha256.New()
+	t := &templated{input: input, problems: problems, config: m.hash}
+	sum := sha256.New()
 	for _, r := range references {
 		t.paths = append(t.paths, r.Path)
 		files, err := w.readReference(r.Path, &t.used)
@@ -149,7 +151,8 @@ func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
 // take it away from another cluster, whose instance groups would be deleted. So a file in a cluster's folder is dropped only if
 // that cluster names it, and a file that spells out its cluster's name only if that cluster expands it.
 func withoutTemplateInputs(all []manifest) []manifest {
-	uses, clusterDirs := findTemplateUses(all), map[string]bool{}
+	uses := findTemplateUses(all)
+	clusterDirs := map[string]bool{}
 	for _, m := range all {
 		if m.content.cluster && (m.isTemplateConfig() || uses[m.path] == nil || namesCluster(m.data)) {
 			clusterDirs[path.Dir(m.path)] = true
@@ -179,7 +182,8 @@ func findTemplateUses(all []manifest) map[string]map[string]bool {
 		if m.templated == nil {
 			continue
 		}
-		in, dir := m.templated.input, path.Dir(m.path)
+		in := m.templated.input
+		dir := path.Dir(m.path)
 		for i, f := range slices.Concat(in.Templates, in.Values, in.Snippets) {
 			if uses[f.Path] == nil {
 				uses[f.Path] = map[string]bool{}

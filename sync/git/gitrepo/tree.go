@@ -86,7 +86,9 @@ func (t commitTree) find(at string) (entry, error) {
 		if !found {
 			return entry{}, fmt.Errorf("%w: %s", ErrPathMissing, at)
 		}
-		e.name, e.mode, e.hash = name, child.mode, child.hash
+		e.name = name
+		e.mode = child.mode
+		e.hash = child.hash
 	}
 	return e, nil
 }

@@ -52,7 +52,9 @@ func (c *comparison) collect(all map[string]change, was, is plumbing.Hash, dir s
 	names := maps.Clone(before)
 	maps.Copy(names, after)
 	for name := range names {
-		was, is, at := before[name], after[name], path.Join(dir, name)
+		was := before[name]
+		is := after[name]
+		at := path.Join(dir, name)
 		if was == is {
 			continue
 		}

@@ -109,7 +109,8 @@ func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (
 	}
 	listing, err := w.listing()
 	if err == nil {
-		cache.root, cache.templated = w.current, w.templated
+		cache.root = w.current
+		cache.templated = w.templated
 	}
 	return listing, err
 }
@@ -186,7 +187,9 @@ func newUnit(at string, files []manifest) Unit {
 			continue
 		}
 		if t := m.templated; t != nil {
-			u.Template, u.Problems, u.Inputs = t.input, slices.Clone(t.problems), slices.Clone(t.paths)
+			u.Template = t.input
+			u.Problems = slices.Clone(t.problems)
+			u.Inputs = slices.Clone(t.paths)
 			sum.Write(t.digest)
 			continue
 		}

@@ -60,8 +60,10 @@ func (w *walk) visitOnce(e entry, key visitKey, do func() error) error {
 	if e.hash.IsZero() { // on disk
 		return do()
 	}
-	key.path, key.version = e.path, version{e.hash, e.mode}
-	parent, siblings := w.current, w.previous
+	key.path = e.path
+	key.version = version{e.hash, e.mode}
+	parent := w.current
+	siblings := w.previous
 	old := siblings[e.path]
 	if old != nil && old.key == key && !old.volatile && w.hasRoomFor(old) {
 		w.reading, w.searching = w.reading.plus(old.reading), w.searching.plus(old.searching)
@@ -70,10 +72,13 @@ func (w *walk) visitOnce(e entry, key visitKey, do func() error) error {
 		parent.children = append(parent.children, old)
 		return nil
 	}
-	v, reading, searching := &visit{key: key}, w.reading, w.searching
+	v := &visit{key: key}
+	reading := w.reading
+	searching := w.searching
 	w.current, w.previous = v, old.indexChildren()
 	err := do()
-	w.current, w.previous = parent, siblings
+	w.current = parent
+	w.previous = siblings
 	v.reading, v.searching, v.visited = w.reading.minus(reading), w.searching.minus(searching), w.visited[e.path]
 	v.volatile = v.volatile || w.searchExhausted()
 	parent.volatile = parent.volatile || v.volatile
@@ -93,7 +98,9 @@ func (w *walk) replay(v *visit) {
 	for _, child := range v.children {
 		w.replay(child)
 	}
-	w.manifests, w.refused, w.skipped = append(w.manifests, v.manifests...), append(w.refused, v.refused...), append(w.skipped, v.skipped...)
+	w.manifests = append(w.manifests, v.manifests...)
+	w.refused = append(w.refused, v.refused...)
+	w.skipped = append(w.skipped, v.skipped...)
 }
 
 // dropOtherYAML keeps the files of other tools, which may be most of a repository, out of the cache. They matter only in a

@@ -219,7 +219,8 @@ func (w *walk) readBlob(e entry) ([]byte, error) {
 
 func (w *walk) addManifest(m manifest) {
 	w.visited[m.path] = true
-	w.manifests, w.current.manifests = append(w.manifests, m), append(w.current.manifests, m)
+	w.manifests = append(w.manifests, m)
+	w.current.manifests = append(w.current.manifests, m)
 }
 
 // refuse records an entry that cannot be read. If it may hold instance groups it stays part of the cluster of its
@@ -230,7 +231,8 @@ func (w *walk) refuse(e entry, reason string) error {
 		w.addManifest(manifest{path: e.path, hash: e.hash, refused: reason})
 	} else {
 		r := Refused{e.path, reason}
-		w.refused, w.current.refused = append(w.refused, r), append(w.current.refused, r)
+		w.refused = append(w.refused, r)
+		w.current.refused = append(w.current.refused, r)
 	}
 	return err
 }
@@ -308,7 +310,8 @@ func (w *walk) searchFile(e entry, reason string) error {
 	// Documentation and source code quote manifests, but do not begin like one.
 	if (namedLikeYAML(e.name) || manifestStart.Match(data)) && mentionsKops(data) {
 		f := SkippedFile{File{e.path, data}, reason}
-		w.skipped, w.current.skipped = append(w.skipped, f), append(w.current.skipped, f)
+		w.skipped = append(w.skipped, f)
+		w.current.skipped = append(w.current.skipped, f)
 	}
 	return nil
 }

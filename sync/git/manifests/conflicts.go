@@ -118,7 +118,8 @@ func (x index) conflictsOf(unit string) (problems []desired.Problem, duplicates 
 			continue
 		}
 		if p, ok := x.duplicateOf(c); ok && x.owners[c.Name] != unit {
-			problems, duplicates[c.Name] = append(problems, p), p
+			problems = append(problems, p)
+			duplicates[c.Name] = p
 			continue
 		}
 		for _, d := range slices.Concat(x.byCluster[c.Name], x.orphans) {

@@ -123,7 +123,8 @@ func (m *Reader) read(listing gitrepo.Listing, store string, kops Kops) map[stri
 	defer m.expansions.endRead()
 	defer m.units.endRead()
 	defer m.identities.endRead()
-	expanded, built := make([]expansion, len(listing.Units)), make([]Unit, len(listing.Units))
+	expanded := make([]expansion, len(listing.Units))
+	built := make([]Unit, len(listing.Units))
 	m.forEach(listing.Units, func(i int, u gitrepo.Unit) {
 		if expanded[i] = m.expand(u, kops.Expand); expanded[i].err != nil {
 			built[i] = unexpanded(u, expanded[i].err, name)
@@ -135,7 +136,9 @@ func (m *Reader) read(listing gitrepo.Listing, store string, kops Kops) map[stri
 	units := make(map[string]Unit, len(built))
 	for i, u := range listing.Units {
 		unit := built[i]
-		unit.Names, unit.Template, unit.Inputs = index.namesOf(u.Path), u.Template, u.Inputs
+		unit.Names = index.namesOf(u.Path)
+		unit.Template = u.Template
+		unit.Inputs = u.Inputs
 		if conflicts, duplicates := index.conflictsOf(u.Path); len(conflicts) > 0 && !unit.NotExpanded {
 			unit = unit.WithConflicts(conflicts...)
 			unit.Duplicates = duplicates
@@ -239,7 +242,8 @@ func (c *cache[V]) lookup(key string) (value V, found bool) {
 	defer c.mu.Unlock()
 	entry, found := c.values[key]
 	if found {
-		value, entry.usedAt = entry.value, c.reads
+		value = entry.value
+		entry.usedAt = c.reads
 	}
 	return value, found
 }

@@ -66,7 +66,8 @@ func (r *reader) check(doc document) []Repository {
 		r.Errorf("repositories", "there is none; name one at least")
 	}
 	var all []Repository
-	names, urls := map[string]bool{}, map[string]string{}
+	names := map[string]bool{}
+	urls := map[string]string{}
 	for i, e := range doc.Repositories {
 		path := fmt.Sprintf("repositories[%d]", i)
 		if names[e.Name] {
@@ -75,7 +76,8 @@ func (r *reader) check(doc document) []Repository {
 		if other, twice := urls[e.URL]; twice {
 			r.Errorf(path+".url", "%s is this repository, too; say under clusters which of them follow something else", other)
 		}
-		names[e.Name], urls[e.URL] = true, e.Name
+		names[e.Name] = true
+		urls[e.URL] = e.Name
 		all = append(all, r.repository(path, e))
 	}
 	return all
@@ -128,7 +130,8 @@ func (r *reader) pins(path string, e entry) []Pin {
 		}
 		i := slices.IndexFunc(pins, func(p Pin) bool { return at == ref{p.Branch, p.Tag, p.Commit} })
 		if i < 0 {
-			i, pins = len(pins), append(pins, Pin{Branch: at.Branch, Tag: at.Tag, Commit: at.Commit})
+			i = len(pins)
+			pins = append(pins, Pin{Branch: at.Branch, Tag: at.Tag, Commit: at.Commit})
 		}
 		pins[i].Clusters = append(pins[i].Clusters, name)
 	}

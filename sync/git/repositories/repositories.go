@@ -40,6 +40,8 @@ func (p Pin) Holds(cluster string) bool { return slices.Contains(p.Clusters, clu
 
 // At is the repository as the pin follows it.
 func (p Pin) At(git gitrepo.Config) gitrepo.Config {
-	git.Branch, git.Tag, git.Commit = p.Branch, p.Tag, p.Commit
+	git.Branch = p.Branch
+	git.Tag = p.Tag
+	git.Commit = p.Commit
 	return git
 }

@@ -127,7 +127,8 @@ func (p Policy) verifySSH(c gitrepo.Addition, now time.Time) (identity, error) {
 	for _, a := range p.ssh {
 		found, err := a.accepts(key, c.When, now)
 		if err == nil {
-			who.names, who.keys = append(who.names, found.names...), append(who.keys, found.keys...)
+			who.names = append(who.names, found.names...)
+			who.keys = append(who.keys, found.keys...)
 		} else if !errors.Is(err, errOther) {
 			fault = err
 		}
@@ -156,7 +157,8 @@ func (a allowed) accepts(key ssh.PublicKey, when, now time.Time) (identity, erro
 	if certified != a.authority {
 		return identity{}, errOther
 	}
-	names, keys := a.principals, []string{ssh.FingerprintSHA256(key)}
+	names := a.principals
+	keys := []string{ssh.FingerprintSHA256(key)}
 	if certified {
 		if !bytes.Equal(cert.SignatureKey.Marshal(), a.key.Marshal()) {
 			return identity{}, errOther

@@ -61,9 +61,11 @@ func setLines(note string, statuses []Status) string {
 			return found
 		})
 		if old.Commit = s.Commit; i < 0 {
-			lines, changed = append(lines, s.line()), true
+			lines = append(lines, s.line())
+			changed = true
 		} else if !old.same(s) {
-			lines[i], changed = s.line(), true
+			lines[i] = s.line()
+			changed = true
 		}
 	}
 	if !changed {

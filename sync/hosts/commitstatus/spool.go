@@ -146,7 +146,8 @@ func (s *Spool) enqueue(status Status) (queued bool, err error) {
 	case e.Queued != nil && e.Queued.same(status):
 		return true, nil
 	default:
-		e.Queued, e.QueuedAt = &status, time.Now()
+		e.Queued = &status
+		e.QueuedAt = time.Now()
 	}
 	s.set(status.key(), e)
 	return e.Queued != nil, s.save()
@@ -198,7 +199,8 @@ func (s *Spool) groupDue(first key) (groups [][]entry) {
 		if i, found := groupOf[e.Queued.Commit]; found && batches {
 			groups[i] = append(groups[i], e)
 		} else {
-			groupOf[e.Queued.Commit], groups = len(groups), append(groups, []entry{e})
+			groupOf[e.Queued.Commit] = len(groups)
+			groups = append(groups, []entry{e})
 		}
 	}
 	return groups
@@ -213,7 +215,8 @@ func (s *Spool) send(ctx context.Context, group []entry) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, sent := range group {
-		status, e := *sent.Queued, s.get(sent.key())
+		status := *sent.Queued
+		e := s.get(sent.key())
 		switch {
 		case err == nil:
 			e = e.afterPosting(sent, now)
@@ -253,19 +256,23 @@ func (e entry) afterPosting(sent entry, now time.Time) entry {
 	if e.Posts == 0 {
 		e.FirstPosted = now
 	}
-	e.Last, e.LastPosted, e.Posts = *sent.Queued, now, e.Posts+1
+	e.Last = *sent.Queued
+	e.LastPosted = now
+	e.Posts = e.Posts + 1
 	switch {
 	case latest.same(e.Last) || latest == Status{}:
 		return e.settled()
 	case e.Queued == nil: // the status before was posted again, and has just been replaced
-		e.Queued, e.QueuedAt = &latest, now
+		e.Queued = &latest
+		e.QueuedAt = now
 	}
 	return e
 }
 
 // settled is the entry with nothing left to be posted.
 func (e entry) settled() entry {
-	e.Queued, e.QueuedAt = nil, time.Time{}
+	e.Queued = nil
+	e.QueuedAt = time.Time{}
 	e.PendingAfter = time.Time{}
 	return e
 }

@@ -74,8 +74,10 @@ func (s Status) key() key { return key{s.Commit, s.Context} }
 
 // same says that the two would be displayed alike.
 func (s Status) same(other Status) bool {
-	s.At, other.At = time.Time{}, time.Time{}
-	s.First, other.First = false, false
+	s.At = time.Time{}
+	other.At = time.Time{}
+	s.First = false
+	other.First = false
 	return s == other
 }
 
@@ -119,7 +121,8 @@ func Describe(why condition.Condition, omit ...string) string {
 		return why.WithRemedy() + code
 	}
 	why = why.Shorten()
-	cause, remedy := why.Cause(), why.Remedy()
+	cause := why.Cause()
+	remedy := why.Remedy()
 	isCutProblem := why.Who == condition.Author && !fits(cause) // its remedy says where to read the rest
 	if !strings.Contains(why.WithRemedy(), remedy) && !isCutProblem {
 		remedy = ""

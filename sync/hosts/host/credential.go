@@ -123,7 +123,8 @@ func (i *installation) load() error {
 		return &Error{Class: ErrCredential, Detail: err.Error()}
 	}
 	signer.BaseURL = strings.TrimSuffix(i.api, "/")
-	i.key, i.signer = string(key), signer
+	i.key = string(key)
+	i.signer = signer
 	i.tokens = ghinstallation.NewFromAppsTransport(signer, i.app.Installation)
 	i.tokens.Client = i.client
 	i.tokens.InstallationTokenOptions = &github.InstallationTokenOptions{Repositories: []string{i.repo}}

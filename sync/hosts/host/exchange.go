@@ -134,7 +134,8 @@ func (x *exchange) refusal(req *http.Request, resp *http.Response) error {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		x.silent = until
-		refused.Class, refused.Until = ErrRateLimited, until
+		refused.Class = ErrRateLimited
+		refused.Until = until
 		return refused
 	}
 	refused.Class = class(resp.StatusCode)

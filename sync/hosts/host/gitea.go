@@ -107,7 +107,9 @@ func giteaPullRequest(pr *gitea.PullRequest) PullRequest {
 		out.Updated = *pr.Updated
 	}
 	if pr.Head != nil && pr.Base != nil {
-		out.Head, out.Base, out.Fork = pr.Head.Sha, pr.Base.Ref, pr.Head.RepoID != pr.Base.RepoID
+		out.Head = pr.Head.Sha
+		out.Base = pr.Base.Ref
+		out.Fork = pr.Head.RepoID != pr.Base.RepoID
 	}
 	return out
 }

@@ -65,7 +65,8 @@ func (gitLabMake) heard(_ http.Header, body []byte) (Heard, error) {
 	heard := Heard{Repository: p.Project.Path}
 	switch p.Kind {
 	case "push", "tag_push":
-		heard.Ref, heard.After = p.Ref, p.After
+		heard.Ref = p.Ref
+		heard.After = p.After
 	case "merge_request":
 		heard.Number = p.Attributes.IID
 	case "note":
@@ -271,7 +272,8 @@ func headAt(versions []*gitlab.MergeRequestDiffVersion, at time.Time) string {
 	var since time.Time
 	for _, v := range versions {
 		if v.CreatedAt != nil && !v.CreatedAt.After(at) && !v.CreatedAt.Before(since) {
-			head, since = v.HeadCommitSHA, *v.CreatedAt
+			head = v.HeadCommitSHA
+			since = *v.CreatedAt
 		}
 	}
 	return head

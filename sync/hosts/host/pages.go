@@ -24,7 +24,8 @@ func pages[T any](most int, read func(page int) (items []T, next int, err error)
 	// GitLab's client panics on a list with a null in it, and what a host answers must not bring us down.
 	defer func() {
 		if what := recover(); what != nil {
-			all, err = nil, &Error{Class: ErrUnavailable, Detail: fmt.Sprintf("its answer cannot be read: %v", what)}
+			all = nil
+			err = &Error{Class: ErrUnavailable, Detail: fmt.Sprintf("its answer cannot be read: %v", what)}
 		}
 	}()
 	for page := 1; page != 0; {

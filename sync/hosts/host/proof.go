@@ -52,7 +52,8 @@ func signedBody(signature, secret string) (Proof, bool) {
 // standard is that of Standard Webhooks, which GitLab's signing tokens follow: the signature covers the
 // id and the time as well, and there may be several while a key is changed.
 func standard(header http.Header, secret string) (Proof, bool) {
-	id, at := header.Get("Webhook-Id"), header.Get("Webhook-Timestamp")
+	id := header.Get("Webhook-Id")
+	at := header.Get("Webhook-Timestamp")
 	seconds, err := strconv.ParseInt(at, 10, 64)
 	if err != nil || id == "" {
 		return Proof{}, false
@@ -74,7 +75,8 @@ func standard(header http.Header, secret string) (Proof, bool) {
 // Holds compares in a time that says nothing about the secret.
 func (p Proof) Holds(body []byte, secret string, now time.Time) bool {
 	if len(p.signatures) == 0 {
-		shown, want := sha256.Sum256([]byte(p.shown)), sha256.Sum256([]byte(secret)) // of the same length
+		shown := sha256.Sum256([]byte(p.shown))
+		want := sha256.Sum256([]byte(secret)) // of the same length
 		return subtle.ConstantTimeCompare(shown[:], want[:]) == 1
 	}
 	if !p.at.IsZero() && now.Sub(p.at).Abs() > maxAge {

@@ -131,7 +131,8 @@ func Cut(body string, room int, note func(kept, lines int) string) string {
 		if size+len(open.close())+reserved > room {
 			break
 		}
-		kept, end = i+1, open
+		kept = i + 1
+		end = open
 	}
 	return strings.Join(lines[:kept], "") + end.close() + "\n\n" + note(kept, len(lines)) + "\n"
 }

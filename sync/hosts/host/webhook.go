@@ -44,7 +44,8 @@ func hearLikeGitHub(event string, body []byte) (Heard, error) {
 	heard := Heard{Repository: p.Repository.FullName}
 	switch event {
 	case "push":
-		heard.Ref, heard.After = p.Ref, p.After
+		heard.Ref = p.Ref
+		heard.After = p.After
 	case "pull_request", "pull_request_review", "pull_request_approved", "pull_request_rejected":
 		heard.Number = cmp.Or(p.Number, p.PullRequest.Number)
 	case "issue_comment":

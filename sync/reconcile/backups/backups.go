@@ -65,7 +65,8 @@ type Status struct {
 func (s Status) Find(b etcdbackup.Backup) (found Verification, ok bool) {
 	for _, v := range s.Verifications {
 		if v.Backup == b.Name && v.Version == b.Version && (!ok || v.Outcome != Failed) {
-			found, ok = v, true
+			found = v
+			ok = true
 		}
 	}
 	return found, ok
@@ -99,7 +100,8 @@ func (s Status) Problem(now time.Time, stopped bool) condition.Condition {
 	if len(s.Backups) == 0 {
 		return condition.Of(condition.BackupMissing, "etcd", s.Etcd, "store", s.Store)
 	}
-	problem, newest := s.VerificationProblem(), s.Backups[len(s.Backups)-1]
+	problem := s.VerificationProblem()
+	newest := s.Backups[len(s.Backups)-1]
 	if problem.Code != condition.BackupCorrupt && !stopped && now.Sub(newest.Time) > MaxAge {
 		return condition.Of(condition.BackupStale, "etcd", s.Etcd, "time", newest.Time.UTC().Format(time.RFC3339))
 	}
@@ -111,7 +113,8 @@ func (s Status) isDue(now time.Time, interval time.Duration) bool {
 	if len(s.Backups) == 0 || len(s.Verifications) == 0 {
 		return len(s.Backups) > 0
 	}
-	last, newest := s.Verifications[len(s.Verifications)-1], s.Backups[len(s.Backups)-1]
+	last := s.Verifications[len(s.Verifications)-1]
+	newest := s.Backups[len(s.Backups)-1]
 	switch {
 	case last.Outcome == Failed:
 		return now.Sub(last.Time).Abs() >= retryInterval
@@ -159,11 +162,13 @@ func (c Client) Verify(ctx context.Context, url string, b etcdbackup.Backup) (Ve
 	}
 	v := Verification{Backup: b.Name, Version: b.Version, Time: c.Now().UTC().Truncate(time.Second)}
 	if corrupt, is := errors.AsType[*etcdbackup.CorruptError](err); is {
-		v.Outcome, v.Reason = Corrupt, corrupt.Reason
+		v.Outcome = Corrupt
+		v.Reason = corrupt.Reason
 	} else if err != nil {
 		v.Outcome, v.Reason = Failed, printable.Shorten(printable.Line(awsapi.Explain(err)), 500)
 	} else {
-		v.Outcome, v.Data = Verified, &data
+		v.Outcome = Verified
+		v.Data = &data
 	}
 	return v, !errors.Is(err, fs.ErrNotExist)
 }

@@ -133,9 +133,11 @@ func (f Furnisher) notAgain(ctx context.Context, c desired.Cluster, state actual
 		if !is {
 			continue
 		}
-		where, anew := backups, "write another backupStore" // kops leaves these alone
+		where := backups
+		anew := "write another backupStore" // kops leaves these alone
 		if !strings.Contains(backups, "://") {
-			where, anew = c.ConfigBase, "delete that folder with the backups: kops delete cluster --name "+c.Name+" --yes"
+			where = c.ConfigBase
+			anew = "delete that folder with the backups: kops delete cluster --name " + c.Name + " --yes"
 			backups = strings.TrimRight(where, "/") + "/" + backups
 		}
 		created, err := actual.EtcdCreated(ctx, f.Stores, backups)
@@ -333,7 +335,8 @@ func (f Furnisher) listPublished(ctx context.Context, c desired.Cluster) (beside
 func (f Furnisher) Keys(c desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error) {
 	return func(ctx context.Context, paths []string) (map[string]string, error) {
 		request := c.Sketch(SomeAccount) // the keys do not depend on AWS
-		request.Make, request.Environment = paths, f.Environment
+		request.Make = paths
+		request.Environment = f.Environment
 		return f.Renderer.Keys(ctx, kopsVersion(c, rendering.Request{Store: f.readKopsVersion(ctx, c)}), request)
 	}
 }

@@ -31,12 +31,14 @@ func furnished(c desired.Cluster, made rendering.Result, zone string) (desired.C
 	for _, r := range c.Topology.All() { // templates come before their groups
 		switch typed := r.(type) {
 		case topology.LaunchTemplate:
-			typed.UserData, typed.UserDataPending = groups[typed.Name].UserData, made.Pending
+			typed.UserData = groups[typed.Name].UserData
+			typed.UserDataPending = made.Pending
 			digests[typed.Ref()] = typed.Digest()
 			r = typed
 		case topology.AutoScalingGroup:
 			typed.Template = digests[typed.LaunchTemplate]
-			typed.BootFiles, typed.BootFilesPending = filesOf(groups[typed.LaunchTemplate.Name]), made.Pending
+			typed.BootFiles = filesOf(groups[typed.LaunchTemplate.Name])
+			typed.BootFilesPending = made.Pending
 			typed.KubernetesVersion = topology.BootVersion(typed.BootFiles)
 			r = typed
 		case topology.IAMRole:

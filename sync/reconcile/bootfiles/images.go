@@ -85,7 +85,8 @@ func imagesIn(text string) map[string][]string {
 	for word := range strings.FieldsFuncSeq(text, separatesWords) {
 		image, digest, _ := strings.Cut(word, "@")
 		if strings.Contains(strings.Trim(image, ":"), ":") && !slices.Contains(images[image], digest) {
-			image, digest = strings.Clone(image), strings.Clone(digest) // a cached rendering must not keep the whole file in memory
+			image = strings.Clone(image)
+			digest = strings.Clone(digest) // a cached rendering must not keep the whole file in memory
 			images[image] = append(images[image], digest)
 		}
 	}

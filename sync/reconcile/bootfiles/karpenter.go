@@ -31,11 +31,15 @@ func bundled(want, have topology.Topology, paths []string) (topology.Topology, t
 	if len(paths) == 0 || len(topology.ControlPlaneGroups(have)) == 0 { // a new cluster has no nodes to replace
 		return want, have, nil
 	}
-	wanted, found := bundle(want, paths), bundle(have, paths)
-	channel, old := fileOf(want, topology.Channel), fileOf(have, topology.Channel)
-	entry, oldEntry := karpenterEntry.FindString(channel.Content), karpenterEntry.FindString(old.Content)
+	wanted := bundle(want, paths)
+	found := bundle(have, paths)
+	channel := fileOf(want, topology.Channel)
+	old := fileOf(have, topology.Channel)
+	entry := karpenterEntry.FindString(channel.Content)
+	oldEntry := karpenterEntry.FindString(old.Content)
 	if entry != "" && entry != oldEntry {
-		wanted.With, wanted.IPsecAddon = append(wanted.With, topology.BootFile{Path: channel.Path, Content: channel.Content}), channel.IPsecAddon
+		wanted.With = append(wanted.With, topology.BootFile{Path: channel.Path, Content: channel.Content})
+		wanted.IPsecAddon = channel.IPsecAddon
 		channel.Content = strings.Replace(channel.Content, entry, oldEntry, 1)
 		found.With = append(found.With, topology.BootFile{Path: channel.Path, Content: channel.Content})
 	}

@@ -25,10 +25,12 @@ func deferBalancerName(want topology.Topology, state actual.State) (topology.Top
 		}
 		with := group.BootFiles[i]
 		without := topology.BootFile{Path: with.Path, Content: strings.Replace(with.Content, setting, "", 1)}
-		template.UserData, template.EtcdSetup = strings.Replace(template.UserData, with.Hash(), without.Hash(), 1), ""
+		template.UserData = strings.Replace(template.UserData, with.Hash(), without.Hash(), 1)
+		template.EtcdSetup = ""
 		now, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
 		if now.Template == template.Digest() && slices.Contains(now.BootFiles, without) && hasEtcdSetup(state.Topology, now, etcdSetup(want, group)) {
-			group.Template, group.BootFiles = template.Digest(), slices.Replace(slices.Clone(group.BootFiles), i, i+1, without)
+			group.Template = template.Digest()
+			group.BootFiles = slices.Replace(slices.Clone(group.BootFiles), i, i+1, without)
 			kept = append(kept, template, group)
 		}
 	}

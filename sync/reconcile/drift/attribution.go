@@ -115,7 +115,8 @@ func (t *Tracker) attribute(ctx context.Context, cluster string, history History
 		if !trace.due(now) || !slices.ContainsFunc(trace.IDs, func(id string) bool { _, asked := events[id]; return asked }) && err == nil {
 			continue
 		}
-		trace.Lookups, trace.Last = trace.Lookups+1, now
+		trace.Lookups = trace.Lookups + 1
+		trace.Last = now
 		if trace.Event = trace.pick(events); trace.Event != nil {
 			t.Log.Warn("drift was made", "cluster", cluster, "what", finding, "by", trace.Event.By, "with", trace.Event.Call, "at", trace.Event.At.UTC().Format(time.RFC3339))
 		}
@@ -178,7 +179,8 @@ func names(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string {
 	var all []string
 	id, bound := ids.ID(ref)
 	if namesItself[ref.Kind] {
-		id, bound = ref.Name, true
+		id = ref.Name
+		bound = true
 	}
 	if bound {
 		all = append(all, id)

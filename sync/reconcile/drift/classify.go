@@ -252,7 +252,8 @@ func (c *classifier) dropReportedParts(change diff.Change, reported []string, re
 	}
 	remaining := partsOf(differences(replanned))
 	for _, f := range differences(change) {
-		stays, isReported := slices.Contains(remaining, f.part), slices.Contains(reported, f.part)
+		stays := slices.Contains(remaining, f.part)
+		isReported := slices.Contains(reported, f.part)
 		overwritesDrift := isReported && (stays || c.changed.has(f.Ref, f.part))
 		losesChange := !isReported && !stays
 		if (overwritesDrift || losesChange) && c.isRequested(change) {

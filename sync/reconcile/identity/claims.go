@@ -47,7 +47,8 @@ func (s Survey) Check(c desired.Cluster, managed []desired.Claims) error {
 	if !found {
 		return nil
 	}
-	owner, claim := "another cluster", conflict.Claim
+	owner := "another cluster"
+	claim := conflict.Claim
 	if slices.ContainsFunc(managed, func(m desired.Claims) bool { return m.Cluster == conflict.Owner }) {
 		owner = conflict.Owner
 	}
@@ -94,7 +95,8 @@ func (k *Checker) SurveyClaims(ctx context.Context, c desired.Cluster) (Survey, 
 
 // findNeighbors lists the folders, other than the cluster's own, in which the holder of a claim may have its config.
 func (k *Checker) findNeighbors(ctx context.Context, own string, claims []desired.Claim) ([]string, error) {
-	parents, folders := []string{topology.Beside(own)}, []string{}
+	parents := []string{topology.Beside(own)}
+	folders := []string{}
 	for _, claim := range claims {
 		if !claim.IsStore() || !strings.HasPrefix(claim.Value, "s3://") || strings.HasPrefix(claim.Value, own+"/") {
 			continue

@@ -72,7 +72,8 @@ func (h Identity) merge(observed Identity) Identity {
 	volumes := map[string]string{}
 	maps.Copy(volumes, h.Volumes)
 	maps.Copy(volumes, observed.Volumes)
-	observed.VPC, observed.Volumes = cmp.Or(observed.VPC, h.VPC), volumes
+	observed.VPC = cmp.Or(observed.VPC, h.VPC)
+	observed.Volumes = volumes
 	observed.Recreated = h.Recreated && len(volumes) == 0
 	return observed
 }
@@ -93,7 +94,8 @@ func (h Identity) unlisted(observed Identity) []string {
 
 // missing are the ids of the repeatable resources that are still wanted and that were not observed, by any name.
 func (h Identity) missing(want topology.Topology, observed topology.Bindings) []string {
-	ids, listed := []string{}, slices.Collect(maps.Values(observed))
+	ids := []string{}
+	listed := slices.Collect(maps.Values(observed))
 	for ref := range want.All() {
 		if id := h.Network[ref]; id != "" && !slices.Contains(listed, id) {
 			ids = append(ids, id)

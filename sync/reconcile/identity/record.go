@@ -71,7 +71,8 @@ func (k *Checker) load(ctx context.Context, c desired.Cluster, observed Identity
 	case err != nil:
 		return r, err
 	case found:
-		r.Identity, r.stored = stored, &stored
+		r.Identity = stored
+		r.stored = &stored
 		r.Recreated = r.Recreated || r.Account == "" // a deletion leaves an empty record
 	case k.Audited != nil && observed.VPC == "":
 		r.Identity, err = k.Audited(ctx, c.Name)

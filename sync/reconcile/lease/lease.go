@@ -123,7 +123,8 @@ func (l *Lease) take(ctx context.Context) error {
 		now := l.claim.Now()
 		renewed := tag != seen && !since.IsZero()
 		if tag != seen || since.IsZero() {
-			seen, since = tag, now
+			seen = tag
+			since = now
 		}
 		switch {
 		case there.Free, l.inherits(there), now.Sub(since) >= there.time():
@@ -151,8 +152,10 @@ func (l *Lease) follow(ctx context.Context, there Record, tag string) error {
 			return err
 		}
 	}
-	l.before, l.tag = there, tag
-	l.record.Commit, l.record.Source = cmp.Or(l.claim.Commit, there.Commit), cmp.Or(l.claim.Source, there.Source)
+	l.before = there
+	l.tag = tag
+	l.record.Commit = cmp.Or(l.claim.Commit, there.Commit)
+	l.record.Source = cmp.Or(l.claim.Source, there.Source)
 	if there.Free && !there.Settled { // the next holder must wait for those calls too, even if this one makes none
 		l.acted = there.Renewed.Add(time.Second / 2) // it is rounded, and only of use if the clock was ours
 		if there.Holder != l.claim.Holder {
@@ -216,7 +219,8 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Rec
 	defer cancel()
 	for {
 		l.mu.Lock()
-		next, tag := l.record, l.tag
+		next := l.record
+		tag := l.tag
 		l.mu.Unlock()
 		l.count++
 		sent := l.claim.Now()
@@ -236,7 +240,8 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Rec
 				l.mu.Unlock()
 				continue
 			}
-			tag, err = now, nil
+			tag = now
+			err = nil
 		}
 		if err != nil {
 			return fmt.Errorf("the lease of %s cannot be written: %w", l.claim.Of, err)
@@ -244,7 +249,9 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Rec
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		next.Commit = l.record.Commit // For may have been called meanwhile
-		l.record, l.tag, l.sent = next, tag, sent
+		l.record = next
+		l.tag = tag
+		l.sent = sent
 		return nil
 	}
 }
@@ -338,7 +345,8 @@ func (l *Lease) Release(ctx context.Context) error {
 	l.end()
 	<-l.ended
 	l.mu.Lock()
-	gone, settled := l.gone, l.acted.IsZero() || l.claim.Now().Sub(l.acted) >= l.settling()
+	gone := l.gone
+	settled := l.acted.IsZero() || l.claim.Now().Sub(l.acted) >= l.settling()
 	if gone == nil {
 		l.gone = errReleased
 	}
@@ -346,7 +354,10 @@ func (l *Lease) Release(ctx context.Context) error {
 	if gone != nil {
 		return nil //nolint:nilerr // there is nothing to give back
 	}
-	err := l.write(context.WithoutCancel(ctx), l.claim.Time/renewals, func(p *Record) { p.Free, p.Settled = true, settled })
+	err := l.write(context.WithoutCancel(ctx), l.claim.Time/renewals, func(p *Record) {
+		p.Free = true
+		p.Settled = settled
+	})
 	if errors.Is(err, ErrHeld) {
 		return nil
 	}

@@ -135,10 +135,12 @@ func appendRecord(t Tree, r Record, known Link) (written, error) {
 	if r.Identity == nil {
 		r.Identity = newest0.Identity
 	}
-	r.Sequence, r.Previous = newest0.Sequence+1, newest0.SHA256
+	r.Sequence = newest0.Sequence + 1
+	r.Previous = newest0.SHA256
 	if known.Sequence > newest0.Sequence {
 		// Our records were removed. The gap stays to be seen.
-		r.Sequence, r.Previous = known.Sequence+1, known.SHA256
+		r.Sequence = known.Sequence + 1
+		r.Previous = known.SHA256
 	}
 	data, err := r.encode()
 	if err != nil {

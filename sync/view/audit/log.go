@@ -145,7 +145,9 @@ func (l *Log) interrupt(cluster, reason string) (begun bool, err error) {
 		if r.addressed() != nil {
 			return // it could never be pushed, and would block the records behind it
 		}
-		r.Result, r.Reason, r.Ended = Interrupted, reason, r.Began
+		r.Result = Interrupted
+		r.Reason = reason
+		r.Ended = r.Began
 		s.enqueue(r.tidy())
 	})
 	return begun, err
@@ -268,7 +270,8 @@ func (l *Log) finish(r Record) error {
 		r.ID = cmp.Or(s.InProgress[r.Cluster].ID, r.ID)
 		r = l.complete(r)
 		delete(s.InProgress, r.Cluster)
-		head, fingerprint := s.Heads[r.Cluster], r.fingerprint()
+		head := s.Heads[r.Cluster]
+		fingerprint := r.fingerprint()
 		if !r.changed() && head.Fingerprint == fingerprint {
 			return
 		}
@@ -279,7 +282,9 @@ func (l *Log) finish(r Record) error {
 
 // complete fills in what the caller need not know.
 func (l *Log) complete(r Record) Record {
-	r.ID, r.Version, r.Holder = cmp.Or(r.ID, rand.Text()), l.cfg.Version, l.cfg.Holder
+	r.ID = cmp.Or(r.ID, rand.Text())
+	r.Version = l.cfg.Version
+	r.Holder = l.cfg.Holder
 	return r.tidy()
 }
 
@@ -304,7 +309,8 @@ func (l *Log) Flush(ctx context.Context) error {
 // send pushes the records in one commit of the notes, and only then forgets them here.
 func (l *Log) send(ctx context.Context, waiting []Record) error {
 	l.mu.Lock()
-	heads, pending := maps.Clone(l.spool.Heads), len(l.spool.Backlog)
+	heads := maps.Clone(l.spool.Heads)
+	pending := len(l.spool.Backlog)
 	l.mu.Unlock()
 	var sent []written
 	var gone []Finding

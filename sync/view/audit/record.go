@@ -182,11 +182,21 @@ func (r Record) changed() bool {
 // fingerprint stands for what the record says, apart from when and by whom it is said.
 func (r Record) fingerprint() string {
 	r = r.tidy()
-	r.ID, r.Sequence, r.Previous, r.After, r.Trigger = "", 0, "", nil, ""
-	r.Began, r.Ended, r.Version, r.Holder = time.Time{}, time.Time{}, "", ""
+	r.ID = ""
+	r.Sequence = 0
+	r.Previous = ""
+	r.After = nil
+	r.Trigger = ""
+	r.Began = time.Time{}
+	r.Ended = time.Time{}
+	r.Version = ""
+	r.Holder = ""
 	for i := range r.Steps {
 		s := &r.Steps[i]
-		s.Began, s.Milliseconds, s.Requests, s.MoreRequests = time.Time{}, 0, nil, 0
+		s.Began = time.Time{}
+		s.Milliseconds = 0
+		s.Requests = nil
+		s.MoreRequests = 0
 	}
 	data, err := r.encode()
 	if err != nil {

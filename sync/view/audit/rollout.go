@@ -49,7 +49,8 @@ func (t Trail) Entries() []Entry {
 		}
 		key := [2]string{r.Cluster, r.Rollout}
 		if _, found := index[key]; !found {
-			index[key], entries = len(entries), append(entries, Entry{})
+			index[key] = len(entries)
+			entries = append(entries, Entry{})
 		}
 		entries[index[key]].add(r)
 	}

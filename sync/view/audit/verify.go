@@ -87,7 +87,8 @@ func (v *verifier) read() {
 		case r.Cluster != cluster || r.Sequence != sequence:
 			v.finding(cluster, sequence, "where record %d of %s should be is record %d of %s", sequence, cluster, r.Sequence, r.Cluster)
 		}
-		r.Cluster, r.Sequence = cluster, sequence
+		r.Cluster = cluster
+		r.Sequence = sequence
 		w := written{r, hash([]byte(text))}
 		v.chains[cluster] = append(v.chains[cluster], w)
 		v.byLink[*w.link()] = w
@@ -182,7 +183,8 @@ func (v *verifier) end(named map[Link]written) {
 		return
 	}
 	var l Link
-	again, err := []byte(nil), json.Unmarshal(data, &l)
+	again := []byte(nil)
+	err := json.Unmarshal(data, &l)
 	if err == nil {
 		again, err = canonical(l)
 	}

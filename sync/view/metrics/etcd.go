@@ -22,7 +22,8 @@ func (m *Metrics) addEtcdMetrics() {
 		actions: counter("etcd_maintenance_total", "Number of maintenance operations, by operation (compact, defragment or disarm) and outcome (done or failed).", "cluster", "etcd", "operation", "outcome"),
 	}
 	m.registry.MustRegister(e.size, e.inUse, e.quota, e.noSpace, e.actions)
-	m.etcd, m.of = e, append(m.of, e.size.MetricVec, e.inUse.MetricVec, e.quota.MetricVec, e.noSpace.MetricVec, e.actions.MetricVec)
+	m.etcd = e
+	m.of = append(m.of, e.size.MetricVec, e.inUse.MetricVec, e.quota.MetricVec, e.noSpace.MetricVec, e.actions.MetricVec)
 }
 
 func (e etcdMetrics) record(cluster string, r status.Reconcile) {

@@ -32,7 +32,8 @@ func (m *Metrics) SetStatus(s status.Status) {
 
 // Reconciled counts a reconcile that ended at now. The next begins when it is due, or earlier.
 func (m *Metrics) Reconciled(s status.Status, took time.Duration, now, due time.Time) {
-	cluster, r := s.Name, s.Reconcile
+	cluster := s.Name
+	r := s.Reconcile
 	m.reconciles.WithLabelValues(cluster, string(r.Outcome)).Inc()
 	m.reconcileSeconds.WithLabelValues(cluster).Observe(took.Seconds())
 	m.due.WithLabelValues(cluster).Set(float64(due.Unix()))

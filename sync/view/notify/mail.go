@@ -31,9 +31,11 @@ func newMail(u *url.URL) (Receiver, error) {
 	port := 587
 	switch {
 	case u.Scheme == "smtps":
-		m.options, port = append(m.options, mail.WithSSL()), 465
+		m.options = append(m.options, mail.WithSSL())
+		port = 465
 	case u.Scheme == "smtp" && query.Get("tls") == "none":
-		m.options, port = append(m.options, mail.WithTLSPolicy(mail.NoTLS)), 25
+		m.options = append(m.options, mail.WithTLSPolicy(mail.NoTLS))
+		port = 25
 	case u.Scheme == "smtp":
 		m.options = append(m.options, mail.WithTLSPolicy(mail.TLSMandatory))
 	default:

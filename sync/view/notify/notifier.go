@@ -148,7 +148,8 @@ func (n *Notifier) Run(ctx context.Context) {
 	for wait := firstPause; ctx.Err() == nil; {
 		var again <-chan time.Time // never, if nothing is left
 		if n.round(ctx) {
-			again, wait = time.After(wait), min(2*wait, longestPause)
+			again = time.After(wait)
+			wait = min(2*wait, longestPause)
 		} else {
 			wait = firstPause
 		}

@@ -58,7 +58,9 @@ func (t *Tracker) Start(target Target, s status.Status) {
 	t.modifyOpen(target, s, now, func(r *Record) {
 		r.addPlan(s)
 		if s.Reconcile.Change.Proceeds && r.Started.IsZero() {
-			r.Started, r.State, r.Reason = now, InProgress, Reason{}
+			r.Started = now
+			r.State = InProgress
+			r.Reason = Reason{}
 		}
 	})
 }
@@ -69,7 +71,11 @@ func (t *Tracker) Update(target Target, s status.Status) {
 		return
 	}
 	if last, found := t.Latest(target.Cluster); found && last.Digest == target.Digest && last.State == Halted && !last.Open() && hasResumed(s) {
-		t.Modify(last, func(r *Record) { r.Ended, r.Published.End, r.Published.Comment = time.Time{}, false, false })
+		t.Modify(last, func(r *Record) {
+			r.Ended = time.Time{}
+			r.Published.End = false
+			r.Published.Comment = false
+		})
 	}
 	now := currentTime()
 	t.modifyOpen(target, s, now, func(r *Record) { r.update(s, now) })

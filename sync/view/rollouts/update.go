@@ -81,7 +81,8 @@ func (r *Record) addPlan(s status.Status) {
 		r.Approvers, r.Override = shorten(cmp.Or(d.Approvers, r.Approvers)), shorten(cmp.Or(d.Override, r.Override))
 		// On every supported host, the URL of a pull request ends in its number.
 		if number, err := strconv.Atoi(path.Base(d.PullRequest)); err == nil && !r.Published.Origin {
-			r.PullRequest, r.Published.Origin = PullRequest{number, d.PullRequest}, true
+			r.PullRequest = PullRequest{number, d.PullRequest}
+			r.Published.Origin = true
 		}
 	}
 	running := s.Reconcile.Change.Running
@@ -148,9 +149,13 @@ func (r *Record) update(s status.Status, now time.Time) {
 	}
 	switch {
 	case r.State == Succeeded:
-		r.Reason, r.Instances, r.Remaining, r.Ended = Reason{}, r.Replaced, nil, now
+		r.Reason = Reason{}
+		r.Instances = r.Replaced
+		r.Remaining = nil
+		r.Ended = now
 	case r.State == Halted && s.Reconcile.Outcome != status.OutcomeError && s.Reconcile.Stuck:
-		r.Reason, r.Ended = Reason{why.Code, why.About, shorten(why.Cause()), shorten(why.Remedy())}, now
+		r.Reason = Reason{why.Code, why.About, shorten(why.Cause()), shorten(why.Remedy())}
+		r.Ended = now
 	}
 }
 
@@ -174,7 +179,8 @@ func (r *Record) nextState(s status.Status) State {
 // supersede ends a record whose manifests no longer count. A halt stays the result.
 func (r *Record) supersede(message string, now time.Time) {
 	if r.State != Halted {
-		r.State, r.Reason = Superseded, Reason{Message: message}
+		r.State = Superseded
+		r.Reason = Reason{Message: message}
 	}
 	r.Ended = now
 }

@@ -16,7 +16,8 @@ import (
 // CommitStatus is failure for what a person must fix, error for what AWS or the cluster must, and pending for what time
 // fixes. waited is for how long the cluster has had the same condition.
 func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, string) {
-	why, r := s.SyncReason(), s.Reconcile
+	why := s.SyncReason()
+	r := s.Reconcile
 	describe := func(prefix string) string { return commitstatus.Describe(why.Prefix(prefix), listOmittable(s)...) }
 	switch {
 	case s.Applied:

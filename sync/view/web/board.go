@@ -164,7 +164,8 @@ func (t trail) Begin(r audit.Record) error {
 	subject := t.subject(r.Commit)
 	t.keep(r.Cluster, func(b *Board) error {
 		run := b.planned[r.Cluster]
-		run.Record, run.Subject = r, subject
+		run.Record = r
+		run.Subject = subject
 		b.running[r.Cluster] = run
 		return b.shelf.write(run)
 	})
@@ -231,7 +232,8 @@ func (b *Board) end(r audit.Record, subject string) error {
 	if begun {
 		r.Began = run.Record.Began // its page keeps its name
 	}
-	run.Record, run.Subject = r, subject
+	run.Record = r
+	run.Subject = subject
 	if before := b.shelf.runs(r.Cluster, 1); len(before) > 0 && run.repeats(before[0]) {
 		return b.shelf.remove(run)
 	}
@@ -244,7 +246,9 @@ func (b *Board) cluster(name string) Cluster {
 	if !known {
 		c = Cluster{Status: status.NotReconciled(name)}
 	}
-	c.Running, c.Pause, c.Rollouts = nil, b.pauses[name], b.rollouts[name]
+	c.Running = nil
+	c.Pause = b.pauses[name]
+	c.Rollouts = b.rollouts[name]
 	c.Backups = b.backups[name]
 	if run, on := b.running[name]; on {
 		c.Running = &run

@@ -59,7 +59,8 @@ func (h *Health) Begin() {
 func (h *Health) StandBy(unready string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.standby, h.unready = true, unready
+	h.standby = true
+	h.unready = unready
 	clear(h.turns)
 	h.turns[""] = h.now()
 }

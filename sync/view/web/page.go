@@ -103,7 +103,9 @@ func (l links) to(parts ...string) string { return l.base.JoinPath(parts...).Str
 // Link is the same for links inside pages, which work whatever the host was called.
 func (l links) Link(parts ...string) string {
 	u := *l.base.JoinPath(parts...)
-	u.Scheme, u.Host, u.User = "", "", nil
+	u.Scheme = ""
+	u.Host = ""
+	u.User = nil
 	return u.String()
 }
 
@@ -161,7 +163,8 @@ func (b *Board) runs(cluster, commit string) (page, bool) {
 		Now     *Cluster `json:"now,omitempty"`
 		Runs    []Run    `json:"runs"`
 	}
-	data.Cluster, data.Commit = cluster, commit
+	data.Cluster = cluster
+	data.Commit = commit
 	p := page{Title: "History of " + cluster, Path: []crumb{{cluster, "clusters/" + cluster}, {Name: "History"}}}
 	if commit != "" {
 		p.Title, p.Path = cluster+" at "+short(commit), []crumb{p.Path[0], {"History", "runs/" + cluster}, {Name: short(commit)}}

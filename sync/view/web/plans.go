@@ -144,6 +144,7 @@ func (s *Plans) page(head, cluster string) (page, bool) {
 }
 
 func (s *Plans) index(head string) (page, bool) {
-	title, plans := "Plans of "+short(head), s.of(head)
+	title := "Plans of " + short(head)
+	plans := s.of(head)
 	return page{Title: title, Path: []crumb{{Name: title}}, Data: plans}, len(plans) > 0
 }

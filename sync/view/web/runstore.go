@@ -113,7 +113,8 @@ func (s shelf) open() error {
 		case err != nil || errName != nil || want != file || i < len(files)-inAll:
 			err = os.RemoveAll(file) // a half-written file is gone already if its run was just written again
 		case run.Running():
-			run.Record.Result, run.Record.Ended = audit.Interrupted, run.Record.Began
+			run.Record.Result = audit.Interrupted
+			run.Record.Ended = run.Record.Began
 			run.Record.Reason = "the service stopped in the middle of this reconcile; each of its steps may have happened"
 			err = s.write(run)
 		}

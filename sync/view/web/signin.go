@@ -137,7 +137,8 @@ func (d *door) begin(w http.ResponseWriter, r *http.Request) {
 		d.say(w, http.StatusBadGateway, "You cannot sign in now", err.Error())
 		return
 	}
-	state, verifier := rand.Text(), oauth2.GenerateVerifier()
+	state := rand.Text()
+	verifier := oauth2.GenerateVerifier()
 	d.set(w, attemptCookie+state, verifier+"."+url.QueryEscape(r.URL.Path), signingIn)
 	http.Redirect(w, r, client.AuthCodeURL(state, oidc.Nonce(state), oauth2.S256ChallengeOption(verifier)), http.StatusFound)
 }
@@ -149,7 +150,8 @@ func (d *door) end(w http.ResponseWriter, r *http.Request) {
 		d.say(w, http.StatusForbidden, "You are not signed in", err.Error())
 		return
 	}
-	id, now := rand.Text(), time.Now()
+	id := rand.Text()
+	now := time.Now()
 	d.mu.Lock()
 	maps.DeleteFunc(d.sessions, func(_ string, s session) bool { return now.After(s.until) })
 	d.sessions[id] = session{p, now.Add(signedIn)}
