@@ -146,7 +146,7 @@ func (a *account) addTag(kind topology.Kind) func() {
 	return func() { a.tag(a.findID(kind), topology.Tags{"by": "hand"}) }
 }
 
-// The cases follow the table "When drift is found" in docs/fleet.md. sim/fleet has those of the state store and of health.
+// The cases follow the table "When drift is found" in docs/how-to/run-many-clusters.md. sim/fleet has those of the state store and of health.
 func TestInventoryFindsDriftAsDocumented(t *testing.T) {
 	a, ctx := newAccount(t), t.Context()
 	a.highlyAvailable()

@@ -25,12 +25,12 @@ func TestEveryAlertSaysWhatToDo(t *testing.T) {
 		}
 		return all
 	}
-	rules, page, known := read("quorate/rules.yaml"), read("../docs/on-call.md"), read("../docs/metrics.md")
+	rules, page, known := read("quorate/rules.yaml"), read("../docs/how-to/on-call.md"), read("../docs/reference/metrics.md")
 	alerts := find(`- alert: (\w+)`, rules)
 	if d := cmp.Diff(find(`(?m)^## (Quorate\w+)$`, page), alerts); d != "" || len(alerts) == 0 {
-		t.Errorf("-docs/on-call.md +rules.yaml:\n%s", d)
+		t.Errorf("-docs/how-to/on-call.md +rules.yaml:\n%s", d)
 	}
-	if d := cmp.Diff(find(`runbook_url: \S+/docs/on-call.md#(\w+)`, rules), find(`(\w+)`, strings.ToLower(strings.Join(alerts, " ")))); d != "" {
+	if d := cmp.Diff(find(`runbook_url: \S+/docs/how-to/on-call.md#(\w+)`, rules), find(`(\w+)`, strings.ToLower(strings.Join(alerts, " ")))); d != "" {
 		t.Errorf("links of the alerts:\n%s", d)
 	}
 	for _, name := range find(`\b(quorate_\w+)`, rules+read("quorate/dashboard.json")) {

@@ -109,7 +109,7 @@ func TestHelmFindsNothingToSayOfTheChart(t *testing.T) {
 
 // TestHelmTakesWhatTheDocumentationSays renders each block of values in it.
 func TestHelmTakesWhatTheDocumentationSays(t *testing.T) {
-	page, err := os.ReadFile("../docs/deploying.md")
+	page, err := os.ReadFile("../docs/how-to/deploy.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,9 +126,9 @@ func TestHelmTakesWhatTheDocumentationSays(t *testing.T) {
 	}
 }
 
-// TestHelmLetsUsersSignIn by what docs/pages.md says, with a secret that it does not see.
+// TestHelmLetsUsersSignIn by what docs/how-to/use-the-web-ui.md says, with a secret that it does not see.
 func TestHelmLetsUsersSignIn(t *testing.T) {
-	page, err := os.ReadFile("../docs/pages.md")
+	page, err := os.ReadFile("../docs/how-to/use-the-web-ui.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,7 @@
 //
 // [Of] makes a [Condition] where a wait, a refusal or a failure arises: a [Code] with its parameters. Statuses, pages,
 // logs and metrics render it, and no code reads its sentence. What each code says, who can unblock it and how is in tables,
-// one file for each subject; start with etcd.go. docs/conditions.md is written from them. internal/archtest checks that
+// one file for each subject; start with etcd.go. docs/reference/conditions.md is written from them. internal/archtest checks that
 // each code is used, with the parameters that its sentence has.
 package condition
 

@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/conditions.md")
+var update = flag.Bool("update", false, "rewrite docs/reference/conditions.md")
 
-// TestThePageHasEveryCode holds docs/conditions.md to the table.
+// TestThePageHasEveryCode holds docs/reference/conditions.md to the table.
 func TestThePageHasEveryCode(t *testing.T) {
-	const path = "../docs/conditions.md"
+	const path = "../docs/reference/conditions.md"
 	var b strings.Builder
 	b.WriteString(`# Reasons, and what to do about them
 

@@ -17,7 +17,7 @@ import (
 // annotationPrefix marks the annotations that are meant for Quorate. Those of other tools are theirs.
 const annotationPrefix = "quorate.dev/"
 
-// An annotation is one row of docs/annotations.md, with its check.
+// An annotation is one row of docs/reference/annotations.md, with its check.
 type annotation struct {
 	// check says what is wrong with a value and what to write; empty for a good one.
 	check       func(m manifest, value string) string
@@ -34,23 +34,23 @@ var (
 		alarmsTopic: {isTopic, "the ARN of an SNS topic in the cluster's region", "Creates [CloudWatch alarms](#alarms) for the cluster that notify this topic"},
 
 		confirmAnnotation: {isConfirmations, "IDs that a plan or a status prints, separated by commas: `drift-3fa2b81c90de`",
-			"Confirms one action once, such as a restore, the retry of a halted rollout or the correction of drift. An ID that matches nothing has no effect ([confirmations](confirmations.md))"},
+			"Confirms one action once, such as a restore, the retry of a halted rollout or the correction of drift. An ID that matches nothing has no effect ([confirmations](../how-to/confirm-an-action.md))"},
 
 		driftModes: {isDriftPolicy, "`fix` (default) or `report`, optionally per risk class: `\"fix, rolling=report, destructive=report\"`",
-			"Sets what Quorate does when AWS is changed outside Git ([drift](drift.md))"},
+			"Sets what Quorate does when AWS is changed outside Git ([drift](../how-to/correct-drift.md))"},
 		driftSchedule: {isDriftSchedule, "a cron expression: `\"CRON_TZ=Europe/Berlin */30 6-20 * * *\"`",
 			"Sets when to check for drift. Times are in UTC unless you give a time zone. Default: the service's `--drift` interval, ten minutes"},
 
 		lifecycleOverrides: {isLifecycleOverrides, "a list, as for kops: `\"IAMRole=ExistsAndWarnIfChanges, SecurityGroupRule=Ignore\"`",
-			"Marks resources that another team manages. Quorate only compares them, or ignores them ([ownership](ownership.md#leave-resources-to-another-team))"},
+			"Marks resources that another team manages. Quorate only compares them, or ignores them ([ownership](../how-to/share-a-cluster.md#leave-resources-to-another-team))"},
 		removeUnmanaged: {isUnmanagedPatterns, "`exposed`, or names from the plan: `\"exposed, iam-role/nodes.* inlinePolicies[old]\"`",
-			"Lists AWS resources that were added outside Git and that Quorate should remove. `exposed` stands for all such security group rules that open SSH, the API or etcd. Default: none ([ownership](ownership.md#remove-something-that-is-unmanaged))"},
+			"Lists AWS resources that were added outside Git and that Quorate should remove. `exposed` stands for all such security group rules that open SSH, the API or etcd. Default: none ([ownership](../how-to/share-a-cluster.md#remove-something-that-is-unmanaged))"},
 
 		verifyBackups: {isVerifyInterval, "`true` (every six hours), `false` (default), or an interval of at least 15 minutes: `\"1h\"`",
-			"Has the service download the newest etcd backups, which hold all Secrets, and test that they can be restored ([backups](backups.md))"},
+			"Has the service download the newest etcd backups, which hold all Secrets, and test that they can be restored ([backups](../how-to/verify-backups.md))"},
 
 		share: {isShares, "a list of `KIND=CLUSTER`: `\"instance-profile=green.example.com\"`",
-			"lets another cluster use something that belongs to this one ([sharing](ownership.md#share-something-between-clusters))"},
+			"lets another cluster use something that belongs to this one ([sharing](../how-to/share-a-cluster.md#share-something-between-clusters))"},
 
 		rollAt: {isMoment, "a timestamp: `\"2026-11-21T22:00:00Z\"`", "At that time, starts replacing all instances that were launched before it"},
 		maxInstanceAge: {isAge, "a duration of at least 24 hours: `\"720h\"`",
@@ -59,26 +59,26 @@ var (
 			"Sets how long a rollout waits for a new instance, a failing pod or a failing check to become healthy before it halts. Default: 15 minutes, as in kops"},
 		parallelGroups: {isGroupCount, "a number: `\"3\"`", "Sets how many worker groups are updated at once, after the first new node is healthy. Default: one, as in kops"},
 		ignoreHealth: {isHealthSubjects, "a list: `\"kube-system/DaemonSet/cilium, check/error-rate\"`",
-			"Lists workloads, instances, addons and checks that may fail without stopping a rollout or holding the change back from later environments. Add `bake` to skip the wait after the first new node ([health](rollout-health.md))"},
+			"Lists workloads, instances, addons and checks that may fail without stopping a rollout or holding the change back from later environments. Add `bake` to skip the wait after the first new node ([health](../how-to/protect-workloads.md))"},
 		upgradeStepVersions: {isUpgradeSteps, "versions: `\"1.32.9,1.33.5\"`",
 			"Sets the intermediate versions of an upgrade across several Kubernetes minor versions. Default: the patch versions that the kops channel recommends"},
 
 		replaceVolume: {isVolumeIDs, "ids: `\"vol-0a1b2c3d\"`",
-			"Gives the etcd member on this volume a new, empty one, which it fills from the other members. It acts once, and keeps the old volume ([replace an etcd member](replace-an-etcd-member.md))"},
+			"Gives the etcd member on this volume a new, empty one, which it fills from the other members. It acts once, and keeps the old volume ([replace an etcd member](../how-to/replace-an-etcd-member.md))"},
 		restoreAnnotation: {isRestore, "a backup of etcd main, or a time: `\"2026-11-21T22:00:00Z\"`",
-			"Restores etcd from that backup, or from the last one before that time. It needs a confirmation ([restoring](restoring.md))"},
+			"Restores etcd from that backup, or from the last one before that time. It needs a confirmation ([restoring](../how-to/restore-etcd.md))"},
 		allowDowntime: {isBool, "`true`, `false` (default)",
-			"Lets Quorate take the API and etcd down, either to [stop the cluster](stopping.md) or to replace its only control-plane node. It has no effect on rollouts with several control-plane nodes"},
+			"Lets Quorate take the API and etcd down, either to [stop the cluster](../how-to/scale-to-zero.md) or to replace its only control-plane node. It has no effect on rollouts with several control-plane nodes"},
 		cloudOnly: {isBool, "`true`, `false` (default)",
-			"Lets Quorate terminate workers undrained if it has no [access to Kubernetes](kubernetes-access.md), like `kops rolling-update cluster --cloudonly`"},
-		refreshImage: {isSentence, "any new text: `\"CVE-2026-1234\"`", "Resolves the image name of every group to an AMI again, once ([images](images.md))"},
-		followImage:  {isBool, "`true`, `false` (default)", "Rolls out newer images without a commit. The maintenance windows and approvals in `quorate.yaml` still apply ([images](images.md))"},
+			"Lets Quorate terminate workers undrained if it has no [access to Kubernetes](../how-to/access-kubernetes.md), like `kops rolling-update cluster --cloudonly`"},
+		refreshImage: {isSentence, "any new text: `\"CVE-2026-1234\"`", "Resolves the image name of every group to an AMI again, once ([images](../how-to/update-images.md))"},
+		followImage:  {isBool, "`true`, `false` (default)", "Rolls out newer images without a commit. The maintenance windows and approvals in `quorate.yaml` still apply ([images](../how-to/update-images.md))"},
 		kopsVersion: {isKopsVersion, "a version: `1.36.2`",
-			"Moves the cluster to this kops version, which must be [installed](kops-versions.md). Default: the cluster keeps its current version"},
+			"Moves the cluster to this kops version, which must be [installed](../how-to/install-kops.md). Default: the cluster keeps its current version"},
 		snapshotMaxAge: {isSnapshotAge, "a duration from five minutes to 24 hours: `\"1h\"`",
-			"Sets how recent the etcd snapshot must be before a control-plane node is replaced. Default: 30 minutes ([restoring](restoring.md))"},
+			"Sets how recent the etcd snapshot must be before a control-plane node is replaced. Default: 30 minutes ([restoring](../how-to/restore-etcd.md))"},
 		defragThreshold: {isDefragThreshold, "a percentage from 1 to 90, `\"50\"` by default, or `\"off\"`",
-			"Defragments an etcd member when its database reaches this share of the quota, and a quarter of it is unused ([etcd maintenance](etcd-maintenance.md))"},
+			"Defragments an etcd member when its database reaches this share of the quota, and a quarter of it is unused ([etcd maintenance](../how-to/maintain-etcd.md))"},
 		defragSchedule: {isDefragSchedule, "a cron expression: `\"0 3 * * SUN\"`",
 			"Also defragments etcd at these times, if a maintenance window is open. Times are in UTC unless you give a time zone. Default: never"},
 	}

@@ -14,7 +14,7 @@ func TestThePageOfAnnotationsIsWrittenFromTheirTables(t *testing.T) {
 		for _, name := range slices.Sorted(maps.Keys(known)) {
 			rows = append(rows, []string{"`" + annotationPrefix + name + "`", known[name].value, known[name].does})
 		}
-		doctest.Table(t, "../docs/annotations.md", heading, rows, *update)
+		doctest.Table(t, "../docs/reference/annotations.md", heading, rows, *update)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Annotations that say when the name of an image is resolved again; see docs/images.md.
+// Annotations that say when the name of an image is resolved again; see docs/how-to/update-images.md.
 const (
 	refreshImage = "refresh-image"
 	followImage  = "follow-image"

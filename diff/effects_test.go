@@ -143,7 +143,7 @@ There is one table for each type of AWS resource. ` + "`make golden`" + ` genera
 | effect | what happens |
 | --- | --- |
 | in-place | Quorate updates the resource. No instance is replaced. |
-| roll | Quorate replaces the group's instances with a [rolling update](rolling.md), and checks etcd quorum before each control-plane node. |
+| roll | Quorate replaces the group's instances with a [rolling update](../concepts/rolling-updates.md), and checks etcd quorum before each control-plane node. |
 | replace | Quorate deletes the resource and creates a new one. |
 | delete | Quorate deletes the resource after all other changes, starting with the resources that depend on it. |
 | kept | The resource is no longer in the manifests, but Quorate keeps it. The plan says so. |
@@ -152,10 +152,10 @@ There is one table for each type of AWS resource. ` + "`make golden`" + ` genera
 
 - Launch template changes are listed as in-place because they only create a new template version. The Auto Scaling group that uses the
   template is then rolled.
-- The tables show a cluster with one etcd member. With three or more, Quorate [replaces the member](replace-an-etcd-member.md) to move a
+- The tables show a cluster with one etcd member. With three or more, Quorate [replaces the member](../how-to/replace-an-etcd-member.md) to move a
   control-plane group to another zone, or to encrypt or shrink a volume.
-- Most in-place changes to a control-plane group [wait for the quorum check](rolling.md#settings-of-control-plane-groups).
-- Adding workers, or changing the template of a group that has no instances, [does not wait](rolling.md#adding-capacity-during-an-outage).
+- Most in-place changes to a control-plane group [wait for the quorum check](../concepts/rolling-updates.md#settings-of-control-plane-groups).
+- Adding workers, or changing the template of a group that has no instances, [does not wait](../concepts/rolling-updates.md#adding-capacity-during-an-outage).
 - Quorate never changes a shared resource (one that the manifest refers to by ID), except for the tags that Kubernetes uses to find subnets.
 
 ## Changes to how the API is reached
@@ -166,7 +166,7 @@ These changes keep the API servers running, but cut off some of their clients. T
 | --- | --- | --- |
 | add sslCertificate | Clients of port 443 that use a client certificate, or trust only the cluster's CA | Move them to port 8443, and open it in firewalls that kops does not manage. |
 | remove sslCertificate | Clients of port 8443, and those that do not trust the cluster's CA | Move them to port 443, with the cluster's CA. |
-| Route 53 to DNS type None, or to the DNS provider none | Existing workers, once the control plane is replaced: nothing updates api.internal.CLUSTER | [Confirm](confirmations.md) the change, and follow the steps below. |
+| Route 53 to DNS type None, or to the DNS provider none | Existing workers, once the control plane is replaced: nothing updates api.internal.CLUSTER | [Confirm](../how-to/confirm-an-action.md) the change, and follow the steps below. |
 | between the DNS types Public and Private | Nodes and clients that still resolve the old zone | Check that they can resolve the new zone. Remove an old private zone from the VPC. |
 
 To leave Route 53:
@@ -205,7 +205,7 @@ func page(all []decision) string {
 }
 
 func TestEveryFieldHasADecidedEffect(t *testing.T) {
-	name, got := "../docs/what-a-change-does.md", page(decisions())
+	name, got := "../docs/reference/change-effects.md", page(decisions())
 	if *update {
 		if err := os.WriteFile(name, []byte(got), 0o644); err != nil {
 			t.Fatal(err)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Creates a small cluster in an AWS account, rolls it, corrects drift, compares it with kops, and deletes it. See docs/real-aws.md.
+# Creates a small cluster in an AWS account, rolls it, corrects drift, compares it with kops, and deletes it. See docs/how-to/test-in-your-aws-account.md.
 # It needs quorate, kops, aws and git on the PATH.
 set -euo pipefail
 

@@ -36,7 +36,7 @@ func (p Plan) firstPlanText() (sentences []string) {
 		return nil
 	}
 	if f.Terraform {
-		sentences = append(sentences, "This cluster seems to be made with kops update cluster --target terraform. Once Quorate manages it, do not run terraform apply or destroy on it: see docs/terraform.md.")
+		sentences = append(sentences, "This cluster seems to be made with kops update cluster --target terraform. Once Quorate manages it, do not run terraform apply or destroy on it: see docs/how-to/adopt-from-terraform.md.")
 	}
 	const intro = "Quorate has never applied this cluster, and this first plan "
 	switch {

@@ -1,5 +1,5 @@
 # Alerts for Prometheus; with the operator, prometheusRule.enabled makes a PrometheusRule of them. What each means and
-# what to do is in docs/on-call.md, under its name.
+# what to do is in docs/how-to/on-call.md, under its name.
 groups:
   - name: quorate
     rules:
@@ -9,77 +9,77 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.cluster }} is down"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratedown
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratedown
       - alert: QuorateUnknown
         expr: quorate_health{state="Unknown"} == 1 unless on (cluster) quorate_health_expected == 1
         for: 3m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.cluster }} cannot be observed, and may be down"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quorateunknown
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorateunknown
       - alert: QuorateDegraded
         expr: quorate_health{state="Degraded"} == 1 unless on (cluster) quorate_health_expected == 1
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.cluster }} is degraded"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratedegraded
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratedegraded
       - alert: QuorateBlocked
         expr: quorate_sync{state="Blocked"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.cluster }} is blocked until a person acts"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quorateblocked
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorateblocked
       - alert: QuorateFailing
         expr: quorate_sync{state="Failed"} == 1
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "Reconciles of {{ $labels.cluster }} are failing"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratefailing
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratefailing
       - alert: QuorateEtcdNearQuota
         expr: quorate_etcd_database_bytes / quorate_etcd_quota_bytes >= 0.8
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "etcd {{ $labels.etcd }} of {{ $labels.cluster }} is at {{ humanizePercentage $value }} of its quota"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quorateetcdnearquota
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorateetcdnearquota
       - alert: QuorateDrift
         expr: quorate_drift_changes{class!="metadata"} > 0
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} resources of {{ $labels.cluster }} have drifted ({{ $labels.class }})"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratedrift
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratedrift
       - alert: QuorateImageDeregistered
         expr: quorate_image_groups{state="deregistered"} > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} instance groups of {{ $labels.cluster }} cannot launch instances, because their image is deregistered"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quorateimagederegistered
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorateimagederegistered
       - alert: QuorateBackupOld
         expr: time() - quorate_backup_timestamp_seconds > 2 * 3600 unless on (cluster) quorate_stopped == 1
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "The latest backup of etcd {{ $labels.etcd }} of {{ $labels.cluster }} is {{ humanizeDuration $value }} old"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratebackupold
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratebackupold
       - alert: QuorateBackupCorrupt
         expr: quorate_backup_verification{result="corrupt"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The latest etcd backup of {{ $labels.cluster }} that was verified cannot be restored"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratebackupcorrupt
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratebackupcorrupt
       - alert: QuorateBackupUnverified
         expr: quorate_backup_verification{result="failed"} == 1
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "The etcd backups of {{ $labels.cluster }} cannot be verified"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratebackupunverified
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratebackupunverified
       - alert: QuorateCertificateEnds
         # An API server gets another when its instance is replaced; to rotate an authority takes days.
         expr: >-
@@ -89,41 +89,41 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A certificate of {{ $labels.cluster }} ({{ $labels.certificate }}) expires in {{ humanizeDuration $value }}"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratecertificateends
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratecertificateends
       - alert: QuorateNotReconciled
         expr: time() - quorate_due_timestamp_seconds > 1800
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.cluster }} should have been reconciled {{ humanizeDuration $value }} ago"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratenotreconciled
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratenotreconciled
       - alert: QuorateNoLeader
         expr: sum by (namespace, job) (quorate_leading) == 0 or absent(quorate_leading)
         for: 10m
         labels: {severity: critical}
         annotations:
           summary: "No Quorate replica is the leader"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratenoleader
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratenoleader
       - alert: QuorateTwoLeaders
         expr: sum by (namespace, job) (quorate_leading) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} Quorate replicas are leaders at the same time"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratetwoleaders
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratetwoleaders
       - alert: QuorateStatusesUnposted
         expr: quorate_statuses_spooled > 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} commit statuses cannot be posted"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratestatusesunposted
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratestatusesunposted
       - alert: QuorateAuditLogNotPushed
         expr: quorate_audit_records_unpushed > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} audit records cannot be pushed to Git"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quorateauditlognotpushed
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorateauditlognotpushed
       - alert: QuorateThrottled
         expr: >-
           sum by (namespace, job) (rate(quorate_aws_throttles_total[10m]))
@@ -132,4 +132,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "AWS is throttling more than 10% of requests"
-          runbook_url: https://github.com/quorate/quorate/blob/main/docs/on-call.md#quoratethrottled
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratethrottled

@@ -1,4 +1,4 @@
-# values.schema.json checks what is set here; see docs/deploying.md.
+# values.schema.json checks what is set here; see docs/how-to/deploy.md.
 
 image: # none is published yet
   repository: ghcr.io/quorate/quorate
@@ -14,9 +14,9 @@ repository:
   tag: "" # rather than the branch
   commit: "" # all 40 digits, rather than either
   path: ""
-  shard: "" # the name of this release among several with different paths: see docs/shards.md
+  shard: "" # the name of this release among several with different paths: see docs/how-to/shard-a-repository.md
 
-# The Git host, where it cannot be told by the URL, such as github or git: see docs/git-hosts.md.
+# The Git host, where it cannot be told by the URL, such as github or git: see docs/how-to/connect-a-git-host.md.
 host:
   kind: ""
   url: ""
@@ -49,10 +49,10 @@ repositories: []
 #    host: {kind: github, app: {id: 42, installation: 4711}}
 #    credentials: {secret: quorate-platform, keys: {appKey: app.pem, webhookSecret: webhook}}
 
-# Only plan, and change nothing: one pod, with a role that can only read. See docs/deploying.md.
+# Only plan, and change nothing: one pod, with a role that can only read. See docs/how-to/deploy.md.
 planOnly: false
 
-# One of them leads, and the others stand by: docs/deploying.md.
+# One of them leads, and the others stand by: docs/how-to/deploy.md.
 replicas: 2
 
 aws:
@@ -77,7 +77,7 @@ web:
   port: 8081
   # Its URL for users; statuses link there.
   publicURL: ""
-  # By OpenID Connect: docs/pages.md.
+  # By OpenID Connect: docs/how-to/use-the-web-ui.md.
   signIn:
     issuer: ""
     clientID: ""
@@ -97,7 +97,7 @@ webhook:
     tlsSecret: ""
     annotations: {}
 
-# A Secret that says in a file who is told when a cluster is unhealthy or blocked: docs/notifications.md.
+# A Secret that says in a file who is told when a cluster is unhealthy or blocked: docs/how-to/send-notifications.md.
 notifications:
   secret: ""
   key: notify
@@ -108,7 +108,7 @@ serviceMonitor:
   interval: ""
   labels: {}
 
-# Alerts for it: rules.yaml of the chart, explained in docs/on-call.md.
+# Alerts for it: rules.yaml of the chart, explained in docs/how-to/on-call.md.
 prometheusRule:
   enabled: false
   labels: {}
@@ -138,12 +138,12 @@ arguments: []
 # More environment, such as HTTPS_PROXY; see the Container of Kubernetes.
 env: []
 
-# More Volumes, VolumeMounts and init Containers, such as for a private CA or another kops: see docs/deploying.md.
+# More Volumes, VolumeMounts and init Containers, such as for a private CA or another kops: see docs/how-to/deploy.md.
 extraVolumes: []
 extraVolumeMounts: []
 extraInitContainers: []
 
-# Where kops comes from; see docs/kops-versions.md. The image has the default version.
+# Where kops comes from; see docs/how-to/install-kops.md. The image has the default version.
 kops:
   # Add download to get other versions on demand. They are kept on the volume: at most 8, of about 250 MiB each.
   sources: [bundled]

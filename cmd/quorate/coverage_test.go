@@ -61,10 +61,10 @@ func documentedFeatures(t *testing.T) map[string]string {
 	const annotationRow = "(?m)^\\| `(quorate.dev/\\S+)` \\|"
 	const setIt = "set it with annotate, in a script that starts sim"
 	const writeIt = "write it in a file of kind Rules, in a script that starts sim"
-	add("Cluster annotation", readSection(t, "docs/annotations.md", "On the Cluster"), annotationRow, setIt)
-	add("InstanceGroup annotation", readSection(t, "docs/annotations.md", "On an InstanceGroup"), annotationRow, setIt)
-	add("key", readSection(t, "docs/rules.md", "All keys"), tableRow, writeIt)
-	add("key", readSection(t, "docs/signatures.md", "All keys"), tableRow, writeIt)
+	add("Cluster annotation", readSection(t, "docs/reference/annotations.md", "On the Cluster"), annotationRow, setIt)
+	add("InstanceGroup annotation", readSection(t, "docs/reference/annotations.md", "On an InstanceGroup"), annotationRow, setIt)
+	add("key", readSection(t, "docs/how-to/require-approvals.md", "All keys"), tableRow, writeIt)
+	add("key", readSection(t, "docs/how-to/require-signed-commits.md", "All keys"), tableRow, writeIt)
 	promises := readSection(t, "README.md", "What it promises")
 	add("promise", promises, `(?m)^- \*\*(.+?)\.\*\*`, "put the comment '# promise: TITLE' above the lines that check it, in testdata/presubmit")
 	if strings.Count(promises, "\n- ") != strings.Count(promises, "\n- **") {

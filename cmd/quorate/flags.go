@@ -121,7 +121,7 @@ func (s *webFlags) register(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&s.listen, "listen", "", "address to serve the web UI, /healthz, /readyz and /metrics on, such as :8081 (default none); health and metrics need no sign-in")
 	f.StringVar(&s.public, "public-url", "", "external URL of the web UI; commit statuses link to it")
-	f.StringVar(&s.signIn.Issuer, "oidc-issuer", "", "OIDC issuer URL for signing in to the web UI; without it, the UI is available only from this host (docs/pages.md)")
+	f.StringVar(&s.signIn.Issuer, "oidc-issuer", "", "OIDC issuer URL for signing in to the web UI; without it, the UI is available only from this host (docs/how-to/use-the-web-ui.md)")
 	f.StringVar(&s.signIn.ClientID, "oidc-client-id", "", "OIDC client ID")
 	f.StringVar(&s.secretFile, "oidc-client-secret-file", "", "file with the OIDC client secret")
 	f.StringVar(&s.signIn.GroupsClaim, "oidc-groups-claim", "groups", "OIDC claim that lists a user's groups")

@@ -203,7 +203,7 @@ func verifyCommand() *cobra.Command {
 		Short:   "Detect edited, deleted or reordered records in the audit log",
 		Example: "  quorate audit verify --repo clusters",
 		Long: `Check the audit log in a clone for tampering. This works offline. It prints
-each finding, and exits 1 if there is any. docs/audit.md lists what it can and
+each finding, and exits 1 if there is any. docs/reference/audit-log.md lists what it can and
 cannot detect.`,
 		Args: cobra.NoArgs,
 	}

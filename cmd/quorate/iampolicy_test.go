@@ -10,7 +10,7 @@ import (
 )
 
 // permissionsPage shows what the command prints, between marks.
-const permissionsPage = "../../docs/permissions.md"
+const permissionsPage = "../../docs/reference/iam-permissions.md"
 
 func printedPolicies(t *testing.T, use string) string {
 	t.Helper()

@@ -74,7 +74,7 @@ func TestAnUnknownSubcommandFails(t *testing.T) {
 
 func TestThePageOfCommandsIsTheirHelp(t *testing.T) {
 	t.Setenv("AWS_REGION", "") // the default of a flag
-	const file = "../../docs/commands.md"
+	const file = "../../docs/reference/commands.md"
 	root := rootCommand()
 	var page strings.Builder
 	fmt.Fprintf(&page, "# Commands\n\n`make golden` writes this page from `quorate --help`. A command that a signal interrupts exits 130 (SIGINT) or 143 (SIGTERM).\n"+

@@ -12,9 +12,9 @@ import (
 
 func TestSchemasAcceptTheDocumentedFilesAndRejectTypos(t *testing.T) {
 	example := regexp.MustCompile(`(?m)^(    apiVersion: quorate.dev/v1\n(?:    .*\n)+)`)
-	rules := example.FindAllStringSubmatch(readText(t, filepath.Join(repositoryRoot, "docs/rules.md")), -1)
+	rules := example.FindAllStringSubmatch(readText(t, filepath.Join(repositoryRoot, "docs/how-to/require-approvals.md")), -1)
 	if len(rules) == 0 {
-		t.Fatal("docs/rules.md has no example")
+		t.Fatal("docs/how-to/require-approvals.md has no example")
 	}
 	const header = "apiVersion: quorate.dev/v1\nkind: Rules\n"
 	type file struct{ schema, text, problem string }

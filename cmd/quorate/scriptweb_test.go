@@ -60,10 +60,10 @@ var (
 
 // metricsCommand is: metrics-are-documented FILE
 //
-// It compares what was served with docs/metrics.md, both ways.
+// It compares what was served with docs/reference/metrics.md, both ways.
 func metricsCommand(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) == 1, "metrics-are-documented FILE")
-	page, err := os.ReadFile("../../docs/metrics.md")
+	page, err := os.ReadFile("../../docs/reference/metrics.md")
 	ts.Check(err)
 	list := func(pattern *regexp.Regexp, text string) (all []string) {
 		for _, m := range pattern.FindAllStringSubmatch(text, -1) {

@@ -18,7 +18,7 @@ export default defineConfig({
   srcExclude: ['node_modules/**'],
   outDir: '../dist/site',
   themeConfig: {
-    nav: [{text: 'Get started', link: '/first-hour'}, {text: 'Repository', link: repository}],
+    nav: [{text: 'Get started', link: '/tutorials/try-quorate-locally'}, {text: 'Repository', link: repository}],
     sidebar: parts.map(({text, pages}) => ({
       text,
       items: pages.map(page => page === 'adr/' ? {text: 'Decisions', collapsed: true, items: decisions.map(entry)} : entry(page)),

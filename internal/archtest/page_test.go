@@ -18,7 +18,7 @@ import (
 var update = flag.Bool("update", false, "write the rooms and their doors into the architecture page")
 
 const (
-	page  = root + "/docs/architecture.md"
+	page  = root + "/docs/development/architecture.md"
 	begin = "<!-- Written by go test ./internal/archtest -update -->\n"
 	end   = "<!-- The end of what is written -->\n"
 )

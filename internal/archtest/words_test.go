@@ -27,7 +27,7 @@ var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	// Keys of what Quorate has stored in its state folder, in leases and beside the state store.
 	{regexp.MustCompile(`^sync/reconcile/(drift|lease)/`), regexp.MustCompile(`json:"(standing|deed|pass)\b`)},
 	// The glossary quotes the words to say what replaces them.
-	{regexp.MustCompile(`^docs/glossary\.md$`), backquoted},
+	{regexp.MustCompile(`^docs/reference/glossary\.md$`), backquoted},
 }
 
 var (
@@ -67,7 +67,7 @@ func TestTheLintFindsAPlantedWord(t *testing.T) {
 		if c.want != "" {
 			want = []string{c.want + ": write this"}
 		}
-		got := lintWords(t, fstest.MapFS{"docs/glossary.md": {Data: []byte(glossary)}, c.path: {Data: []byte(c.text)}})
+		got := lintWords(t, fstest.MapFS{"docs/reference/glossary.md": {Data: []byte(glossary)}, c.path: {Data: []byte(c.text)}})
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s:\n%s", c.name, diff)
 		}
@@ -108,7 +108,7 @@ func lintWords(t *testing.T, root fs.FS) (findings []string) {
 // wordsToAvoid maps each word or pair of words in the glossary's table to its replacement.
 func wordsToAvoid(t *testing.T, root fs.FS) map[string]string {
 	t.Helper()
-	page, err := fs.ReadFile(root, "docs/glossary.md")
+	page, err := fs.ReadFile(root, "docs/reference/glossary.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +122,7 @@ func wordsToAvoid(t *testing.T, root fs.FS) map[string]string {
 		}
 	}
 	if len(avoid) == 0 {
-		t.Fatal("docs/glossary.md has no table of words to avoid")
+		t.Fatal("docs/reference/glossary.md has no table of words to avoid")
 	}
 	return avoid
 }

@@ -55,7 +55,7 @@ type Limits struct {
 	MappedFiles int64
 }
 
-// DefaultLimits leave room for kops to render a cluster of 200 instance groups. docs/sandbox.md has the measurements.
+// DefaultLimits leave room for kops to render a cluster of 200 instance groups. docs/concepts/kops-sandbox.md has the measurements.
 var DefaultLimits = Limits{Memory: 512 << 20, CPUTime: 3 * time.Minute, WallTime: 10 * time.Minute, Output: 16 << 20, Writes: 256 << 20, Threads: 256}
 
 func (l Limits) withDefaults() Limits {

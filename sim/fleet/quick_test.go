@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// hourlyKinds are those whose entry in Drifts changes a field that docs/fleet.md lists under --rotation-interval.
+// hourlyKinds are those whose entry in Drifts changes a field that docs/how-to/run-many-clusters.md lists under --rotation-interval.
 var hourlyKinds = []topology.Kind{
 	topology.KindLifecycleHook, topology.KindVPC, topology.KindInstanceProfile, topology.KindLoadBalancer, topology.KindListener,
 	topology.KindQueue, topology.KindStoreFile, topology.KindStoreSecret,

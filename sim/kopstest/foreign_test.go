@@ -22,7 +22,7 @@ type foreignChange struct {
 	name string
 	// calls are separated by newlines. The change is present while the response to read contains marker.
 	calls, read, marker string
-	// kopsKeeps is what kops update cluster --yes does. The table in docs/ownership.md is taken from here.
+	// kopsKeeps is what kops update cluster --yes does. The table in docs/how-to/share-a-cluster.md is taken from here.
 	kopsKeeps bool
 }
 
@@ -196,7 +196,7 @@ func TestKopsKeepsNothingThatQuorateRemoves(t *testing.T) {
 			t.Errorf("%s: kops keeps it, and Quorate removes it", c.name)
 		}
 		if byKops[c.name] != c.kopsKeeps {
-			t.Errorf("%s: kops keeps it: %t; correct the table, and docs/ownership.md", c.name, byKops[c.name])
+			t.Errorf("%s: kops keeps it: %t; correct the table, and docs/how-to/share-a-cluster.md", c.name, byKops[c.name])
 		}
 	}
 }

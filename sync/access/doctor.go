@@ -294,7 +294,7 @@ func (d *doctor) requiredToApply(found findings) findings {
 
 const (
 	grantKeys = "let this role read pki/private in the state store, as quorate iam-policy --apply does, and leave --keys-from-state on"
-	openAPI   = "allow this host in spec.kubernetesApiAccess, or use --proxy or --kubeconfig (docs/kubernetes-access.md)"
+	openAPI   = "allow this host in spec.kubernetesApiAccess, or use --proxy or --kubeconfig (docs/how-to/access-kubernetes.md)"
 )
 
 func (d *doctor) checkKubernetes(ctx context.Context) findings {

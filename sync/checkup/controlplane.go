@@ -7,7 +7,7 @@ import (
 )
 
 // followRepair is the remedy for a control-plane node that Quorate may be replacing already.
-const followRepair = "if Sync above shows no replacement, follow docs/on-call.md#a-control-plane-node-is-down"
+const followRepair = "if Sync above shows no replacement, follow docs/how-to/on-call.md#a-control-plane-node-is-down"
 
 // controlPlane asks what AWS misses of the control plane: instances in service, volumes attached where they should
 // be, targets healthy. How the etcd members on them are is etcd's.

@@ -22,7 +22,7 @@ func etcd(f Facts) []Finding {
 	}
 	var found []Finding
 	if f.Restoring.Code != "" {
-		found = append(found, failure("restore", f.Restoring.String(), "wait for the commit status; see docs/restoring.md").of(f.Restoring))
+		found = append(found, failure("restore", f.Restoring.String(), "wait for the commit status; see docs/how-to/restore-etcd.md").of(f.Restoring))
 	}
 	for _, r := range f.Control.Value.Status.Etcd {
 		ill := members(r)
@@ -63,7 +63,7 @@ func members(r etcdclient.Report) []Finding {
 	case len(found) == 0:
 		return nil
 	case r.Leader == "":
-		found[0].Action = "if quorum is lost, follow docs/on-call.md#quorum-is-lost"
+		found[0].Action = "if quorum is lost, follow docs/how-to/on-call.md#quorum-is-lost"
 	}
 	return append(found, well...)
 }
@@ -106,7 +106,7 @@ func room(r etcdclient.Report) []Finding {
 		case len(r.NoSpace) > 0:
 			action = ""
 		case s.Free() >= s.File/4:
-			action = "quorate run defragments it in the next maintenance window; see docs/etcd-maintenance.md if it does not"
+			action = "quorate run defragments it in the next maintenance window; see docs/how-to/maintain-etcd.md if it does not"
 		}
 		if used >= etcdclient.FullPercent {
 			found = append(found, failure(subject, text, action))

@@ -136,7 +136,7 @@ warning  manifest       -         1 change to AWS to be made
 ok       lease          -         no process is changing the cluster
 ok       instances      -         2 instances of 1 group in service
 failure  control-plane  master-b  volume/b.etcd-main is not attached to instance i-b yet (launched 1 h ago)
-                                  → if Sync above shows no replacement, follow docs/on-call.md#a-control-plane-node-is-down
+                                  → if Sync above shows no replacement, follow docs/how-to/on-call.md#a-control-plane-node-is-down
 ok       etcd           events    a, b, c vote and are healthy, a leads; 1 more may fail
 ok       etcd           events    the largest database takes 100 MiB of 2.0 GiB (5%); defragmenting would free 10 MiB
 ok       etcd           main      a, b, c vote and are healthy, a leads; 1 more may fail

@@ -215,7 +215,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 			{What: "1 change is to be made: autoscaling-group/nodes; no service is running for this cluster", Who: condition.Operator, Action: "start the service, or run quorate apply"},
 		}},
 		"the bucket is away": {func(f *Facts) { f.Holder.Unknown = "S3 is throttling" }, []shownWait{
-			{What: "the cluster's lease cannot be read, so nothing is changed: S3 is throttling", Who: condition.Operator, Action: "make its lease in the state store readable: docs/permissions.md"},
+			{What: "the cluster's lease cannot be read, so nothing is changed: S3 is throttling", Who: condition.Operator, Action: "make its lease in the state store readable: docs/reference/iam-permissions.md"},
 		}},
 		"somebody is at work": {func(f *Facts) {
 			f.Steps, f.Holder.Value.Text = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}, {}}, "quorate apply on a (process 4711) holds the lease"

@@ -33,7 +33,7 @@ type day struct {
 	count int
 }
 
-// activities are what the rows of docs/ownership.md allow.
+// activities are what the rows of docs/how-to/share-a-cluster.md allow.
 var activities = map[string]func(d *day){
 	"capacity": func(d *day) {
 		g := d.group(workers)

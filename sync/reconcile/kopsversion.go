@@ -74,7 +74,7 @@ func (p Planned) refuseMissingKops(err error) (Planned, error) {
 func explainKopsError(err error) error {
 	if missing, is := errors.AsType[*kopsbin.NotFoundError](err); is {
 		why := condition.Long{Short: "kops " + missing.Version + " is not installed", Whole: missing.Cause() + ": " + missing.Remedy}
-		return condition.Fail(condition.Of(condition.KopsUnavailable, "why", why, "remedy", "see docs/kops-versions.md"))
+		return condition.Fail(condition.Of(condition.KopsUnavailable, "why", why, "remedy", "see docs/how-to/install-kops.md"))
 	}
 	if unsupported, is := errors.AsType[*kopsbin.UnsupportedError](err); is {
 		return condition.Fail(condition.Of(condition.KopsUnavailable, "why", unsupported.Cause(), "remedy", unsupported.Remedy()))

@@ -24,7 +24,7 @@ import (
 
 var days = flag.Uint64("days", 1, "how many days TestADayOfAutoscalers… simulates")
 
-// possession is a row of docs/ownership.md.
+// possession is a row of docs/how-to/share-a-cluster.md.
 type possession struct {
 	what string
 	// not is the real drift that is nearest to it, by the names of [meddlings].
@@ -34,7 +34,7 @@ type possession struct {
 // possessions reads the table.
 func possessions(t *testing.T) []possession {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/ownership.md")
+	page, err := os.ReadFile("../../docs/how-to/share-a-cluster.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func TestTheOwnershipTableIsWhatIsActedOut(t *testing.T) {
 	}
 	slices.Sort(rows)
 	if d := cmp.Diff(rows, slices.Sorted(maps.Keys(activities))); d != "" {
-		t.Errorf("-docs/ownership.md +acted out:\n%s", d)
+		t.Errorf("-docs/how-to/share-a-cluster.md +acted out:\n%s", d)
 	}
 }
 

@@ -46,7 +46,7 @@
 /etc/quorate/repositories/{{ .name }}
 {{- end }}
 
-{{- /* The file that lists several repositories: see docs/watching.md. */}}
+{{- /* The file that lists several repositories: see docs/how-to/configure-repositories.md. */}}
 {{- define "quorate.repositories" -}}
 {{- $all := list }}
 {{- range $r := .Values.repositories }}

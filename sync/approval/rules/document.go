@@ -1,22 +1,22 @@
 package rules
 
-// document is quorate.yaml as it is written. The table of keys in docs/rules.md is written from the doc tags.
+// document is quorate.yaml as it is written. The table of keys in docs/how-to/require-approvals.md is written from the doc tags.
 type document struct {
 	APIVersion   string                `yaml:"apiVersion" doc:"quorate.dev/v1"`
 	Kind         string                `yaml:"kind" doc:"Rules"`
 	Environments []environmentDocument `yaml:"environments" doc:"a manifest belongs to the first one whose paths match"`
 	AtOnce       int                   `yaml:"atOnce" doc:"how many clusters may change at once; no limit by default"`
 	QuorumAtOnce int                   `yaml:"quorumAtOnce" doc:"how many of these changes may affect a quorum"`
-	Adopt        []string              `yaml:"adopt" doc:"names of existing clusters that a pull request may [add and plan](ownership.md#clusters-outside-the-repository)"`
+	Adopt        []string              `yaml:"adopt" doc:"names of existing clusters that a pull request may [add and plan](../how-to/share-a-cluster.md#clusters-outside-the-repository)"`
 	StateStore   string                `yaml:"stateStore" doc:"s3://BUCKET, for manifests without configBase"`
 	Override     struct {
 		By []string `yaml:"by" doc:"users who may override"`
 	} `yaml:"override" doc:"the trailer Quorate-Override"`
 	Upgrades struct {
 		Schedule string `yaml:"schedule" doc:"when they are opened and updated: a cron expression, in UTC unless it begins with CRON_TZ=ZONE"`
-	} `yaml:"upgrades" doc:"pull requests for what kops's channel recommends: see [upgrading](upgrading.md)"`
+	} `yaml:"upgrades" doc:"pull requests for what kops's channel recommends: see [upgrading](../how-to/upgrade-kubernetes.md)"`
 	// Signatures are read by sync/git/signature.
-	Signatures any `yaml:"signatures" doc:"who must sign commits: see [signatures](signatures.md)"`
+	Signatures any `yaml:"signatures" doc:"who must sign commits: see [signatures](../how-to/require-signed-commits.md)"`
 }
 
 type environmentDocument struct {
@@ -32,7 +32,7 @@ type environmentDocument struct {
 	Destroy   string             `yaml:"destroy" doc:"the share of a cluster's resources that one change may remove, such as 10%"`
 	AtOnce    int                `yaml:"atOnce" doc:"how many of its clusters may change at once"`
 	Bake      string             `yaml:"bake" doc:"how long a cluster must stay healthy after its first node is replaced, such as 10m"`
-	Checks    []checkDocument    `yaml:"checks" doc:"alarms and queries that must be healthy: see [rollout health](rollout-health.md)"`
+	Checks    []checkDocument    `yaml:"checks" doc:"alarms and queries that must be healthy: see [rollout health](../how-to/protect-workloads.md)"`
 }
 
 type checkDocument struct {

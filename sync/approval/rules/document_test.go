@@ -28,7 +28,7 @@ func noteKeys(v reflect.Value, path string, set map[string]bool) {
 }
 
 func TestTheExampleOnThePageHasEveryKeyAndNoOther(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/rules.md")
+	page, err := os.ReadFile("../../../docs/how-to/require-approvals.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,13 +42,13 @@ func TestTheExampleOnThePageHasEveryKeyAndNoOther(t *testing.T) {
 	noteKeys(reflect.ValueOf(example), "", set)
 	for key, shown := range set {
 		if !shown {
-			t.Errorf("the example in docs/rules.md lacks %s", key)
+			t.Errorf("the example in docs/how-to/require-approvals.md lacks %s", key)
 		}
 	}
 }
 
 func TestTheTableOfKeysIsWrittenFromTheDocument(t *testing.T) {
-	doctest.Table(t, "../../../docs/rules.md", "All keys", doctest.Keys(t, reflect.TypeFor[document](), ""), *update)
+	doctest.Table(t, "../../../docs/how-to/require-approvals.md", "All keys", doctest.Keys(t, reflect.TypeFor[document](), ""), *update)
 }
 
 func TestTheSchemaIsWrittenFromTheDocument(t *testing.T) {

@@ -93,6 +93,6 @@ func (g generator) explain() string {
 	return strings.Join([]string{
 		"Quorate does not run " + g.tool + ", and does not read its sources as manifests",
 		"commit the rendered files (" + g.command + ") in a folder of their own, and list the sources in " + IgnoreFile,
-		"see docs/templates.md",
+		"see docs/how-to/use-templates.md",
 	}, "; ")
 }

@@ -8,10 +8,10 @@ import (
 	"github.com/quorate/quorate/sim/doctest"
 )
 
-var update = flag.Bool("update", false, "rewrite the table of keys in docs/signatures.md")
+var update = flag.Bool("update", false, "rewrite the table of keys in docs/how-to/require-signed-commits.md")
 
 func TestTheTableOfKeysIsWrittenFromTheDocument(t *testing.T) {
-	doctest.Table(t, "../../../docs/signatures.md", "All keys", doctest.Keys(t, reflect.TypeFor[document](), "signatures."), *update)
+	doctest.Table(t, "../../../docs/how-to/require-signed-commits.md", "All keys", doctest.Keys(t, reflect.TypeFor[document](), "signatures."), *update)
 }
 
 func TestTheSchemaIsWrittenFromTheDocument(t *testing.T) {

@@ -33,7 +33,7 @@ func (p Policy) InForce() bool { return p.lost || len(p.rules) > 0 }
 // Lost is a policy that is known to have been in force and cannot be read any more. It allows nothing.
 func Lost() Policy { return Policy{lost: true} }
 
-// document is the part of quorate.yaml about signatures; see docs/signatures.md.
+// document is the part of quorate.yaml about signatures; see docs/how-to/require-signed-commits.md.
 type document struct {
 	AllowedSigners     string          `yaml:"allowedSigners" doc:"SSH keys, in OpenSSH's format of allowed signers"`
 	AllowedSignersFile string          `yaml:"allowedSignersFile" doc:"a file of the repository with the same"`

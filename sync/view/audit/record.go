@@ -91,7 +91,7 @@ type Record struct {
 
 	Result Result    `json:"result"`
 	Reason string    `json:"reason,omitempty"` // a sentence, for all but Changed
-	Code   string    `json:"code,omitempty"`   // of the reason: docs/conditions.md has them
+	Code   string    `json:"code,omitempty"`   // of the reason: docs/reference/conditions.md has them
 	Began  time.Time `json:"began"`
 	Ended  time.Time `json:"ended"`
 	// Steps are those that began. Behind counts the later ones that did not, and Omitted those

@@ -1,6 +1,6 @@
 // Package metrics answers: how has the service been doing, in numbers?
 //
-// Start with [New], which has every metric by name. The table of docs/metrics.md is written from it. The
+// Start with [New], which has every metric by name. The table of docs/reference/metrics.md is written from it. The
 // values of all labels come from fixed lists, except for the names of clusters, repositories, accounts and regions.
 package metrics
 

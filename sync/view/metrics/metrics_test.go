@@ -85,7 +85,7 @@ func busy() reconcile.Result {
 	}}
 }
 
-var update = flag.Bool("update", false, "rewrite the table of docs/metrics.md")
+var update = flag.Bool("update", false, "rewrite the table of docs/reference/metrics.md")
 
 func TestTheDocumentedMetricsAreTheOnesThatThereAre(t *testing.T) {
 	families, err := used(t).registry.Gather()
@@ -103,11 +103,11 @@ func TestTheDocumentedMetricsAreTheOnesThatThereAre(t *testing.T) {
 		}
 		rows = append(rows, []string{"`" + f.GetName() + "`", strings.ToLower(f.GetType().String()), strings.Join(labels, ", "), f.GetHelp()})
 	}
-	doctest.Table(t, "../../../docs/metrics.md", "Metrics", rows, *update)
+	doctest.Table(t, "../../../docs/reference/metrics.md", "Metrics", rows, *update)
 }
 
 func TestTheDocumentedOutcomesAreTheOnesThatThereAre(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/metrics.md")
+	page, err := os.ReadFile("../../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +117,7 @@ func TestTheDocumentedOutcomesAreTheOnesThatThereAre(t *testing.T) {
 	}
 	want := map[string]bool{"locked": true, "error": true, "refused": true, "failed": true, "converged": true, "changed": true, "waiting": true}
 	if d := gocmp.Diff(want, rows); d != "" {
-		t.Errorf("-code +docs/metrics.md:\n%s", d)
+		t.Errorf("-code +docs/reference/metrics.md:\n%s", d)
 	}
 }
 
@@ -236,6 +236,6 @@ func TestEveryLabelButThatOfClustersIsBounded(t *testing.T) {
 		}
 	}
 	if !slices.Equal(slices.SortedFunc(maps.Keys(known), cmp.Compare), []string{"destructive", "in-place", "metadata", "nothing", "quorum-affecting", "rolling"}) {
-		t.Errorf("classes: %v; docs/metrics.md names them", known)
+		t.Errorf("classes: %v; docs/reference/metrics.md names them", known)
 	}
 }

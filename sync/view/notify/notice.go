@@ -16,7 +16,7 @@ import (
 type Kind = status.EventKind
 
 // runbook is the page for the person on call.
-const runbook = "https://github.com/quorate/quorate/blob/main/docs/on-call.md"
+const runbook = "https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md"
 
 // A Notice is the content of a notification.
 type Notice struct {

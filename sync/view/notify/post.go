@@ -94,7 +94,7 @@ func teams(n Notice) any {
 	}}
 }
 
-// plain is for programs; docs/notifications.md describes it.
+// plain is for programs; docs/how-to/send-notifications.md describes it.
 func plain(n Notice) any {
 	title, _ := n.text()
 	return struct {

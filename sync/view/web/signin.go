@@ -71,7 +71,7 @@ func local(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, err := netip.ParseAddrPort(r.RemoteAddr)
 		if !slices.Contains(free, r.URL.Path) && (err != nil || !from.Addr().Unmap().IsLoopback()) {
-			http.Error(w, "Without sign-in, the UI is only served to localhost. Use kubectl port-forward or ssh -L, or set up sign-in: docs/pages.md.", http.StatusForbidden)
+			http.Error(w, "Without sign-in, the UI is only served to localhost. Use kubectl port-forward or ssh -L, or set up sign-in: docs/how-to/use-the-web-ui.md.", http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(w, askedBy(r, person{Operator: true}))

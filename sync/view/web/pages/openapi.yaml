@@ -300,7 +300,7 @@ components:
       properties:
         what: {type: string}
         cause: {type: string, description: "`what` without the remedy, which is in `action`"}
-        code: {type: string, description: "docs/conditions.md has them"}
+        code: {type: string, description: "docs/reference/conditions.md has them"}
         about: {type: string}
         who: {type: string, description: "Who can unblock it: AWS, quorate, author, reviewer, operator, or an owner in the cluster"}
         since: {type: string, format: date-time}
