@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/view/web"
 )
 
 // checkCall sees every AWS call before it takes effect. The service may terminate an instance or delete a group only for
@@ -137,7 +138,7 @@ func (w *world) readView() (v view) {
 	}
 	if response, err := (&http.Client{Timeout: *patience}).Get("http://" + w.listen + "/api/clusters"); err == nil {
 		defer response.Body.Close()
-		var board struct{ Clusters []status.Status }
+		var board struct{ Clusters []web.Cluster }
 		if json.NewDecoder(response.Body).Decode(&board) == nil && len(board.Clusters) > 0 {
 			v.ready = board.Clusters[0].Sync == status.Synced && board.Clusters[0].Health.IsSteady()
 		}
