@@ -34,7 +34,7 @@ build: bin/quorate ## Build bin/quorate, bin/kops/kops (the default kops) and bi
 bin/quorate: $(KOPS) # go knows what changed
 	hack/build.sh
 
-$(KOPS): tools/kops/go.mod tools/kops/go.sum
+$(KOPS): hack/tools/kops/go.mod hack/tools/kops/go.sum
 	@echo "building kops; with an empty build cache this takes about 10 minutes on 2 cores"
 	hack/build-kops.sh $@
 
@@ -70,7 +70,7 @@ lint: export GOGC := 100# at 400 they would take 12 GB
 lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/tools/lint-cache$(CURDIR)
 lint: $(LINTER) ## Run the linters in .golangci.yml
 	$(LINTER) run ./...
-	for module in internal/image sim/alerttest/firing; do (cd $$module && $(CURDIR)/$(LINTER) run ./...); done
+	for module in hack/image hack/tools/firing; do (cd $$module && $(CURDIR)/$(LINTER) run ./...); done
 
 .PHONY: e2e-aws
 e2e-aws: build ## In a real AWS account, for about a dollar: create, roll and delete a cluster; ACCOUNT=123456789012 STATE_STORE=s3://bucket
@@ -102,7 +102,7 @@ golden: ## Rewrite golden files and generated documentation
 # AWS is where the SDK's environment says, with credentials that may describe instance types.
 .PHONY: instance-types
 instance-types: ## Update the bundled list of instance types from AWS
-	go run ./internal/instancetypes > desired/instancetype/types.csv.new
+	go run ./hack/instancetypes > desired/instancetype/types.csv.new
 	mv desired/instancetype/types.csv.new desired/instancetype/types.csv
 	git diff --stat desired/instancetype
 
@@ -132,24 +132,24 @@ $(PROGRAMS): dist/programs/%:
 	rm -rf $@
 	export CGO_ENABLED=0 GOOS=$(*D) GOARCH=$(*F) GOAMD64=v1 GOARM64=v8.0; \
 	go build -trimpath -buildvcs=false -ldflags '-s -w -buildid= -X main.version=$(VERSION)' -o $@/ ./cmd/quorate $(if $(filter linux,$(*D)),./sim/cmd/quorate-sim); \
-	go build -C tools/kops -trimpath -buildvcs=false -ldflags '-s -w -buildid=' -o $(CURDIR)/$@/kops k8s.io/kops/cmd/kops
+	go build -C hack/tools/kops -trimpath -buildvcs=false -ldflags '-s -w -buildid=' -o $(CURDIR)/$@/kops k8s.io/kops/cmd/kops
 
 # The image is of the commit: its time is on every file, so that the same commit makes the same digest.
 .PHONY: image
 image: $(LINUX:%=dist/programs/%) ## Make the container image in dist/image, for the Linux ones of PLATFORMS; PUSH=registry/name:tag sends it there
-	go run -C internal/image ./build -programs $(CURDIR)/dist/programs -platforms '$(LINUX)' -out $(CURDIR)/$(IMAGE) -version '$(VERSION)' \
+	go run -C hack/image ./build -programs $(CURDIR)/dist/programs -platforms '$(LINUX)' -out $(CURDIR)/$(IMAGE) -version '$(VERSION)' \
 		-revision "$$(git rev-parse HEAD 2>/dev/null)" -created "$${SOURCE_DATE_EPOCH:-$$(git log -1 --format=%ct 2>/dev/null || echo 0)}" \
 		$(if $(PUSH),-push '$(PUSH)')
 
 # What packs a release, in a module of its own.
-bin/release/nfpm: internal/release/go.mod internal/release/go.sum
-	go build -C internal/release -ldflags '-s -w' -o $(CURDIR)/bin/release/ tool
+bin/release/nfpm: hack/tools/nfpm/go.mod hack/tools/nfpm/go.sum
+	go build -C hack/tools/nfpm -ldflags '-s -w' -o $(CURDIR)/bin/release/ tool
 	touch $@
 
 .PHONY: release
 release: build $(PROGRAMS) $(if $(LINUX),image) $(HELM) bin/release/nfpm ## Make all files of a release of VERSION in dist/release; PLATFORMS='linux/amd64' makes fewer
-	deploy/release.sh '$(VERSION)' $(PLATFORMS)
+	hack/release/build.sh '$(VERSION)' $(PLATFORMS)
 
 .PHONY: release-test
 release-test: ## As root, after make release: verify its files, and install and run the package on a bare Debian
-	deploy/release-test.sh
+	hack/release/test.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds a release of kops from its Go module, unmodified.
 #
-#   hack/build-kops.sh FILE           the default version, which tools/kops/go.mod pins
+#   hack/build-kops.sh FILE           the default version, which hack/tools/kops/go.mod pins
 #   hack/build-kops.sh FILE VERSION   any other
 #
 # MODULE and PACKAGE select another program that is built on kops's packages. LDFLAGS are for the linker.
@@ -21,7 +21,7 @@ for client in github.com/Azure/azure-sdk-for-go google.golang.org/api github.com
 done
 
 if [ -z "$version" ]; then
-	cd "$(dirname "$0")/../${MODULE:-tools/kops}"
+	cd "$(dirname "$0")/../${MODULE:-hack/tools/kops}"
 else
 	module=$(mktemp -d)
 	trap 'rm -rf "$module"' EXIT

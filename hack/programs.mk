@@ -24,31 +24,31 @@ bin/gitea/gitea:
 $(HELM):
 	$(call package,kubernetes-helm=4.2.0,helm)
 
-# The same version as in tools/go.mod: each reports other findings.
+# The same version as in hack/tools/lint/go.mod: each reports other findings.
 $(LINTER):
 	$(call package,golangci-lint=2.12.2,golangci-lint)
 
 else
 
-bin/kubernetes/kube-apiserver: sim/kubetest/controlplane/go.mod sim/kubetest/controlplane/go.sum
+bin/kubernetes/kube-apiserver: hack/tools/kubernetes/go.mod hack/tools/kubernetes/go.sum
 	for program in scheduler controller-manager apiserver; do $(call compile,$(<D)) k8s.io/kubernetes/cmd/kube-$$program; done
 
 # Gitea's go.mod replaces modules, so it is built in its own folder. go.sum here says what must be in that folder.
-bin/gitea/gitea: sim/giteatest/server/go.mod sim/giteatest/server/go.sum
+bin/gitea/gitea: hack/tools/gitea/go.mod hack/tools/gitea/go.sum
 	version=$$(awk '$$1 == "require" {print $$3}' $<); \
 	dir=$$(go -C $(<D) mod download -json code.gitea.io/gitea@$$version | sed -n 's/^.*"Dir": "\(.*\)".*$$/\1/p'); \
 	$(call compile,"$$dir") -tags 'sqlite sqlite_unlock_notify' . && ln -sfn "$$dir" bin/gitea/static
 
-$(HELM): sim/helmtest/cli/go.mod sim/helmtest/cli/go.sum
+$(HELM): hack/tools/helm/go.mod hack/tools/helm/go.sum
 	$(call compile,$(<D)) helm.sh/helm/v4/cmd/helm
 
-$(LINTER): tools/go.mod tools/go.sum
+$(LINTER): hack/tools/lint/go.mod hack/tools/lint/go.sum
 	$(call compile,$(<D)) github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
 endif
 
 # The part of Prometheus that evaluates the chart's alerts.
-bin/prometheus/firing: sim/alerttest/firing/main.go sim/alerttest/firing/go.mod sim/alerttest/firing/go.sum
+bin/prometheus/firing: hack/tools/firing/main.go hack/tools/firing/go.mod hack/tools/firing/go.sum
 	$(call compile,$(<D)) -gcflags='github.com/prometheus/prometheus/...=-N -l' .
 
 # axe-core checks the accessibility of the web pages.
@@ -78,7 +78,7 @@ bin/terraform-aws:
 $(MACHINES): build $(addprefix $(MACHINES)/,nodeup debian kubernetes-v1.33.4 kubernetes-v1.34.3)
 	go build -ldflags '-s -w' -o $@/ ./sim/realmachines/standin ./sim/realmachines/shop
 
-$(MACHINES)/nodeup: sim/realmachines/programs/go.mod sim/realmachines/programs/go.sum
+$(MACHINES)/nodeup: hack/tools/nodeup/go.mod hack/tools/nodeup/go.sum
 	for program in $$(go list -C $(<D) tool); do MODULE=$(<D) PACKAGE=$$program hack/build-kops.sh $(@D)/$${program##*/}; done
 
 $(MACHINES)/debian: sim/realmachines/debian.sh

@@ -96,7 +96,7 @@ all() {
 	stage lint make --no-print-directory lint
 	run_tests -tags=integration
 	stage "race detector" race
-	stage "container image" go_test -C=internal/image -count=1 ./...
+	stage "container image" go_test -C=hack/image -count=1 ./...
 	if can_boot_machines; then
 		build bin/machines
 		stage "whole cluster" go_test -tags=machines -count=1 -timeout=30m -run='^TestWholeCluster$/bad-worker-image' ./sim/realmachines -args -zones a

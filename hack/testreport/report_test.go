@@ -53,10 +53,10 @@ func TestFailuresAreListedWithTheirCommands(t *testing.T) {
 			want:       "FAIL ./diff\n     go test ./diff\n",
 		},
 		"a package that does not compile, in another module": {
-			args:       "-C=internal/image ./...",
+			args:       "-C=hack/image ./...",
 			events:     []event{{Action: "build-output", Output: "undefined: x\n"}, {Action: "fail"}},
 			wantOutput: "undefined: x\n0 passed, 1 failed, 0 skipped\n",
-			want:       "FAIL ./diff\n     go test -C=internal/image " + pkg + "\n",
+			want:       "FAIL ./diff\n     go test -C=hack/image " + pkg + "\n",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 func roomOf(pkg string) string {
 	parts := strings.Split(pkg, "/")
 	switch parts[0] {
-	case "internal", "charts", "deploy", "examples":
+	case "internal", "charts", "examples":
 		return ""
 	case "cmd", "sync":
 		return strings.Join(parts[:min(2, len(parts))], "/")

@@ -205,7 +205,7 @@ var table = map[string]row{
 	"sim/randomuser":         {nil, "it holds tests only, and these may import what they like"},
 	"sim/resizing":           {nil, "it holds tests only, and these may import what they like"},
 	"sim/realmachines":       {nil, "it holds tests only, and these may import what they like"},
-	"internal/instancetypes": {[]string{"actual", "desired/instancetype", "internal/awsapi"}, "it asks AWS and writes down the answer"},
+	"hack/instancetypes": {[]string{"actual", "desired/instancetype", "internal/awsapi"}, "it asks AWS and writes down the answer"},
 	"sim/kopsfiles":          {[]string{"sim/keyset"}, "it writes kops's formats by hand, for tests of those who read them"},
 	"sim/kopstest":           {[]string{"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/testprocess"}, "it is somebody else's kops and knows nothing of ours"},
 	"sim/fleet": {
@@ -252,7 +252,7 @@ var table = map[string]row{
 	},
 
 	"charts":          {nil, "it holds tests only, and these may import what they like"},
-	"deploy/systemd":  {nil, "it holds tests only, and these may import what they like"},
+	"hack/release/systemd":  {nil, "it holds tests only, and these may import what they like"},
 	"hack/testreport": {nil, "it knows only the output of go test"},
 	"examples":        {nil, "it is manifests, embedded for the programs that show them"},
 
@@ -273,7 +273,7 @@ var outsiders = []struct {
 }{
 	{
 		"github.com/aws/",
-		[]string{"actual/...", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/chaos", "sim/demo", "internal/instancetypes", "internal/kopsstore", "internal/launchtemplate", "sim/kopstest", "internal/pricelist", "preflight"},
+		[]string{"actual/...", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/chaos", "sim/demo", "hack/instancetypes", "internal/kopsstore", "internal/launchtemplate", "sim/kopstest", "internal/pricelist", "preflight"},
 		"AWS types stay at the edges: in between, everything is a topology value",
 	},
 	{

@@ -12,9 +12,9 @@ import (
 // do Kubernetes' client a second time, which is minutes of somebody's first build.
 func TestWhatBothProgramsUseIsCompiledOnce(t *testing.T) {
 	service := versionsIn(t, filepath.Join(root, "go.mod"))
-	for module, version := range versionsIn(t, filepath.Join(root, "tools/kops/go.mod")) {
+	for module, version := range versionsIn(t, filepath.Join(root, "hack/tools/kops/go.mod")) {
 		if other, shared := service[module]; shared && other != version {
-			t.Errorf("go.mod has %s %s, and tools/kops/go.mod has %s; go get the newer one in both", module, other, version)
+			t.Errorf("go.mod has %s %s, and hack/tools/kops/go.mod has %s; go get the newer one in both", module, other, version)
 		}
 	}
 }

@@ -34,7 +34,7 @@ var (
 	anyPath    = regexp.MustCompile(``)
 	backquoted = regexp.MustCompile("`[^`]+`")
 	// notLinted are tests, the simulator, tools, and what is built or downloaded.
-	notLinted = regexp.MustCompile(`^(\.[^/]+|bin|tools|hack/testreport|sim/[^/]+)$|(^|/)(testdata|node_modules|dist|cache)$|_test\.go$|-lock\.json$`)
+	notLinted = regexp.MustCompile(`^(\.[^/]+|bin|hack/tools|hack/testreport|sim/[^/]+)$|(^|/)(testdata|node_modules|dist|cache)$|_test\.go$|-lock\.json$`)
 	linted    = regexp.MustCompile(`\.(go|md|html|css|js|mts|json|ya?ml|tpl|txt|service)$`)
 )
 

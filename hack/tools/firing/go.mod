@@ -1,6 +1,6 @@
 // The part of Prometheus that judges the chart's alerts in tests, in a module of its own so that none of its
 // dependencies becomes one of the product's. Built by `make integration-programs` into bin/prometheus.
-module github.com/quorate/quorate/sim/alerttest/firing
+module github.com/quorate/quorate/hack/tools/firing
 
 go 1.26.7
 

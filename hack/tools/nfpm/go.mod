@@ -1,6 +1,6 @@
 // The tools that make a release, in a module of its own so that none of their dependencies becomes one of the product's.
 // Built by `make release` into bin/release.
-module github.com/quorate/quorate/internal/release
+module github.com/quorate/quorate/hack/tools/nfpm
 
 go 1.26.0
 

@@ -15,7 +15,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/quorate/quorate/internal/image"
+	"github.com/quorate/quorate/hack/image"
 )
 
 // order is what the command line asks for.

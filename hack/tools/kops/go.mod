@@ -1,4 +1,4 @@
-module github.com/quorate/quorate/tools/kops
+module github.com/quorate/quorate/hack/tools/kops
 
 go 1.26.5
 

@@ -1,6 +1,6 @@
 // The control plane that the tests run, in a module of its own so that Kubernetes itself is no
 // dependency of the product.
-module github.com/quorate/quorate/sim/kubetest/controlplane
+module github.com/quorate/quorate/hack/tools/kubernetes
 
 go 1.26.0
 

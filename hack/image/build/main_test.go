@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
-	"github.com/quorate/quorate/internal/image"
+	"github.com/quorate/quorate/hack/image"
 )
 
 func TestWhatIsLeftInTheFolderIsWhatIsPushed(t *testing.T) {

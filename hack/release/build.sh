@@ -2,7 +2,7 @@
 # release.sh VERSION PLATFORM… packs dist/programs and dist/image into dist/release; `make release` runs it.
 # The same commit and version make the same files, wherever the checkout is, with one version of Go.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 version=$1
 platforms=${*:2}
 number=${version#v} # as packages count
@@ -42,9 +42,9 @@ debian() {
 	install -D -m 644 -t "$files/usr/share/doc/quorate/examples" examples/ha.example.com/cluster.yaml
 	install -m 600 /dev/null "$files/empty"
 	install -d "$files/usr/lib/systemd/system"
-	sed 's|/usr/local/bin/|/usr/bin/|' deploy/systemd/quorate.service >"$files/usr/lib/systemd/system/quorate.service"
+	sed 's|/usr/local/bin/|/usr/bin/|' hack/release/systemd/quorate.service >"$files/usr/lib/systemd/system/quorate.service"
 	find "$files" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
-	ARCH=$1 NUMBER=$number FILES=$files bin/release/nfpm package -f deploy/debian/nfpm.yaml -p deb -t "$out" >&2
+	ARCH=$1 NUMBER=$number FILES=$files bin/release/nfpm package -f hack/release/debian/nfpm.yaml -p deb -t "$out" >&2
 }
 
 for platform in $platforms; do

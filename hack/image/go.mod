@@ -1,6 +1,6 @@
 // The program that makes the container image, in a module of its own so that none of its
 // dependencies becomes one of the product's. Run by `make image`.
-module github.com/quorate/quorate/internal/image
+module github.com/quorate/quorate/hack/image
 
 go 1.26.0
 

@@ -1,5 +1,5 @@
 // The programs of kops and its addons that run on the test instances, in a module of their own so that none is a dependency of the product.
-module github.com/quorate/quorate/sim/realmachines/programs
+module github.com/quorate/quorate/hack/tools/nodeup
 
 go 1.26.5
 
@@ -240,7 +240,7 @@ require (
 	sigs.k8s.io/yaml v1.6.0 // indirect
 )
 
-// Stay with the versions of tools/kops/go.mod, so that client-go and kops are compiled only once.
+// Stay with the versions of hack/tools/kops/go.mod, so that client-go and kops are compiled only once.
 exclude (
 	golang.org/x/net v0.62.0
 	golang.org/x/oauth2 v0.37.0

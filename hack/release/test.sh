@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the files in dist/release as a user without Go gets them; `make release-test` runs it. MIRROR names a Debian mirror.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 fail() { echo "release-test: $*" >&2; exit 1; }
 [ "$(id -u)" = 0 ] || fail "chroot needs root: sudo make release-test"
 command -v debootstrap >/dev/null || fail "debootstrap is missing: apt-get install debootstrap"

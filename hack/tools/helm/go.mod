@@ -1,6 +1,6 @@
 // The helm command that the tests of the chart run, in a module of its own so that none of its
 // dependencies becomes one of the product's. Built by `make integration-programs` into bin/helm.
-module github.com/quorate/quorate/sim/helmtest/cli
+module github.com/quorate/quorate/hack/tools/helm
 
 go 1.26.0
 

@@ -1,4 +1,4 @@
-# The Debian package, made by deploy/release.sh from a folder that has the files in their places.
+# The Debian package, made by hack/release/build.sh from a folder that has the files in their places.
 name: quorate
 arch: ${ARCH}
 version: ${NUMBER}
@@ -12,7 +12,7 @@ description: |
 recommends: [ca-certificates]
 contents:
   - {src: "${FILES}/usr", dst: /usr, type: tree, expand: true}
-  - {src: deploy/systemd/quorate.env, dst: /etc/quorate/quorate.env, type: config|noreplace}
+  - {src: hack/release/systemd/quorate.env, dst: /etc/quorate/quorate.env, type: config|noreplace}
   # systemd does not start the unit without these two files. quorate.env says what goes in them.
   - {src: "${FILES}/empty", dst: /etc/quorate/host-token, type: config|noreplace, expand: true, file_info: {mode: 0600}}
   - {src: "${FILES}/empty", dst: /etc/quorate/notify, type: config|noreplace, expand: true, file_info: {mode: 0600}}

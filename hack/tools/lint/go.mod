@@ -1,6 +1,6 @@
 // The tools that CI runs, in a module of their own so that none of their
 // dependencies becomes one of the product's. Built by `make lint` into bin/tools.
-module github.com/quorate/quorate/tools
+module github.com/quorate/quorate/hack/tools/lint
 
 go 1.26.0
 
